@@ -40,7 +40,7 @@ from quorum.jobs.hooks import finish_run, load_study, prepare_jobs, start_run, s
 # The settings are in config/config.yaml, unless `--configfile` names another study. The directive
 # `configfile:` isn't used, because it would merge that file into every study.
 STUDY = load_study(workflow, config)
-prepare_jobs(workflow)
+prepare_jobs(workflow, STUDY)
 for warning in study_warnings(workflow, STUDY):
     logger.warning(warning)
 

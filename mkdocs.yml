@@ -66,6 +66,7 @@ nav:
           - guides/mask-formats.md
           - guides/public-data.md
           - guides/compare-settings.md
+          - guides/own-method.md
           - guides/classifier.md
           - guides/classifier-options.md
           - guides/write-up.md
@@ -80,8 +81,6 @@ nav:
           - guides/cloud.md
       - Extend:
           - guides/extension.md
-          - guides/add-a-network.md
-          - guides/add-a-loss.md
           - guides/add-a-data-set.md
           - guides/change-the-training-step.md
           - guides/add-a-task.md

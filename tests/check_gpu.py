@@ -17,13 +17,12 @@ import quorum  # noqa: F401 (before torch: on a Mac, it lets the CPU do what the
 
 # isort: split
 import torch
-from network_factory import first_output, network_for_crop, small_crop
+from network_factory import BUNDLED_NETWORKS, first_output, network_for_crop, small_crop
 from task_runs import SHORT, do_steps, make_runs, train_resume_score, trainer_on
 from torch.nn.modules.dropout import _DropoutNd
 from torch.utils.flop_counter import FlopCounterMode
 from workflow_copy import TINY, copy_project, failed_logs, tiny
 
-from quorum.config.network import NETWORKS
 from quorum.learning.networks import SelfSupervised
 from quorum.learning.training.devices import (
     find_apple_gpu_problem,
@@ -182,7 +181,7 @@ def main() -> None:
             sys.exit(f"error: the losses of {', '.join(wrong)} differ between CPU and GPU.")
         if wrong := check_streaming(device, Path(folder)):
             sys.exit(f"error: the losses of {', '.join(wrong)} differ if samples are streamed.")
-        if wrong := [name for name in NETWORKS.all() if not is_like_on_cpu(name, device)]:
+        if wrong := [name for name in BUNDLED_NETWORKS if not is_like_on_cpu(name, device)]:
             sys.exit(f"error: the outputs of {', '.join(wrong)} differ between CPU and GPU.")
         print("every network has the CPU's output; now a tiny study", flush=True)
         if wrong := check_study(Path(folder, "study"), {"QUORUM_DEVICE": device}):

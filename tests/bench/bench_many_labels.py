@@ -19,6 +19,7 @@ from monai.losses import DiceCELoss
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "scripts"))
 
+from quorum.config.losses import parse_losses  # noqa: E402
 from quorum.learning.networks.compact_unet.model import CompactUNet  # noqa: E402
 from quorum.learning.tasks.segmentation.loss import categorical_loss  # noqa: E402
 from quorum.learning.tasks.segmentation.softmax import ClassLabels  # noqa: E402
@@ -27,7 +28,7 @@ NUMS_STRUCTURES = (1, 4, 13, 50)
 # As planned for BTCV.
 CHANNELS = (24, 48, 64)
 BATCH_SHAPE = (2, 1, 40, 40, 40)
-LOSSES = {"batch_dice": 1.0, "cross_entropy": 1.0}
+LOSSES = parse_losses({"batch_dice": 1.0, "cross_entropy": 1.0})
 NUM_REPEATS = 8
 
 
@@ -51,7 +52,7 @@ def measure(num_structures: int) -> dict[str, float]:
     peer = DiceCELoss(include_background=False, to_onehot_y=True, softmax=True, squared_pred=True)
     return {
         "Quorum": step_s(
-            num_structures, lambda logits: categorical_loss(LOSSES, logits, labels, 0)
+            num_structures, lambda logits: categorical_loss(LOSSES, logits, labels, 0).total
         ),
         "MONAI": step_s(num_structures + 1, lambda logits: peer(logits, classes)),
     }

@@ -19,7 +19,9 @@ luna16/luna16_detection:
     channels: [16, 32, 48]
   start_from: {study: null, weights: null, sha256: null, frozen_steps: 0}
   target: majority
-  losses: {cross_entropy: 1.0, dice: 1.0}
+  losses:
+    cross_entropy: {weight: 1.0, balancing_exponent: 0.6, balanced_share: 0.7}
+    dice: {weight: 1.0, smoothing: 1.0e-05}
   crop_vox: [40, 40, 40]
   training_crop_vox: null
   intensity_window: [-1000.0, 150.0]
@@ -90,7 +92,9 @@ recipe2021/recipe2021:
     norm: instance
   start_from: {study: null, weights: null, sha256: null, frozen_steps: 0}
   target: majority
-  losses: {cross_entropy: 1.0, dice: 1.0}
+  losses:
+    cross_entropy: {weight: 1.0, balancing_exponent: 0.6, balanced_share: 0.7}
+    dice: {weight: 1.0, smoothing: 1.0e-05}
   crop_vox: [32, 64, 64]
   training_crop_vox: null
   intensity_window: [-1000.0, 400.0]

@@ -325,7 +325,7 @@ def test_a_sweep_expands_to_one_experiment_per_combination(study_with_sweep):
 
 def test_an_experiment_of_a_sweep_has_its_own_values_and_the_files_other_settings(study_with_sweep):
     settings = study_with_sweep.experiment("rates~dice=0.5~learning_rate=1e-05").settings
-    assert (settings.optimizer.learning_rate, settings.losses["dice"]) == (1e-5, 0.5)
+    assert (settings.optimizer.learning_rate, settings.losses["dice"].weight) == (1e-5, 0.5)
     assert settings.batch_size == 2
     changes = study_with_sweep.experiment("rates~dice=1~learning_rate=0.001").changes
     assert changes["losses"] == {"dice": 1}

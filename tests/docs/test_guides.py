@@ -58,9 +58,9 @@ WITH_OWN_TEST = [
 # Each of these takes a minute or more, and CI has no time for them.
 FOR_RELEASES = {
     "guides/add-a-data-set.md",
-    "guides/add-a-network.md",
     "guides/add-a-task.md",
     "guides/compare-settings.md",
+    "guides/own-method.md",
     "guides/slurm.md",
     "guides/snakemake.md",
 }

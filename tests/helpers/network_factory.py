@@ -7,10 +7,12 @@ import torch
 from quorum.config.network import NETWORKS, NetworkKind
 from quorum.learning.networks import count_inputs
 
+BUNDLED_NETWORKS = [name for name in NETWORKS.all() if name != "custom"]
+
 
 def names_of_kind(kind: NetworkKind) -> list[str]:
     """Return the names of all networks of a kind, such as "segmenter"."""
-    return [name for name, config in NETWORKS.all().items() if config.kind == kind]
+    return [name for name in BUNDLED_NETWORKS if NETWORKS.get(name).kind == kind]
 
 
 def build(name: str, num_inputs: int = 1, num_outputs: int = 1, **settings) -> torch.nn.Module:

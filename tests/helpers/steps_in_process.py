@@ -73,11 +73,15 @@ def _plan(flags: list[str]) -> subprocess.CompletedProcess:
     # Each fork imports this script again, and needs none of these.
     from quorum.cli import workflow
     from quorum.core.command_line import parse_flags
+    from quorum.core.user_code import allow_classes
     from quorum.jobs.call import snakemake_environment
 
     with mock.patch.object(workflow, "run_workflow", return_value=0) as run_workflow:
         workflow.train(**parse_flags(workflow.train, flags, unknown_to="snakemake_flags"))
     call = run_workflow.call_args.args[0]
+    if any(flag.startswith("experiments=") for flag in flags):
+        # Real jobs inherit this from Snakemake.
+        allow_classes(call.load_study().named_classes())
     _python, _dash_m, _snakemake, *snakemake_flags = call.argv()
     return fork_snakemake(Path.cwd(), snakemake_flags, snakemake_environment())
 

@@ -4,6 +4,7 @@ import numpy as np
 import pytest
 import torch
 from labelled_folders import describe, save_pairs
+from loss_values import total_loss
 from model_factory import tiny_run_spec
 from sample_steps import make_single_shard, shard_outputs
 
@@ -16,7 +17,6 @@ from quorum.folders.summary import summarize, to_yaml
 from quorum.learning.planning.fingerprint import extract_fingerprint
 from quorum.learning.planning.planner import make_plan
 from quorum.learning.planning.resolution import choose_resolution
-from quorum.learning.tasks.segmentation.loss import total_loss
 from quorum.learning.training.batches import BatchKey
 from quorum.learning.training.store import load_store
 from quorum.learning.training.task import create_task
@@ -121,7 +121,7 @@ def test_only_small_lesions_get_small_crops_and_the_balanced_loss(fingerprint):
 
     alone = plan(lesion)
     beside_organ = plan(lesion, lesion.replace(name="liver", lesions=None))
-    assert alone.losses["lesion_balanced"] == 1
+    assert list(alone.losses) == ["lesion_balanced"]
     assert "lesion_balanced" not in beside_organ.losses
     assert 3 * np.prod(alone.train_crop_vox) < np.prod(beside_organ.train_crop_vox)
 

@@ -56,6 +56,7 @@ rule plan_experiment:
     params:
         script=script("plan_experiment"),
         code=step_code("plan_experiment"),
+        user_code=RUNS.user_code,
         optional=optional_inputs("fingerprint"),
         flags=RUNS.experiment_flag,
     shell:

@@ -199,9 +199,11 @@ def settings_page() -> str:
     for base in _REGISTRY_BY_BASE:
         parts += _plugin_sections(base)
 
-    losses = LOSSES.all().items()
-    loss_rows = [(f"`{name}`", _docstring(loss), loss.source) for name, loss in losses]
-    parts += ["## Losses", _table(("Key of `losses`", "Meaning", "Source"), loss_rows)]
+    parts += ["## Losses", "Each is a key of `losses`, and has a `weight`, by default 1."]
+    for name, loss in LOSSES.all().items():
+        parts += [f"### Loss `{name}`", _docstring(loss), f"Source: {loss.source}."]
+        if names := [setting for setting in loss.model_fields if setting != "weight"]:
+            parts.append(_table(_SETTINGS_HEADINGS, _setting_rows(loss, names, _defaults(loss))))
     return _page("Settings", parts)
 
 
@@ -504,7 +506,7 @@ def _escape_html(text: str) -> str:
 
 def _as_code(value: object) -> str:
     """Return a value as it is written in YAML."""
-    text = json.dumps(value, ensure_ascii=False).replace('"', "")
+    text = json.dumps(value, ensure_ascii=False, default=Settings.non_defaults).replace('"', "")
     return f"`{text}`" if text else '`""`'
 
 

@@ -9,6 +9,7 @@ from quorum.core.logs import LOG
 from quorum.core.output_folders import check_output_folder
 from quorum.core.provenance import command
 from quorum.core.terminal import say
+from quorum.core.user_code import allow_classes
 from quorum.folders.settings import settings_from_flags
 from quorum.folders.summary import summarize
 from quorum.inference.batch import count_reasons
@@ -24,6 +25,7 @@ def evaluate(
     *,
     folder: Path,
     models: list[Path],
+    class_path: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
     out_folder: Path = Path("external"),
     images: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
     masks: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
@@ -49,6 +51,7 @@ def evaluate(
         folder: Images with classes, masks or boxes, in any layout that training takes.
         models: Files of quorum export onnx, which need no PyTorch. Or a study's results: then
             images that the model learned from are recognised, and excluded.
+        class_path: The class of your own network, such as `my_net.MyNet`, to allow its import.
         out_folder: It gets index.html, summary.csv, each case's scores, and the predictions.
         images: A pattern of the images' paths, such as `{site}/{class}/{case}.png`. Repeat the flag
             for more patterns.
@@ -65,6 +68,7 @@ def evaluate(
     Raises:
         InputError: If the folder's labels aren't the model's, or no case can be scored.
     """
+    allow_classes(class_path)
     check_output_folder(out_folder, kind=ExternalTestPage.kind, source=folder)
     threads = resolve_threads(threads)
     user_threshold = parse_thresholds(threshold)

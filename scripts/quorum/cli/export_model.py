@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+from quorum.config.user_class import UserClass
 from quorum.core.code_digest import code_digest
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
@@ -51,6 +52,12 @@ def export_model(
             f"{experiment} also sees an encoder's features",
             "a network alone",
             "export an experiment that doesn't start from an encoder",
+        )
+    if isinstance(model.settings.network, UserClass):
+        raise InputError(
+            f"the network of {experiment} is a class of your own, which a bundle can't hold",
+            "a network of Quorum or of an extension",
+            "use quorum export onnx",
         )
     if not other_code:
         _require_same_code(load_record(run_folder / "record.json"))

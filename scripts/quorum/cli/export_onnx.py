@@ -3,11 +3,14 @@
 from collections.abc import Iterator
 from pathlib import Path
 
+import tyro
+
 from quorum.config.sweeps import SWEEP_SEPARATOR
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.output_folders import open_output
 from quorum.core.terminal import say
+from quorum.core.user_code import allow_classes
 from quorum.learning.training.model_files import TrainedModel, load_model
 from quorum.learning.training.saved_models import find_model_files
 from quorum.results.export.ensembles import export_ensemble, is_for_ct_reader
@@ -25,7 +28,12 @@ from quorum.results.prediction.ensembles import (
 )
 
 
-def export_onnx(*, models: list[Path], out_folder: Path) -> None:
+def export_onnx(
+    *,
+    models: list[Path],
+    out_folder: Path,
+    class_path: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
+) -> None:
     """Export your trained models as ONNX, to run them without PyTorch.
 
     An ensemble that segments or classifies whole images becomes one file, for `quorum predict`,
@@ -35,6 +43,7 @@ def export_onnx(*, models: list[Path], out_folder: Path) -> None:
     Args:
         models: Each is a model.pt, or a folder of results. Of a folder, the newest model for each
             role is exported, except those of sweeps and of training on fewer patients.
+        class_path: The class of your own network, such as `my_net.MyNet`, to allow its import.
         out_folder: It gets one file with all runs of an experiment, such as unet_ensemble.onnx.
             The CT reader gets a file per role: detection.onnx, masses.onnx, segmentation.onnx and
             rating.onnx.
@@ -42,6 +51,7 @@ def export_onnx(*, models: list[Path], out_folder: Path) -> None:
     Raises:
         InputError: If there is no model, one can't be exported, or a file of yours is in the way.
     """
+    allow_classes(class_path)
     with open_output(out_folder, kind="export onnx") as output:
         origins = dict(_export(models, output.staging))
         # The CT reader's models may come from several studies, so those of other names stay.

@@ -13,6 +13,7 @@ from quorum.core.logs import LOG
 from quorum.core.output_folders import check_output_folder
 from quorum.core.provenance import command
 from quorum.core.terminal import say
+from quorum.core.user_code import allow_classes
 from quorum.images.points import Point
 from quorum.inference.batch import count_reasons
 from quorum.inference.classes import parse_thresholds
@@ -37,6 +38,7 @@ def predict(
     *,
     images: Path,
     models: list[Path],
+    class_path: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
     out_folder: Path = Path("predictions"),
     overwrite: bool = False,
     pattern: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
@@ -67,6 +69,7 @@ def predict(
             nnU-Net. Clinical data are in a CSV in the folder, as in training.
         models: Files of quorum export onnx, which need no PyTorch. Or a study's results, an
             experiment's folder in its train_model, or model.pt files.
+        class_path: The class of your own network, such as `my_net.MyNet`, to allow its import.
         out_folder: It gets index.html and cases.csv; masks on each image's own grid, with
             structures.csv; for lesions and instances, objects.csv and instances; for boxes, only
             the tables; for instances and boxes in 2D, coco.json; classes.csv; for nodules,
@@ -96,6 +99,7 @@ def predict(
         InputError: If no model can be applied, no image suits the models, or the folder holds
             predictions that these can't be added to.
     """
+    allow_classes(class_path)
     check_output_folder(out_folder, kind=ReviewPage.kind, source=images, adds=not overwrite)
     outputs = Outputs(dicom, probabilities, heat_maps)
     loaded = load_for_many_images(

@@ -6,6 +6,7 @@ from typing import Annotated, TypeAlias
 import yaml
 from pydantic import AfterValidator, Field, JsonValue, NonNegativeInt
 
+from quorum.config.losses import as_loss_blocks
 from quorum.config.sweeps import SWEEP_SEPARATOR, expand_sweep
 from quorum.config.training import BUDGET_KEYS, TrainingConfig
 from quorum.config.types import Consensus
@@ -154,7 +155,11 @@ class ExperimentFile(Settings):
         points = expand_sweep(self.name, self.sweep)
         fix = f"name a point of the sweep in {self.name}.yaml, or {self.name} for all"
         check_name(experiment, sorted(points), "experiment", fix)
-        return merge(self.changes, points[experiment])
+        changes = merge(self.changes, points[experiment])
+        match self.changes, points[experiment]:
+            case {"losses": dict(terms)}, {"losses": dict(swept)}:
+                changes["losses"] = merge(as_loss_blocks(terms), as_loss_blocks(swept))
+        return changes
 
 
 def experiment_paths() -> dict[str, Path]:

@@ -1,19 +1,28 @@
 """The terms that `train_model.losses` weighs. Each loss is a plugin."""
 
 from abc import ABC, abstractmethod
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, ClassVar
 
+from pydantic import NonNegativeFloat
+
+from quorum.config.user_class import CUSTOM
 from quorum.core.registry import Registry
+from quorum.core.settings import Settings
+from quorum.core.yaml_files import Block
 
 if TYPE_CHECKING:
     from torch import Tensor
 
 
-class Loss(ABC):
-    """A term of the segmentation loss. Its module imports torch only inside methods."""
+class Loss(Settings, ABC):
+    """A term of the segmentation loss, with its settings. It imports torch only inside methods."""
 
     source: ClassVar[str]
     """The publication that defines it."""
+
+    weight: NonNegativeFloat = 1.0
+    """The term's factor in the sum."""
 
     @abstractmethod
     def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":
@@ -29,3 +38,32 @@ class Loss(ABC):
 
 
 LOSSES: Registry[Loss] = Registry("loss", "quorum.learning", "tasks.segmentation.losses")
+
+
+def parse_losses(terms: object) -> dict[str, Loss]:
+    """Return the terms of a block such as `{dice: 1, focal: {gamma: 3}}`, except those of weight 0.
+
+    Raises:
+        InputError: If a name or a setting is wrong.
+        ValueError: If the block has no such term.
+    """
+    if not isinstance(terms, Mapping):
+        raise ValueError("write them as in {dice: 1, focal: {gamma: 3}}")
+    losses = {}
+    # Sorted, so that the order in a file can't change the last digits of the total loss.
+    for name, block in sorted(as_loss_blocks(terms).items()):
+        plugin = LOSSES.get(CUSTOM if "class_path" in block else name)
+        loss = plugin.parse(block, f"the loss {name}")
+        if loss.weight > 0:
+            losses[name] = loss
+    if not losses:
+        raise ValueError("no loss has a weight above 0")
+    return losses
+
+
+def as_loss_blocks(terms: Mapping[str, object]) -> dict[str, Block]:
+    """Return each term as a block of settings. A bare number is its weight."""
+    return {
+        str(name): dict(term) if isinstance(term, Mapping | Loss) else {"weight": term}
+        for name, term in terms.items()
+    }

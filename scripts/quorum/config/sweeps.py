@@ -38,7 +38,7 @@ def expand_sweep(name: str, sweep: object) -> dict[str, Block]:
     labels = _label_keys({key for point in points for key in point})
     changes_by_name: dict[str, Block] = {}
     for point in points:
-        values = [f"{labels[key]}={_format_value(point[key])}" for key in sorted(point)]
+        values = [f"{labels[key].lower()}={_format_value(point[key])}" for key in sorted(point)]
         point_name = SWEEP_SEPARATOR.join([name, *values])
         if point_name in changes_by_name:
             raise _naming_error(name, f"{point_name!r} twice")

@@ -3,6 +3,7 @@
 import copy
 import re
 from collections.abc import Mapping
+from pathlib import Path
 from typing import Annotated, Literal, Self, TypeAlias
 
 from pydantic import (
@@ -14,18 +15,19 @@ from pydantic import (
     PositiveFloat,
     PositiveInt,
     SerializeAsAny,
-    field_validator,
     model_validator,
 )
 
 from quorum.config.augmentation import PROBABILITY_KEYS, AugmentationSettings
-from quorum.config.losses import LOSSES
+from quorum.config.losses import LOSSES, Loss, parse_losses
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.config.strategy import STRATEGIES, StrategyConfig
 from quorum.config.task import TASKS, TaskConfig
 from quorum.config.types import Shape
+from quorum.config.user_class import CUSTOM, UserClass
 from quorum.core.errors import InputError, errors_of, raise_together
 from quorum.core.settings import Settings, unique
+from quorum.core.user_code import UserCode, read_user_code
 from quorum.core.yaml_files import Block, flatten, merge
 
 Method: TypeAlias = Literal[
@@ -203,9 +205,16 @@ class SpeedConfig(Settings):
     """
 
 
+def selects_other_plugin(block: object, plugin: Settings) -> bool:
+    """Return whether a block of changes names another plugin or class than the current one."""
+    return isinstance(block, Mapping) and any(
+        block[key] != getattr(plugin, key, None) for key in ("name", "class_path") if key in block
+    )
+
+
 def _parse_network(block: object) -> NetworkConfig:
     if isinstance(block, Mapping):
-        block = {"name": DEFAULT_NETWORK, **block}
+        block = {"name": CUSTOM if "class_path" in block else DEFAULT_NETWORK, **block}
     return NETWORKS.parse(block)
 
 
@@ -257,7 +266,7 @@ class TrainingConfig(AugmentationSettings):
     network: Annotated[SerializeAsAny[NetworkConfig], BeforeValidator(_parse_network)] = Field(
         default_factory=lambda: _parse_network({})
     )
-    """The network, with its own settings.
+    """The network, with its own settings; or your own, by its `class_path`.
 
     To segment, `compact_unet` has a recipe, which replaces the defaults of this block for target,
     crop, augmentation, steps and optimizer. What a study or an experiment sets always wins.
@@ -272,8 +281,14 @@ class TrainingConfig(AugmentationSettings):
     """
     activation: Literal["sigmoid", "softmax"] = "sigmoid"
     """Whether structures are predicted independently, or compete for each voxel (`softmax`)."""
-    losses: dict[str, NonNegativeFloat] = _DEFAULT_LOSSES
-    """Weight of each loss term, by its name. Set a default term to 0 to disable it."""
+    losses: Annotated[
+        dict[Annotated[str, Field(pattern=r"^[\w-]+$")], SerializeAsAny[Loss]],
+        BeforeValidator(parse_losses, json_schema_input_type=dict[str, NonNegativeFloat | Block]),
+    ] = Field(default_factory=lambda: parse_losses(_DEFAULT_LOSSES))
+    """The terms of a segmentation's loss by name, each with its weight or a block of settings.
+
+    They replace the default terms, and an experiment's replace the study's.
+    """
 
     crop_vox: Shape = (32, 64, 64)
     """Size of the crop at prediction, along z, y and x [voxels], or `auto`."""
@@ -426,7 +441,6 @@ class TrainingConfig(AugmentationSettings):
     def effective_values(self) -> Block:
         """Return the settings that can change a model once it is planned, by their dotted keys."""
         values = self.model_dump(mode="json", exclude={*BUDGET_KEYS, "checkpoint_every_steps"})
-        values["losses"] = {name: weight for name, weight in self.losses.items() if weight}
         # The starting weights count by their content, wherever their file is.
         start = values["start_from"]
         del start["weights"], start["sha256"]
@@ -435,7 +449,7 @@ class TrainingConfig(AugmentationSettings):
 
     def plugin_modules(self) -> list[str]:
         """Return the modules of the plugins that these settings name, for a digest of the code."""
-        plugins: list[type] = [LOSSES.get(name) for name in self.losses]
+        plugins: list[type] = [type(loss) for loss in self.losses.values()]
         if self.strategy is not None:
             plugins.append(type(self.strategy))
         networks = [type(self.network)]
@@ -449,26 +463,36 @@ class TrainingConfig(AugmentationSettings):
             *(plugin.__module__ for plugin in plugins),
         ]
 
+    def class_paths(self) -> list[str]:
+        """Return the dotted names of the user's classes: the network's, and the losses'."""
+        plugins = [self.network, *self.losses.values()] if self.method == "network" else []
+        return [plugin.class_path for plugin in plugins if isinstance(plugin, UserClass)]
+
+    def user_code(self) -> UserCode:
+        """Return the modules of the user's classes and plugins, with their local imports."""
+        return read_user_code((*self.class_paths(), *self.plugin_modules()), Path.cwd())
+
     def with_changes(self, changes: Mapping[str, object], origin: str) -> "TrainingConfig":
         """Return these settings with some of them changed, as by an experiment's file.
 
-        Nested blocks merge. Naming another network, task or strategy starts from its own defaults.
-        Without a budget, the network's `segmentation_recipe` fills in what is still unset.
+        Nested blocks merge, but `losses` is replaced. Naming another network, task or strategy
+        starts from its own defaults. Without a budget, the network's `segmentation_recipe` fills in
+        what is still unset.
 
         Raises:
             InputError: If a changed setting is wrong. It names the `origin` of the changes.
         """
         content = self.as_written()
+        if "losses" in changes:
+            content.pop("losses", None)
         plugins = {"network": self.network, "task": self.task, "strategy": self.strategy}
         for key, plugin in plugins.items():
             if plugin is None:
                 continue
-            block = changes.get(key)
-            new_name = block.get("name") if isinstance(block, Mapping) else None
             if content.get(key) == AUTO:
                 # Any block for it ends the planner's choice, and replaces the word.
                 continue
-            if new_name in (None, plugin.name):
+            if not selects_other_plugin(changes.get(key), plugin):
                 # The plugin stays. Its name is added, as the written settings may leave it out.
                 content[key] = {"name": plugin.name, **content.get(key, {})}
             else:
@@ -549,25 +573,6 @@ class TrainingConfig(AugmentationSettings):
                 block.pop(name, None)
                 content["auto"] = [*content.get("auto", ()), key]
         return content
-
-    @field_validator("losses")
-    @classmethod
-    def _keep_default_losses(cls, losses: dict[str, float]) -> dict[str, float]:
-        # Sorted, so that the order in a file can't change the last digits of the total loss.
-        return dict(sorted((_DEFAULT_LOSSES | losses).items()))
-
-    @field_validator("losses")
-    @classmethod
-    def _check_loss_names(cls, losses: dict[str, float]) -> dict[str, float]:
-        for name in losses:
-            LOSSES.get(name)  # raises an error for an unknown name
-        return losses
-
-    @model_validator(mode="after")
-    def _require_a_loss(self) -> Self:
-        if not any(self.losses.values()):
-            raise ValueError("no loss has a weight above 0")
-        return self
 
     @model_validator(mode="after")
     def _refuse_unsuited_augmentations(self) -> Self:

@@ -33,7 +33,12 @@ _MAX_CACHED_FILES = 2000
 # These only record how an output was made, or report an error.
 _BOOKKEEPING = (__name__, "quorum.core.provenance", "quorum.core.errors")
 # These import plugins by name, and each rule passes those that it uses to `code_digest`.
-_PLUGIN_LOADERS = ("quorum.core.registry", "quorum.config.network", "quorum.learning.training.task")
+_PLUGIN_LOADERS = (
+    "quorum.core.registry",
+    "quorum.core.user_code",
+    "quorum.config.network",
+    "quorum.learning.training.task",
+)
 _DATA_SUFFIXES = (".csv", ".json", ".txt", ".yaml", ".yml")
 
 _unsaved_keys: set[str] = set()
@@ -99,6 +104,17 @@ def import_closure(*modules: str) -> dict[str, Path]:
             # In `from a import b`, b may be a module or a name in the module a.
             pending += [name, name.rpartition(".")[0]]
     return files
+
+
+def imported_names(module: str, path: Path) -> list[str]:
+    """Return the full dotted names that any module's file imports, also inside its functions."""
+    package = module if path.stem == "__init__" else module.rpartition(".")[0]
+    names = []
+    for name in itertools.chain(*_summarize_file(path).imports.values()):
+        # A file may try a relative import, in case that it is part of a package.
+        with contextlib.suppress(ImportError):
+            names.append(importlib.util.resolve_name(name, package))
+    return names
 
 
 def save_code_summaries() -> None:

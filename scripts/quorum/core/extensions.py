@@ -53,7 +53,7 @@ def find_extensions() -> list[Extension]:
         InputError: If `QUORUM_EXTENSIONS` names a folder that doesn't exist.
     """
     bundled = sorted(readme.parent for readme in WORKFLOW.glob("extensions/*/README.md"))
-    return [Extension(folder) for folder in [*bundled, *_user_folders()]]
+    return [Extension(folder) for folder in [*bundled, *user_folders()]]
 
 
 def extension_files(pattern: str) -> list[Path]:
@@ -68,7 +68,8 @@ def extension_rule_names() -> list[str]:
     return [script.stem for script in extension_files("scripts/*.py")]
 
 
-def _user_folders() -> list[Path]:
+def user_folders() -> list[Path]:
+    """Return the folders of the user's own extensions."""
     entries = os.environ.get(EXTENSIONS_VARIABLE, "").split(os.pathsep)
     folders = [Path(entry).expanduser().resolve() for entry in entries if entry]
     for folder in folders:

@@ -7,6 +7,7 @@ from pathlib import Path
 
 from quorum.config.experiment import Experiment
 from quorum.config.task import ImageLevelTaskConfig
+from quorum.config.training import selects_other_plugin
 from quorum.config.types import expand_path
 from quorum.core.errors import InputError, reading
 from quorum.core.pseudonyms import patient_digest
@@ -115,8 +116,7 @@ class EarlierStudy:
         keys = ["intensity_window"]
         inherited: Block = {}
         changes = overrides.get("network", {})
-        name = run.settings.network.name
-        if isinstance(changes, dict) and changes.get("name", name) == name:
+        if isinstance(changes, dict) and not selects_other_plugin(changes, run.settings.network):
             inherited["network"] = merge(earlier["network"], changes)
         if not overrides.keys() & {"network", "crop_vox", "training_crop_vox"}:
             keys += ["crop_vox", "training_crop_vox"]

@@ -24,6 +24,7 @@ from quorum.core.errors import InputError, one_line_errors
 from quorum.core.output_folders import check_rule_folders
 from quorum.core.saved_listings import IN_JOB
 from quorum.core.terminal import say
+from quorum.core.user_code import allow_classes
 from quorum.core.yaml_files import Block
 from quorum.data.samples.project_key import require_key_of
 from quorum.jobs.console import other_study_lines, outcome_lines
@@ -53,6 +54,7 @@ from quorum.jobs.snakemake_internals import (
     check_reruns,
     command_line_files,
     command_line_settings,
+    command_line_targets,
     default_resources,
     has_own_config,
     in_module_folders,
@@ -115,11 +117,12 @@ def study_warnings(workflow: "WorkflowExecutorInterface", study: Study) -> list[
     return warnings
 
 
-def prepare_jobs(workflow: "WorkflowExecutorInterface") -> None:
-    """Let the jobs find Python and Quorum, with or without conda; and let `--until` work."""
+def prepare_jobs(workflow: "WorkflowExecutorInterface", study: Study) -> None:
+    """Let the jobs find Python, Quorum and the user's classes; and let `--until` work."""
     mend_partial_runs(workflow)
     with one_line_errors():
         set_job_environment()
+        allow_classes(study.named_classes(command_line_targets(workflow)))
     methods = _deployment_methods(workflow)
     os.environ[DEPLOYED_BY] = " ".join(sorted(methods)).lower().replace("_", "-")
     if "CONDA" in methods:

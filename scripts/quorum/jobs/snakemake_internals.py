@@ -135,6 +135,13 @@ def command_line_settings(workflow: Any) -> dict[str, Any]:
     return {} if is_module(workflow) else dict(workflow.config_settings.config)
 
 
+def command_line_targets(workflow: Any) -> list[str]:
+    """Return the files and rules that the user asks for. A cluster's job has none."""
+    if not (workflow.is_main_process and workflow.dag_settings):
+        return []
+    return list(map(str, workflow.dag_settings.targets))
+
+
 def command_line_files(workflow: Any) -> list[Path]:
     """Return the files of `--configfile`; likewise none for a module."""
     files = [] if is_module(workflow) else workflow.config_settings.configfiles

@@ -3,14 +3,16 @@
 import functools
 import glob
 import os
+import re
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 import yaml
 
-from quorum.config.experiment import Experiment
+from quorum.config.experiment import Experiment, experiment_paths, replacing_files
+from quorum.config.sweeps import SWEEP_SEPARATOR
 from quorum.config.training import MIN_FOLDS_WITH_VALIDATION, TrainingConfig
 from quorum.core.errors import InputError, check_name, errors_of, raise_together, reading
 from quorum.core.paths import CONFIG, PROJECT, find_own_files
@@ -29,6 +31,7 @@ from quorum.study_config import PathVariables, StudyConfig
 
 ANALYSIS_PLAN = "config/analysis_plan.yaml"
 
+_EXPERIMENT_OF_TARGET = re.compile(r"/([^/]+)(?:/fold\d+_seed\d+|\.yaml$)")
 _DEFAULT_SOURCE = {"source": {"kind": "phantom"}}
 # Up to the first study's length. On a server's two cores, its 500 steps took 18 s with one thread,
 # and 33 s with two.
@@ -165,6 +168,28 @@ class Study:
                 packages.update(settings.strategy.extension_packages)
         return sorted(packages)
 
+    def named_classes(self, targets: Iterable[str] = ()) -> set[str]:
+        """Return the classes of the experiments that the user asks for, by name or by a target.
+
+        What a study to start from records doesn't count. Nor does a file that replaces a bundled
+        experiment: it is read without being asked for, and the working directory may be a download.
+        """
+        pending = {*self.config.experiment_names(), *self.config.final_models}
+        for target in targets:
+            pending.update(_EXPERIMENT_OF_TARGET.findall(target))
+        replaced = {path.stem for path in replacing_files()}
+        trusted = experiment_paths().keys() - replaced
+        classes = set(self.config.train_model.class_paths())
+        seen = set()
+        while pending:
+            name = pending.pop()
+            if name not in seen and name.partition(SWEEP_SEPARATOR)[0] in trusted:
+                seen.add(name)
+                settings = self.config.experiment(name).settings
+                classes.update(settings.class_paths())
+                pending.update(_needed_experiments(settings))
+        return classes
+
     def final_models(self) -> list[str]:
         """Return the paths of the final models, which are trained on all folds.
 
@@ -263,8 +288,7 @@ class Study:
 
     def _check_experiment(self, name: str) -> None:
         settings = self.experiment(name).settings
-        task, strategy = settings.task, strategy_of(settings)
-        others = (settings.start_from.experiment, task.mask_experiment(), task.judge_experiment())
+        strategy = strategy_of(settings)
         errors = errors_of(
             lambda: self._check_fields(settings),
             lambda: self._check_crops(settings),
@@ -272,7 +296,7 @@ class Study:
             lambda: _check_network_kind(settings),
             lambda: strategy.check(settings) if strategy else None,
             settings.check,
-            *(functools.partial(self.experiment, other) for other in others if other),
+            *(functools.partial(self.experiment, other) for other in _needed_experiments(settings)),
         )
         raise_together(errors)
 
@@ -446,6 +470,12 @@ def _among_other_studies(defaults: Block, content: Block, source: FolderSource, 
     if "num_folds" in defaults["split_patients"]:
         split.pop("num_folds", None)
     return merge(defaults, {"split_patients": split})
+
+
+def _needed_experiments(settings: TrainingConfig) -> list[str]:
+    task = settings.task
+    names = (settings.start_from.experiment, task.mask_experiment(), task.judge_experiment())
+    return [name for name in names if name]
 
 
 def _check_network_kind(settings: TrainingConfig) -> None:

@@ -17,6 +17,7 @@ from labelled_folders import (
     save,
     save_pairs,
 )
+from loss_values import total_loss
 from model_factory import tiny_run_spec
 from PIL import Image
 from sample_steps import list_data_set, make_data_set, make_single_shard, shard_outputs, split
@@ -25,7 +26,6 @@ from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.data.samples.checks import check_duplicates, summarize_content
 from quorum.data.samples.round_trip import require_no_losses
-from quorum.learning.tasks.segmentation.loss import total_loss
 from quorum.learning.tasks.segmentation.whole_images import validation_dice
 from quorum.learning.training.batches import fixed_spec
 from quorum.learning.training.store import load_store

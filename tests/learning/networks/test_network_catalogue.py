@@ -7,8 +7,10 @@ from typing import get_args
 import pytest
 import torch
 import yaml
+from loss_values import total_loss
 from needs import quick_only
 from network_factory import (
+    BUNDLED_NETWORKS,
     build,
     first_output,
     names_of_kind,
@@ -22,7 +24,6 @@ from quorum.config.network import NETWORKS
 from quorum.learning.networks import HasClassMap, HasSegmentationLoss, SelfSupervised
 from quorum.learning.networks.blocks.settings import Activation
 from quorum.learning.networks.blocks.stack_layout import BlockKind
-from quorum.learning.tasks.segmentation.loss import total_loss
 
 VOLUME = (32, 64, 64)
 SLICE = (1, 64, 96)
@@ -164,7 +165,7 @@ def test_a_network_has_an_experiment_of_its_own_name(name):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", NETWORKS.all())
+@pytest.mark.parametrize("name", BUNDLED_NETWORKS)
 def test_a_step_against_the_gradient_lowers_a_networks_loss(name):
     crop_vox = small_crop(name)
     network, num_inputs = network_for_crop(name, crop_vox)

@@ -35,7 +35,7 @@ def unet(**settings):
 def test_every_module_of_the_package_registers_a_network():
     modules = {module.name for module in pkgutil.iter_modules(quorum.learning.networks.__path__)}
     assert modules - set(NETWORKS.all()) == {"blocks"}
-    for name in NETWORKS.all():
+    for name in NETWORKS.all().keys() - {"custom"}:
         assert NETWORKS.parse({"name": name}).name == name
 
 
@@ -43,7 +43,7 @@ def test_checking_the_settings_of_all_networks_imports_no_torch(root):
     program = (
         "import sys\n"
         "from quorum.config.network import NETWORKS\n"
-        "for name in NETWORKS.all():\n"
+        "for name in NETWORKS.all().keys() - {'custom'}:\n"
         "    NETWORKS.parse({'name': name}).crop_divisors()\n"
         "assert 'torch' not in sys.modules\n"
     )

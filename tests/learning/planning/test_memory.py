@@ -17,16 +17,16 @@ SHAPE = (2, 100, 4, 32, 16)
 
 def loss_of(output: torch.Tensor, settings: TrainingConfig) -> torch.Tensor:
     if settings.activation == "sigmoid":
-        return supervised_loss(settings.losses, output, torch.zeros(SHAPE), torch.ones(SHAPE))
+        return supervised_loss(settings.losses, output, torch.zeros(SHAPE), torch.ones(SHAPE)).total
     shares = torch.ones(2, 1, *SHAPE[2:])
     labels = softmax.ClassLabels(shares.long(), shares, torch.ones(SHAPE[:2], dtype=torch.bool))
-    return categorical_loss(settings.losses, output, labels, progress=0)
+    return categorical_loss(settings.losses, output, labels, progress=0).total
 
 
 @pytest.mark.parametrize("activation", ["softmax", "sigmoid"])
-@pytest.mark.parametrize("losses", [{"dice": 0, "batch_dice": 1}, {"focal": 1}])
+@pytest.mark.parametrize("losses", [{"batch_dice": 1}, {"dice": 1, "focal": 1}])
 def test_the_planner_counts_the_peak_of_the_real_loss(monkeypatch, activation, losses):
-    settings = TrainingConfig(activation=activation, losses=losses)
+    settings = TrainingConfig(activation=activation, losses=losses | {"cross_entropy": 1})
     # As for the crops of a GPU.
     monkeypatch.setattr(softmax, "_MAX_WHOLE_VALUES", 0)
     output = torch.zeros(SHAPE, dtype=torch.bfloat16, requires_grad=True)

@@ -5,10 +5,10 @@ import math
 import numpy as np
 import pytest
 import torch
+from loss_values import total_loss
 from network_factory import build, without_gradient
 
 from quorum.config.losses import LOSSES
-from quorum.learning.tasks.segmentation.loss import supervised_loss, total_loss
 from quorum.learning.tasks.segmentation.losses.boundary import signed_distance
 from quorum.learning.tasks.segmentation.nodules import to_probability
 from quorum.learning.tasks.segmentation.targets import count_bits, make_targets
@@ -70,7 +70,7 @@ def test_the_probability_of_several_heads_is_their_mean():
     assert float(to_probability(logits)) == pytest.approx(0.45)
 
 
-@pytest.mark.parametrize("name", LOSSES.all())
+@pytest.mark.parametrize("name", sorted(LOSSES.all().keys() - {"custom"}))
 def test_uncovered_voxels_change_no_loss_and_get_no_gradient(name):
     generator = torch.Generator().manual_seed(0)
     logits = torch.randn((2, 1, 4, 6, 6), generator=generator)
@@ -107,7 +107,7 @@ def half_of_eight_voxels() -> torch.Tensor:
 def test_a_perfect_prediction_has_a_loss_of_zero():
     target = half_of_eight_voxels()
     perfect = (target * 2 - 1) * 50  # logits of the probabilities 0 and 1
-    for name in LOSSES.all().keys() - {"boundary"}:  # its minimum is below 0
+    for name in LOSSES.all().keys() - {"boundary", "custom"}:  # the first one's minimum is below 0
         assert loss_of({name: 1.0}, perfect, target) == pytest.approx(0, abs=1e-4)
 
 
@@ -167,8 +167,8 @@ def test_deeper_outputs_count_half_of_the_one_before():
     weights = {"cross_entropy": 1.0}
     first, second, third = (loss_of(weights, logits, target) for logits in outputs)
     expected = (first + second / 2 + third / 4) / (1 + 1 / 2 + 1 / 4)
-    assert float(supervised_loss(weights, outputs, target, counted)) == pytest.approx(expected)
-    assert float(supervised_loss(weights, outputs[0], target, counted)) == pytest.approx(first)
+    assert float(total_loss(weights, outputs, target, counted)) == pytest.approx(expected)
+    assert float(total_loss(weights, outputs[0], target, counted)) == pytest.approx(first)
 
 
 @pytest.mark.parametrize(
@@ -185,7 +185,7 @@ def test_a_network_that_offers_deep_supervision_is_trained_on_several_outputs(na
     outputs = network.train()(image)
     assert len(outputs) > 1
     assert outputs[0].shape == image.shape
-    supervised_loss(DEFAULT_LOSSES, outputs, (image > 1).float(), torch.ones_like(image)).backward()
+    total_loss(DEFAULT_LOSSES, outputs, (image > 1).float(), torch.ones_like(image)).backward()
     assert without_gradient(network) == []
 
     final = network.eval()(image)

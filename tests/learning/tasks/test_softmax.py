@@ -2,10 +2,11 @@
 
 import pytest
 import torch
+from loss_values import softmax_loss, total_loss
 from torch.nn import functional
 
+from quorum.config.losses import parse_losses
 from quorum.learning.tasks.segmentation import softmax
-from quorum.learning.tasks.segmentation.loss import categorical_loss, total_loss
 from quorum.learning.tasks.segmentation.softmax import ClassLabels, softmax_probabilities
 from quorum.learning.tasks.segmentation.task import CategoricalBatch
 from quorum.learning.training.store import LabelCrops
@@ -38,7 +39,7 @@ def test_the_cross_entropy_ends_as_pytorchs_categorical_one(shares, num_labels):
     assert labels.classes.shape[1] == num_labels
     target = shares[VALUES].movedim(-1, 1)
     expected = functional.cross_entropy(WITH_BACKGROUND, target, reduction="none")[IS_VALID].mean()
-    torch.testing.assert_close(categorical_loss(CROSS_ENTROPY, LOGITS, labels, 1), expected)
+    torch.testing.assert_close(softmax_loss(CROSS_ENTROPY, LOGITS, labels, 1), expected)
 
 
 @pytest.mark.parametrize("name", ["dice", "batch_dice", "residual_moment"])
@@ -47,7 +48,7 @@ def test_other_terms_equal_those_of_one_hot_masks_and_skip_uncounted_voxels(name
     target = FOUR_READERS[VALUES].movedim(-1, 1)[:, 1:]
     expected = total_loss({name: 1}, log_odds, target, IS_VALID[:, None].expand_as(target).float())
     logits = LOGITS.clone().requires_grad_()
-    loss = categorical_loss({name: 1}, logits, labels_of(FOUR_READERS), 1)
+    loss = softmax_loss({name: 1}, logits, labels_of(FOUR_READERS), 1)
     torch.testing.assert_close(loss, expected)
     loss.backward()
     assert logits.grad.any()
@@ -59,9 +60,7 @@ def test_missing_a_small_structure_costs_more_early_in_training():
     values[0, 0, 0] = 1
     labels = labels_of(ONE_READER, values=values)
     only_background = torch.full_like(LOGITS, -9)
-    early, late = (
-        categorical_loss(CROSS_ENTROPY, only_background, labels, done) for done in (0, 1)
-    )
+    early, late = (softmax_loss(CROSS_ENTROPY, only_background, labels, done) for done in (0, 1))
     assert early > 1.5 * late
 
 
@@ -69,9 +68,9 @@ def test_a_structure_that_nobody_looked_for_may_be_predicted_in_the_background()
     perfect = 40.0 * ONE_READER[VALUES].movedim(-1, 1)[:, 1:] - 20
     weights = CROSS_ENTROPY | {"batch_dice": 1.0}
     unlabelled = labels_of(ONE_READER, values=VALUES % 3, has_reader=(1, 1, 0))
-    assert categorical_loss(weights, perfect, unlabelled, 1) < 1e-4
+    assert softmax_loss(weights, perfect, unlabelled, 1) < 1e-4
     absent = labels_of(ONE_READER, values=VALUES % 3)
-    assert categorical_loss(weights, perfect, absent, 1) > 1
+    assert softmax_loss(weights, perfect, absent, 1) > 1
 
     shared, total = CategoricalBatch(LOGITS, absent).dice_counts(perfect)
     assert (2 * shared / total).tolist() == [1, 1, 0]
@@ -80,7 +79,7 @@ def test_a_structure_that_nobody_looked_for_may_be_predicted_in_the_background()
 def test_each_head_has_its_own_softmax_at_each_level_of_deep_supervision():
     def loss(logits, *heads):
         levels = [logits, logits[..., ::2, ::2, ::2]]
-        return categorical_loss(CROSS_ENTROPY, levels, labels_of(*heads), 1)
+        return softmax_loss(CROSS_ENTROPY, levels, labels_of(*heads), 1)
 
     both = loss(torch.stack([LOGITS, -LOGITS], 2).flatten(1, 2), ONE_READER, FOUR_READERS)
     torch.testing.assert_close(both, (loss(LOGITS, ONE_READER) + loss(-LOGITS, FOUR_READERS)) / 2)
@@ -92,7 +91,7 @@ def test_slabs_change_neither_the_loss_nor_its_gradient(monkeypatch, has_reader)
 
     def results():
         logits = LOGITS.clone().requires_grad_()
-        loss = batch.loss(CROSS_ENTROPY | {"dice": 1}, [logits], progress=0.2)
+        loss = batch.loss(parse_losses(CROSS_ENTROPY | {"dice": 1}), [logits], progress=0.2).total
         return loss, torch.autograd.grad(loss, logits), batch.dice_counts(LOGITS)
 
     whole = results()

@@ -20,7 +20,6 @@ from terminations import sigterm_in_validation
 
 from quorum.config.evaluation import ExplanationConfig
 from quorum.config.experiment import Choice, Plan
-from quorum.config.network import NETWORKS
 from quorum.core.errors import InputError, Preempted
 from quorum.core.tables import read_table
 from quorum.learning.training import devices, fit
@@ -298,7 +297,7 @@ def test_the_check_for_gpus_compares_streamed_samples(tmp_path, monkeypatch, cap
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", NETWORKS.all())
+@pytest.mark.parametrize("name", BUNDLED_NETWORKS)
 def test_a_network_trains_on_the_gpu_and_has_the_cpus_output(name):
     with simulated_gpu() as gpu:
         assert check_gpu.is_like_on_cpu(name, gpu.type)

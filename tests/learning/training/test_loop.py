@@ -109,9 +109,9 @@ def test_a_constant_learning_rate_stays_at_its_peak():
 def test_a_nan_loss_is_reported_with_its_samples_and_the_last_checkpoint(
     cohort, tmp_path, monkeypatch
 ):
-    loss = segmentation.supervised_loss
+    loss = segmentation.NoduleTask.loss
     factors = iter([1, 1, 1, 1, float("nan")])
-    monkeypatch.setattr(segmentation, "supervised_loss", lambda *args: loss(*args) * next(factors))
+    monkeypatch.setattr(segmentation.NoduleTask, "loss", lambda *args: loss(*args) * next(factors))
     experiment = cohort.write_experiment(checkpoint_every_steps=2, max_steps=6)
     with pytest.raises(InputError, match="the loss became nan at step 5 on the samples") as caught:
         cohort.train(experiment, tmp_path)

@@ -4,9 +4,8 @@ import numpy as np
 import onnxruntime
 import pytest
 import torch
-from network_factory import build, first_output, network_for_crop, small_crop
+from network_factory import BUNDLED_NETWORKS, build, first_output, network_for_crop, small_crop
 
-from quorum.config.network import NETWORKS
 from quorum.results.export.onnx import trace_onnx
 
 pytestmark = pytest.mark.slow
@@ -16,7 +15,7 @@ pytestmark = pytest.mark.slow
 MAX_DIFFERENCE = 1e-3
 
 
-@pytest.mark.parametrize("name", NETWORKS.all())
+@pytest.mark.parametrize("name", BUNDLED_NETWORKS)
 def test_a_network_gives_the_same_logits_as_onnx(name):
     crop_vox = small_crop(name)
     # After an image and a mask, its channels hold a condition, without which it can't be traced.

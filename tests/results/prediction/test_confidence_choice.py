@@ -5,6 +5,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 import torch
+from loss_values import total_loss
 from model_factory import tiny_run_spec
 
 from quorum.config.training import TrainingConfig
@@ -22,7 +23,6 @@ from quorum.images.settings import MinLesionSize
 from quorum.learning.planning.fingerprint import extract_fingerprint
 from quorum.learning.planning.planner import make_plan
 from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
-from quorum.learning.tasks.segmentation.loss import total_loss
 from quorum.learning.training.model_files import TrainedModel
 from quorum.results.prediction.confidence_choice import choose_min_confidence, with_min_confidences
 from quorum.results.prediction.predict import WholeImageSegmenter

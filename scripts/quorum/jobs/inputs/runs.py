@@ -156,12 +156,19 @@ class RunInputs:
 
         As a param, it reruns the experiment when one of them changes, but not for other plugins.
         """
-        return module_code(*self.settings_of(wildcards.experiment).plugin_modules())
+        modules = self.settings_of(wildcards.experiment).plugin_modules()
+        return module_code(*modules) + self.user_code(wildcards)
+
+    def user_code(self, wildcards: Wildcards) -> str:
+        """Return the digest of the user's own modules that an experiment runs; "" for none."""
+        with one_line_errors():
+            return self.settings_of(wildcards.experiment).user_code().digest
 
     def fingerprint(self, wildcards: Wildcards) -> Paths:
-        """Return the fingerprint of the samples, if one of an experiment's settings is `auto`."""
-        is_planned = bool(self.settings_of(wildcards.experiment).auto)
-        return "<results>/check_samples/fingerprint.yaml" if is_planned else []
+        """Return the samples' fingerprint, if a setting is `auto` or a user's class is tried."""
+        settings = self.settings_of(wildcards.experiment)
+        is_needed = settings.auto or settings.class_paths()
+        return "<results>/check_samples/fingerprint.yaml" if is_needed else []
 
     def plan_of_weights(self, wildcards: Wildcards) -> Paths:
         """Return an experiment's plan, if that chooses the weights to start from."""

@@ -1,4 +1,4 @@
-"""What a budget affords, and what a training step costs. Nothing runs on any device."""
+"""What a budget affords, and what a training step costs."""
 
 import math
 from typing import NamedTuple
@@ -8,6 +8,7 @@ from quorum.config.samples import MAX_CUBE_SIDE_VOX, SamplesConfig
 from quorum.config.training import TrainingConfig
 from quorum.config.types import Shape
 from quorum.data.samples.source import SourceConfig
+from quorum.learning.networks.custom import CustomNetworkConfig
 
 WORK_PER_BUDGET = 1.6e13
 """The operations that a budget of 1 buys: a few minutes of one laptop core."""
@@ -125,8 +126,7 @@ class NetworkCost(NamedTuple):
 
 def loss_bytes(settings: TrainingConfig) -> int:
     """Return the peak memory of a segmentation's loss, for each of the network's output values."""
-    terms = {name for name, weight in settings.losses.items() if weight > 0}
-    if terms <= _USUAL_LOSS_TERMS:
+    if settings.losses.keys() <= _USUAL_LOSS_TERMS:
         return _USUAL_LOSS_BYTES[settings.activation]
     return _OTHER_LOSS_BYTES
 
@@ -137,15 +137,21 @@ def count_cost(
     """Return the cost of a segmenter or a classifier on a crop (z, y, x).
 
     It follows a forward and a backward pass on PyTorch's meta device, which has shapes but no data.
+    A user's network that needs data runs on the CPU.
     """
     import torch
     from torch.utils.flop_counter import FlopCounterMode
 
     # Batch normalisation needs more than one value per channel.
     batch_size = 2
-    with torch.device("meta"):
-        module = network.for_crop(crop_vox).build(num_inputs, num_outputs)
-        inputs = torch.empty(batch_size, num_inputs, *crop_vox)
+    shape = (batch_size, num_inputs, *crop_vox)
+    network = network.for_crop(crop_vox)
+    device = "meta"
+    if isinstance(network, CustomNetworkConfig):
+        device = network.try_batch(shape, num_outputs)
+    with torch.device(device):
+        module = network.build(num_inputs, num_outputs)
+        inputs = torch.zeros(shape)
     # By storage, since views and operations in place share their memory.
     saved: dict[torch.UntypedStorage, int] = {}
 

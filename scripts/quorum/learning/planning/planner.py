@@ -257,19 +257,22 @@ def _choose_losses(draft: Draft) -> None:
     is_short_3d = draft.settings.train_crop_vox[0] > 1 and draft.budget < GPU_BUDGET
     if is_short_3d and not sees_whole_images and has_only_small_lesions(draft):
         draft.choose(
-            {"losses": {"cross_entropy": 0.0, "dice": 0.0, "lesion_balanced": 1.0}},
+            {"losses": {"lesion_balanced": 1.0}},
             "by its volume, a small lesion would hardly count beside a large one",
         )
     elif sees_whole_images and data.has_absent_structures and affords_presence:
         draft.choose(
-            {"losses": {"dice": 1.0, "presence": _PRESENCE_WEIGHT}},
+            {"losses": {"cross_entropy": 1.0, "dice": 1.0, "presence": _PRESENCE_WEIGHT}},
             "some images lack a structure, and Dice per image alone learns little from them",
         )
     elif sees_whole_images and not data.has_sparse_masks:
-        draft.choose({"losses": {"dice": 1.0}}, "each image counts alike, as it does in the scores")
+        draft.choose(
+            {"losses": {"cross_entropy": 1.0, "dice": 1.0}},
+            "each image counts alike, as it does in the scores",
+        )
     else:
         draft.choose(
-            {"losses": {"dice": 0.0, "batch_dice": 1.0}},
+            {"losses": {"cross_entropy": 1.0, "batch_dice": 1.0}},
             "a crop may lack a structure, so Dice is taken over the whole batch",
         )
 

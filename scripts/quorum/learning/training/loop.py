@@ -120,6 +120,7 @@ class Trainer:
         self._saved_s = -math.inf
         self._saving_s = 0.0
         self._current_step = Step(0, [])
+        self._loss_terms: dict[str, list[Tensor]] = {}
 
     @property
     def settings(self) -> TrainingConfig:
@@ -170,6 +171,10 @@ class Trainer:
 
             curves_folder = tensorboard if self.group.is_main else None
             curves = TensorBoardWriter(curves_folder, self.state.history)
+            # A strategy may have to keep its images secret.
+            if curves_folder and self.settings.strategy is None:
+                first_batch = next(self.batches(replace(steps, first=0)[0]))
+                curves.add_batch(self.task.shown_maps(first_batch))
             for step in progress(steps.prefetch(workers), "training steps", len(steps)):
                 is_paused = until_step is not None and step.number >= until_step
                 if is_paused or self.must_stop or self.state.is_finished(self.settings):
@@ -196,8 +201,11 @@ class Trainer:
             for group in optimizer.param_groups:
                 group["lr"] = rate * group.get("rate_factor", 1.0)
 
+        self._loss_terms.clear()
         losses = self.task.training_step(self, self.batches(self._current_step))
         self.average.update_parameters(self.network)
+        for name, values in self._loss_terms.items():
+            losses[f"loss_{name}"] = float(torch.stack(values).mean())
         return self._all_reduce(losses)
 
     def batches(self, step: Step) -> Iterator[object]:
@@ -219,6 +227,10 @@ class Trainer:
                 batch_loss = self._replica.forward(functools.partial(loss, self, batch))
                 values.append(self._backpropagate(batch_loss))
         return sum(values) / len(values)
+
+    def log_term(self, name: str, value: Tensor) -> None:
+        """Record a term of a batch's loss. The history has the step's mean as `loss_<name>`."""
+        self._loss_terms.setdefault(name, []).append(value.detach())
 
     def update(self, optimizer: Optimizer) -> None:
         """Step an optimizer with its gradients, and then clear all gradients."""

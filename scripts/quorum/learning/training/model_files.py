@@ -18,6 +18,7 @@ from torch.overrides import TorchFunctionMode
 
 from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
+from quorum.config.user_class import UserClass
 from quorum.core.data_kinds import check_model_suits
 from quorum.core.errors import InputError, reading
 from quorum.core.files import atomic_file
@@ -94,14 +95,17 @@ class TrainedModel:
         """Return the trained network on a device, in evaluation mode.
 
         Raises:
-            InputError: If the weights don't fit the network of the settings.
+            InputError: If the weights don't fit the network of the settings, or that is a user's
+                class which the environment variable `QUORUM_CLASSES` doesn't name.
         """
         task = self.create_task()
         try:
             # First check the weights' shapes on the device `meta`, which allocates no memory: the
-            # settings in an untrusted file could describe a huge network.
-            with torch.device("meta"), _LinspaceOnCpu():
-                task.build_network(self.run.seed).load_state_dict(self.weights, assign=True)
+            # settings in an untrusted file could describe a huge network. A user's class may
+            # need values.
+            if not isinstance(self.settings.network, UserClass):
+                with torch.device("meta"), _LinspaceOnCpu():
+                    task.build_network(self.run.seed).load_state_dict(self.weights, assign=True)
             network = task.build_network(self.run.seed, torch.device(device).type)
             network.load_state_dict(self.weights)
         except (ArithmeticError, LookupError, RuntimeError, TypeError, ValueError) as error:

@@ -1,15 +1,17 @@
 """Measure what a run uses, and show its curves in TensorBoard."""
 
+import os
 import platform
 import re
 import subprocess
 import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from resource import RUSAGE_CHILDREN, RUSAGE_SELF, getrusage
 
 import torch
 
+from quorum.core.extensions import user_folders
 from quorum.learning.training.records import GitState, HardwareUsage, HistoryRow
 
 # ASSUME: if git takes longer, for example on a slow disk, the record omits its state (choice).
@@ -17,6 +19,7 @@ _GIT_TIMEOUT_S = 60.0
 # See getrusage(2).
 _MAXRSS_UNIT_BYTES = 1 if sys.platform == "darwin" else 1024
 _MEGABYTE = 10**6
+_MAX_SHOWN = 8
 _NOT_CURVES = ("step", "epoch", "duration_s")
 
 
@@ -42,25 +45,15 @@ def git_state(folder: Path) -> GitState | None:
     # A repository further up is someone else's, and its configuration can make git run commands.
     if not (folder / ".git").exists():
         return None
-    argv = [
-        "git",
-        "-C",
-        str(folder),
-        "status",
-        "--porcelain=v2",
-        "--branch",
-        "--untracked-files=no",
-    ]
-    try:
-        status = subprocess.check_output(
-            argv, stderr=subprocess.DEVNULL, encoding="utf-8", timeout=_GIT_TIMEOUT_S
-        )
-    except (OSError, subprocess.SubprocessError):
-        return None
-    # First `# branch.oid <commit>`, then other headers, then one line per changed file.
-    commit_line, *other_lines = status.splitlines()
-    is_changed = any(not line.startswith("#") for line in other_lines)
-    return GitState(commit=commit_line.split()[-1], is_changed=is_changed)
+    return _git_status(folder, "--untracked-files=no")
+
+
+def extension_states() -> dict[str, GitState | None]:
+    """Return the state of each of the user's extensions, in which new files count as changes."""
+    return {
+        folder.name: _git_status(folder, "--untracked-files=all", "--", ".", ":!*.pyc")
+        for folder in user_folders()
+    }
 
 
 class TensorBoardWriter:
@@ -88,6 +81,23 @@ class TensorBoardWriter:
             if name not in _NOT_CURVES:
                 self._writer.add_scalar(name, value, int(row["step"]))
 
+    def add_batch(self, maps: Sequence[torch.Tensor]) -> None:
+        """Write a picture of maps (batch, channel, z, y, x): a column per crop, a row per channel.
+
+        Of a volume, it shows the middle slice or, if a target follows, the one with most of that.
+        """
+        if self._writer is None or not maps:
+            return
+        shown = [values[:_MAX_SHOWN, :_MAX_SHOWN].float().cpu() for values in maps]
+        crops = torch.cat(shown, dim=1)
+        slices = crops[:, :, crops.shape[2] // 2]
+        if len(maps) > 1:
+            slices = crops[range(len(crops)), :, crops[:, -1].sum((2, 3)).argmax(1)]
+        rows = torch.cat(list(slices), dim=2)
+        rows -= rows.amin((1, 2), keepdim=True)
+        rows /= rows.amax((1, 2), keepdim=True).clamp(min=1e-6)
+        self._writer.add_image("augmented_batch", rows.flatten(0, 1), 1, dataformats="HW")
+
     def close(self) -> None:
         """Write the remaining data, and rename the event files, whose names hold the host name."""
         if self._writer is None:
@@ -97,6 +107,25 @@ class TensorBoardWriter:
             sorted(Path(self._writer.log_dir).glob("events.out.tfevents.*"))
         ):
             path.rename(path.with_name(f"events.out.tfevents.{number}"))
+
+
+def _git_status(folder: Path, *flags: str) -> GitState | None:
+    # Without a monitor, hooks and fetches, a repository around the folder runs no command.
+    git = ["git", "-C", str(folder), "-c", "core.fsmonitor=", "--no-optional-locks"]
+    try:
+        status = subprocess.check_output(
+            [*git, "status", "--porcelain=v2", "--branch", *flags],
+            env=os.environ | {"GIT_ALLOW_PROTOCOL": ""},
+            stderr=subprocess.DEVNULL,
+            encoding="utf-8",
+            timeout=_GIT_TIMEOUT_S,
+        )
+    except (OSError, subprocess.SubprocessError):
+        return None
+    # First `# branch.oid <commit>`, then other headers, then one line per changed file.
+    commit_line, *other_lines = status.splitlines()
+    is_changed = any(not line.startswith("#") for line in other_lines)
+    return GitState(commit=commit_line.split()[-1], is_changed=is_changed)
 
 
 def _processor_name() -> str:

@@ -125,7 +125,7 @@ class GitState(Settings):
     commit: str
     """The checked-out commit."""
     is_changed: bool
-    """Whether tracked files differ from it."""
+    """Whether there are uncommitted changes."""
 
 
 class RunDigests(Settings):
@@ -210,6 +210,10 @@ class RunRecord(Settings):
     """The machine of the last job."""
     git: GitState | None = None
     """The state of the code; empty outside a clone."""
+    extensions: dict[str, GitState | None] = Field(default_factory=dict)
+    """Likewise for each of the user's extensions, by its name."""
+    user_code: dict[str, str] = Field(default_factory=dict)
+    """The text of the user's own modules that the training ran, by their dotted names."""
     made_by: dict[str, JsonValue]
     """The step's `quorum.core.provenance.Provenance`."""
     digests: RunDigests | None = None

@@ -2,15 +2,16 @@
 
 from collections.abc import Sequence
 from dataclasses import replace
+from pathlib import Path
 
 from quorum.config.experiment import Experiment
 from quorum.core import advice
-from quorum.core.code_digest import code_digest, import_closure, script_digest
+from quorum.core.code_digest import code_digest
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_file, sha256_text
 from quorum.core.logs import LOG
-from quorum.core.paths import PACKAGE, WORKFLOW
 from quorum.core.tables import read_table, write_table
+from quorum.core.user_code import read_user_code
 from quorum.learning.training.fit import TrainingData
 from quorum.learning.training.model_files import load_model
 from quorum.learning.training.records import ModelKey, RunDigests, load_record
@@ -45,17 +46,12 @@ def compute_digests(
     plugins = settings.plugin_modules()
     if task.run.encoder:
         plugins += task.run.encoder.code_modules()
-    own_code = [
-        script_digest(path)
-        for path in import_closure(*plugins).values()
-        if not (path.is_relative_to(PACKAGE) or path.is_relative_to(WORKFLOW))
-    ]
     return RunDigests(
         data=store_digest(*stores),
         sources=sha256_text(" ".join(sources)),
         start=sha256_file(find_start(settings)) if settings.start_from.weights else "",
         code=code_digest(*code, *plugins),
-        own_code=sha256_text(" ".join(sorted(own_code))),
+        own_code=read_user_code((*settings.class_paths(), *plugins), Path.cwd()).digest,
         processes=num_processes,
     )
 

@@ -25,7 +25,7 @@ from quorum.inference.scale import WholeImageSizes
 from quorum.learning.planning.fingerprint import spread_out
 from quorum.learning.training.added_inputs import add_clinical, add_positions, fit_clinical
 from quorum.learning.training.fit import TrainingData, TrainingResult
-from quorum.learning.training.monitoring import git_state, hardware_usage
+from quorum.learning.training.monitoring import extension_states, git_state, hardware_usage
 from quorum.learning.training.records import RunDigests, RunRecord
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.task import AnyTask, create_task
@@ -153,6 +153,8 @@ def write_run(
         duration_s=round(duration_s, 1),
         hardware=hardware_usage(uses_gpu=result.statistics.num_gpus > 0),
         git=git_state(PROJECT),
+        extensions=extension_states(),
+        user_code=run.settings.user_code().sources,
         made_by=cast(dict[str, JsonValue], current_provenance()),
         digests=digests,
     )

@@ -123,6 +123,9 @@ class TrainingContext(Protocol):
             InputError: If the loss isn't finite, or has exploded.
         """
 
+    def log_term(self, name: str, value: Tensor) -> None:
+        """Record a term of a batch's loss. The history has the step's mean as `loss_<name>`."""
+
     def update(self, optimizer: Optimizer) -> None:
         """Step an optimizer with its gradients, and then clear all gradients.
 
@@ -243,6 +246,11 @@ class Task(Generic[BatchT, CalibrationT]):
     def make_batch(self, store: Store, spec: BatchSpec) -> BatchT:
         """Return the batch that a spec describes, on the store's device."""
         raise NotImplementedError
+
+    def shown_maps(self, batch: BatchT) -> list[Tensor]:
+        """Return what TensorBoard shows of a batch, each (batch, channel, z, y, x)."""
+        inputs = getattr(batch, "inputs", batch)
+        return [inputs] if isinstance(inputs, Tensor) and inputs.ndim == 5 else []
 
     def loss(self, trainer: TrainingContext, batch: BatchT) -> Tensor:
         """Return the loss of a batch, a scalar. `trainer.predict` runs the network."""

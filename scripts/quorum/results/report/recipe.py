@@ -88,8 +88,14 @@ def describe_start(settings: TrainingConfig) -> str:
 
 def describe_losses(settings: TrainingConfig) -> str:
     """Return the weighted sum of losses, such as `1 × dice + 1 × cross entropy`."""
-    weights = {name.replace("_", " "): weight for name, weight in settings.losses.items() if weight}
-    return " + ".join(f"{weight:g} × {name}" for name, weight in weights.items())
+    terms = []
+    for name, loss in settings.losses.items():
+        details = [
+            f"{key} {value}" for key, value in loss.non_defaults().items() if key != "weight"
+        ]
+        term = f"{loss.weight:g} × {name.replace('_', ' ')}"
+        terms.append(f"{term} ({', '.join(details)})" if details else term)
+    return " + ".join(terms)
 
 
 def describe_selection(settings: TrainingConfig) -> str:

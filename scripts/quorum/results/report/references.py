@@ -22,9 +22,7 @@ def training_keywords(facts: StudyFacts) -> set[str]:
         keywords.add(network.settings.optimizer.name)
         if network not in facts.segmentations:
             continue
-        keywords.update(
-            f"{name} loss" for name, weight in network.settings.losses.items() if weight
-        )
+        keywords.update(f"{name} loss" for name in network.settings.losses)
         for record in network.records:
             # Steps of post-processing are joined by plus signs, such as `component+holes`.
             keywords.update((record.calibration.postprocess or "none").split("+"))

@@ -83,7 +83,7 @@ def _run_row(record: RunRecord) -> Row:
 def _method_columns(settings: TrainingConfig) -> Row:
     if settings.method != "network":
         return {"method": settings.method}
-    losses = [f"{name}:{weight:g}" for name, weight in settings.losses.items() if weight]
+    losses = [f"{name}:{loss.weight:g}" for name, loss in settings.losses.items()]
     return {
         "method": settings.method,
         "network": settings.network.name,

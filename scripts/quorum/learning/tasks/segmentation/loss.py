@@ -1,13 +1,13 @@
 """The segmentation loss: a weighted sum of terms, over the voxels that count."""
 
 from collections.abc import Mapping, Sequence
-from typing import Protocol, runtime_checkable
+from typing import NamedTuple, Protocol, runtime_checkable
 
 import torch
 from torch import Tensor
 from torch.nn import functional
 
-from quorum.config.losses import LOSSES
+from quorum.config.losses import Loss
 from quorum.learning.tasks.segmentation.softmax import ClassLabels, SoftmaxOutput
 
 # MONAI's losses take no mask of voxels. This logit, with a target of 0, adds exactly nothing to the
@@ -25,39 +25,46 @@ class HasCategoricalForm(Protocol):
         """Return the loss of a batch, a float32 scalar."""
 
 
-def supervised_loss(
-    weights: Mapping[str, float],
-    outputs: Tensor | Sequence[Tensor],
-    target: Tensor,
-    counted: Tensor,
-) -> Tensor:
-    """Return `total_loss` of one output or, for deep supervision, its weighted mean over several.
+class BatchLoss(NamedTuple):
+    """A batch's loss and its weighted terms by name, all float32 scalars."""
 
-    The arguments are those of `total_loss`: all tensors are (batch, heads, z, y, x). Of several
-    outputs, the final one comes first, and the others may be coarser.
+    total: Tensor
+    terms: dict[str, Tensor]
+
+
+def supervised_loss(
+    losses: Mapping[str, Loss], outputs: Tensor | Sequence[Tensor], target: Tensor, counted: Tensor
+) -> BatchLoss:
+    """Return the loss of one output or, for deep supervision, its weighted mean over several.
+
+    Args:
+        losses: The terms by name.
+        outputs: Logits (batch, heads, z, y, x). Of several, the final ones come first, and the
+            others may be coarser.
+        target: Of the final logits' shape, from 0 to 1.
+        counted: The same shape; 1 where a voxel is covered and its head has a reader, else 0.
     """
-    losses = [
-        total_loss(weights, logits, _downsample(target, logits), _downsample(counted, logits))
-        for logits in output_levels(outputs)
-    ]
-    return _mean_over_levels(losses)
+    levels = []
+    for logits in output_levels(outputs):
+        maps = _mask_ignored(logits, _downsample(target, logits), _downsample(counted, logits))
+        levels.append({name: loss.weight * loss(*maps) for name, loss in losses.items()})
+    return _combine(levels)
 
 
 def categorical_loss(
-    weights: Mapping[str, float],
+    losses: Mapping[str, Loss],
     outputs: Tensor | Sequence[Tensor],
     labels: ClassLabels,
     progress: float,
-) -> Tensor:
+) -> BatchLoss:
     """Return `supervised_loss` for structures that exclude each other; see `SoftmaxOutput`."""
-    losses = []
+    levels = []
     for logits in output_levels(outputs):
         classes = _downsample(labels.classes, logits)
         shares = _downsample(labels.shares, logits)
         output = SoftmaxOutput(logits, labels._replace(classes=classes, shares=shares), progress)
-        terms = [weight * _term(name, output) for name, weight in weights.items() if weight > 0]
-        losses.append(torch.stack(terms).sum())
-    return _mean_over_levels(losses)
+        levels.append({name: loss.weight * _term(loss, output) for name, loss in losses.items()})
+    return _combine(levels)
 
 
 def output_levels(outputs: Tensor | Sequence[Tensor]) -> list[Tensor]:
@@ -66,30 +73,18 @@ def output_levels(outputs: Tensor | Sequence[Tensor]) -> list[Tensor]:
     return [logits.float() for logits in levels]
 
 
-def total_loss(
-    weights: Mapping[str, float], logits: Tensor, target: Tensor, counted: Tensor
-) -> Tensor:
-    """Return the weighted sum of the loss terms, a float32 scalar.
-
-    Args:
-        weights: The weight of each term, by its name.
-        logits: float32 (batch, heads, z, y, x).
-        target: The same shape, from 0 to 1.
-        counted: The same shape; 1 where a voxel is covered and its head has a reader, else 0.
-    """
+def _mask_ignored(logits: Tensor, target: Tensor, counted: Tensor) -> tuple[Tensor, Tensor, Tensor]:
     is_counted = counted > 0
     logits = torch.where(is_counted, logits, _IGNORED_LOGIT)
-    target = torch.where(is_counted, target, 0.0)
-    terms = []
-    for name, weight in sorted(weights.items()):
-        if weight > 0:
-            loss = LOSSES.get(name)()
-            terms.append(weight * loss(logits, target, counted))
-    return torch.stack(terms).sum()
+    return logits, torch.where(is_counted, target, 0.0), counted
 
 
-def _term(name: str, output: SoftmaxOutput) -> Tensor:
-    loss = LOSSES.get(name)()
+def _combine(levels: Sequence[Mapping[str, Tensor]]) -> BatchLoss:
+    terms = {name: _mean_over_levels([level[name] for level in levels]) for name in levels[0]}
+    return BatchLoss(torch.stack(list(terms.values())).sum(), terms)
+
+
+def _term(loss: Loss, output: SoftmaxOutput) -> Tensor:
     if isinstance(loss, HasCategoricalForm):
         return loss.categorical(output)
     return loss(*output.one_versus_rest())

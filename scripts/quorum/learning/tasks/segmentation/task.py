@@ -1,6 +1,5 @@
 """Learn to segment as the readers did: a nodule around a given point, or whole images."""
 
-import functools
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple, TypeAlias
 
@@ -9,6 +8,7 @@ from torch import Tensor, nn
 
 from quorum.agreement.consensus import reader_indices
 from quorum.chest.rating_scales import RATINGS, TEXTURES
+from quorum.config.losses import Loss
 from quorum.core.errors import InputError, check_name
 from quorum.data.samples.shards import SampleSet
 from quorum.learning.networks import HasSegmentationLoss
@@ -21,7 +21,12 @@ from quorum.learning.tasks.segmentation.calibration import (
     calibrate_whole_images,
 )
 from quorum.learning.tasks.segmentation.hard_shapes import has_hard_shape
-from quorum.learning.tasks.segmentation.loss import categorical_loss, output_levels, supervised_loss
+from quorum.learning.tasks.segmentation.loss import (
+    BatchLoss,
+    categorical_loss,
+    output_levels,
+    supervised_loss,
+)
 from quorum.learning.tasks.segmentation.softmax import ClassLabels, SoftmaxOutput
 from quorum.learning.tasks.segmentation.targets import make_targets, num_heads
 from quorum.learning.tasks.segmentation.training_dice import TrainingDice
@@ -58,10 +63,10 @@ class SegmentationBatch(NamedTuple):
     """As the target: 1 where a voxel is covered and its output has a reader, else 0."""
 
     def loss(
-        self, weights: Mapping[str, float], outputs: Sequence[Tensor], progress: float
-    ) -> Tensor:
+        self, losses: Mapping[str, Loss], outputs: Sequence[Tensor], progress: float
+    ) -> BatchLoss:
         """Return the `supervised_loss` of a network's `output_levels`."""
-        return supervised_loss(weights, outputs, self.target, self.counted)
+        return supervised_loss(losses, outputs, self.target, self.counted)
 
     def dice_counts(self, logits: Tensor) -> Tensor:
         """Return the voxels that masks and targets share, and those of both: (2, output)."""
@@ -81,10 +86,10 @@ class CategoricalBatch(NamedTuple):
     labels: ClassLabels
 
     def loss(
-        self, weights: Mapping[str, float], outputs: Sequence[Tensor], progress: float
-    ) -> Tensor:
+        self, losses: Mapping[str, Loss], outputs: Sequence[Tensor], progress: float
+    ) -> BatchLoss:
         """Return the `categorical_loss` of a network's `output_levels`."""
-        return categorical_loss(weights, outputs, self.labels, progress)
+        return categorical_loss(losses, outputs, self.labels, progress)
 
     def dice_counts(self, logits: Tensor) -> Tensor:
         """Return the voxels that masks and labels share, and those of both: (2, structure)."""
@@ -197,6 +202,14 @@ class SegmentationTask(Task[AnySegmentationBatch, CalibrationT]):
         counted = crops.is_valid[:, None].float() * has_reader
         return SegmentationBatch(crops.inputs, target, counted)
 
+    def shown_maps(self, batch: AnySegmentationBatch) -> list[Tensor]:
+        """Return the crops, and their targets with a shade for each structure."""
+        if isinstance(batch, CategoricalBatch):
+            rows_per_crop = len(batch.labels.classes) // len(batch.inputs)
+            return [batch.inputs, batch.labels.classes[::rows_per_crop, :1]]
+        shades = batch.target.new_ones(batch.target.shape[1], 1, 1, 1).cumsum(0)
+        return [batch.inputs, (batch.target * batch.counted * shades).amax(1, keepdim=True)]
+
     def loss(self, trainer: TrainingContext, batch: AnySegmentationBatch) -> Tensor:
         """Return the weighted sum of `settings.losses`.
 
@@ -207,14 +220,19 @@ class SegmentationTask(Task[AnySegmentationBatch, CalibrationT]):
             outputs = output_levels(trainer.predict(batch.inputs))
             if self._training_dice.is_due(step):
                 self._training_dice.add(step, batch.dice_counts(outputs[0].detach()))
-            return batch.loss(self.settings.losses, outputs, step / self.settings.max_steps)
+            loss = batch.loss(self.settings.losses, outputs, step / self.settings.max_steps)
+            return _log_terms(trainer, loss)
         if isinstance(batch, CategoricalBatch):
             raise InputError(
                 f"{self.settings.network.name} has a loss of its own, which takes no softmax",
                 "structures that are predicted independently",
                 "set train_model.activation to sigmoid",
             )
-        criterion = functools.partial(supervised_loss, self.settings.losses)
+
+        def criterion(logits: Tensor, target: Tensor, counted: Tensor) -> Tensor:
+            loss = supervised_loss(self.settings.losses, logits, target, counted)
+            return _log_terms(trainer, loss)
+
         # This bypasses `trainer.predict`, which otherwise sets the precision and memory format.
         with trainer.speed.autocast():
             inputs = batch.inputs.contiguous(memory_format=trainer.speed.memory_format())
@@ -332,3 +350,9 @@ def create(run: RunSpec, config: SegmentationConfig) -> AnyTask:
     if run.structures:
         return WholeImageTask(run)
     return NoduleTask(run, config)
+
+
+def _log_terms(trainer: TrainingContext, loss: BatchLoss) -> Tensor:
+    for name, term in loss.terms.items():
+        trainer.log_term(name, term)
+    return loss.total

@@ -127,5 +127,5 @@ def _central_losses(
         start = (samples.size_vox[index] - settings.train_crop_vox) // 2
         batch = task.make_batch(store, fixed_spec([0], start))  # row 0, the store's only sample
         loss = batch.loss(settings.losses, output_levels(predict(batch.inputs)), progress=1)
-        losses.append(float(loss))
+        losses.append(float(loss.total))
     return np.array(losses)

@@ -2,6 +2,8 @@
 
 from typing import TYPE_CHECKING
 
+from pydantic import Field, NonNegativeFloat
+
 from quorum.config.losses import LOSSES, Loss
 from quorum.learning.tasks.segmentation.losses._reduction import mean_over_voxels
 
@@ -10,10 +12,6 @@ if TYPE_CHECKING:
 
     from quorum.learning.tasks.segmentation.softmax import SoftmaxOutput
 
-# ASSUME: at first, a voxel's weight is its class's size to this negative power. The weights are
-# equal after this share of the training, so that they don't enlarge the masks (tuned on BTCV).
-_BALANCING_EXPONENT = 0.6
-_BALANCED_SHARE = 0.7
 # Keeps a few voxels at a crop's edge from outweighing the rest.
 _ADDED_VOXELS = 100
 _MIN_LIKELIHOOD = 1e-20
@@ -24,6 +22,13 @@ class CrossEntropyLoss(Loss):
     """The cross-entropy of the counted voxels: categorical after a softmax, and else binary."""
 
     source = "Ronneberger 2015, U-Net (arXiv 1505.04597)"
+
+    # ASSUME: after a softmax, small structures count more at first. Later, all voxels count alike,
+    # so that the masks aren't enlarged (tuned on BTCV).
+    balancing_exponent: NonNegativeFloat = 0.6
+    """After a softmax, a voxel's first weight is its class's size to this negative power."""
+    balanced_share: float = Field(default=0.7, gt=0, le=1)
+    """The share of the training after which these weights are equal."""
 
     def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":
         """Return the mean over the counted voxels; all tensors are (batch, head, z, y, x)."""
@@ -38,6 +43,6 @@ class CrossEntropyLoss(Loss):
         sizes_vox = output.sum_by_class(shares).sum(0)
         log_likelihoods = (output.likelihoods + _MIN_LIKELIHOOD).log()
         losses = -output.sum_by_class(shares * log_likelihoods).sum(0)
-        exponent = _BALANCING_EXPONENT * max(1 - output.progress / _BALANCED_SHARE, 0)
+        exponent = self.balancing_exponent * max(1 - output.progress / self.balanced_share, 0)
         weights = (sizes_vox + _ADDED_VOXELS).pow(-exponent)
         return losses.dot(weights) / sizes_vox.dot(weights).clamp(min=1e-6)

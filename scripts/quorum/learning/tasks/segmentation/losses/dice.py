@@ -2,6 +2,8 @@
 
 from typing import TYPE_CHECKING
 
+from pydantic import PositiveFloat
+
 from quorum.config.losses import LOSSES, Loss
 from quorum.learning.tasks.segmentation.losses._reduction import mean_over_heads
 
@@ -22,9 +24,12 @@ class DiceLoss(Loss):
 
     source = "Milletari 2016, V-Net (arXiv 1606.04797), equation in section 3"
 
+    smoothing: PositiveFloat = SMOOTHING
+    """What is added to the numerator and the denominator."""
+
     def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":
         """Return the mean over samples and heads; all tensors are (batch, head, z, y, x)."""
-        # `total_loss` has already set the voxels that don't count to background in both tensors.
+        # The voxels that don't count are already background in both tensors.
         probability = logits.sigmoid().flatten(2)
         target = target.flatten(2)
         overlap = (probability * target).sum(2)
@@ -41,5 +46,5 @@ class DiceLoss(Loss):
 
     def _from_sums(self, overlap: "Tensor", total: "Tensor", num_counted: "Tensor") -> "Tensor":
         """All arguments are (batch, head)."""
-        dice = (2 * overlap + SMOOTHING) / (total + SMOOTHING)
+        dice = (2 * overlap + self.smoothing) / (total + self.smoothing)
         return mean_over_heads(1 - dice, num_counted[..., None])

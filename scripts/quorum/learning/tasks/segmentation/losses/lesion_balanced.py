@@ -3,6 +3,7 @@
 from typing import TYPE_CHECKING
 
 import numpy as np
+from pydantic import NonNegativeFloat, PositiveInt
 
 from quorum.config.losses import LOSSES, Loss
 from quorum.core.arrays import BoolArray, FloatArray
@@ -12,14 +13,7 @@ from quorum.learning.tasks.segmentation.losses.dice import SMOOTHING
 if TYPE_CHECKING:
     from torch import Tensor
 
-# ASSUME: a voxel in a lesion of this size weighs as much as one of the background. Its weight falls
-# with this power of the lesion's size, within these limits (tried on pasted metastases).
-_NEUTRAL_VOX = 100
-_EXPONENT = 0.75
 _WEIGHT_LIMITS = (0.1, 3.0)
-# ASSUME: nearly all voxels are easy background, so the mean cross-entropy needs this factor to
-# matter beside the Dice (likewise).
-_CROSS_ENTROPY_FACTOR = 10
 
 
 @LOSSES.register
@@ -31,12 +25,20 @@ class LesionBalancedLoss(Loss):
 
     source = "after the inverse weighting of Shirokikh 2020 (arXiv 2007.10033)"
 
+    # ASSUME: these weights of lesions and of the cross-entropy (tried on pasted metastases).
+    neutral_vox: PositiveInt = 100
+    """The size of a lesion whose voxels weigh as much as the background's [voxels]."""
+    exponent: NonNegativeFloat = 0.75
+    """A voxel's weight falls with this power of its lesion's size, from 3 to 0.1."""
+    cross_entropy_factor: NonNegativeFloat = 10.0
+    """The cross-entropy's weight beside the Dice loss. Most voxels are easy background."""
+
     def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":
         """Return the loss of the batch; all tensors are (batch, head, z, y, x)."""
         from torch.nn.functional import binary_cross_entropy_with_logits
 
         masks = (target > 0).flatten(0, 1).cpu().numpy()
-        weights = target.new_tensor(np.stack(list(map(_voxel_weights, masks)))).view_as(target)
+        weights = target.new_tensor(np.stack(list(map(self._voxel_weights, masks)))).view_as(target)
         losses = binary_cross_entropy_with_logits(logits, target, weights, reduction="none")
 
         probability = logits.sigmoid()
@@ -44,14 +46,15 @@ class LesionBalancedLoss(Loss):
         overlap = (weights * probability * target).sum(all_but_heads)
         total = (weights * (probability**2 + target**2)).sum(all_but_heads)
         dice = (2 * overlap + SMOOTHING) / (total + SMOOTHING)
-        return _CROSS_ENTROPY_FACTOR * mean_over_voxels(losses, counted) + (1 - dice).mean()
+        return self.cross_entropy_factor * mean_over_voxels(losses, counted) + (1 - dice).mean()
 
+    def _voxel_weights(self, mask: BoolArray) -> FloatArray:
+        from quorum.images.lesions import label_components
 
-def _voxel_weights(mask: BoolArray) -> FloatArray:
-    from quorum.images.lesions import label_components
-
-    components = label_components(mask)
-    sizes_vox = np.bincount(components.ravel()).clip(min=1)
-    weights: FloatArray = np.clip((_NEUTRAL_VOX / sizes_vox) ** _EXPONENT, *_WEIGHT_LIMITS)
-    weights[0] = 1
-    return weights[components]
+        components = label_components(mask)
+        sizes_vox = np.bincount(components.ravel()).clip(min=1)
+        weights: FloatArray = ((self.neutral_vox / sizes_vox) ** self.exponent).clip(
+            *_WEIGHT_LIMITS
+        )
+        weights[0] = 1
+        return weights[components]

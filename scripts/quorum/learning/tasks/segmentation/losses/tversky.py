@@ -2,15 +2,13 @@
 
 from typing import TYPE_CHECKING
 
+from pydantic import NonNegativeFloat
+
 from quorum.config.losses import LOSSES, Loss
 from quorum.learning.tasks.segmentation.losses._reduction import mean_over_heads
 
 if TYPE_CHECKING:
     from torch import Tensor
-
-# The weights with which the paper did best.
-_FALSE_POSITIVE_WEIGHT = 0.3
-_FALSE_NEGATIVE_WEIGHT = 0.7
 
 
 @LOSSES.register
@@ -19,14 +17,19 @@ class TverskyLoss(Loss):
 
     source = "Salehi 2017, Tversky loss function for image segmentation (arXiv 1706.05721)"
 
+    alpha: NonNegativeFloat = 0.3
+    """The weight of false positives. The paper did best with these defaults."""
+    beta: NonNegativeFloat = 0.7
+    """The weight of false negatives."""
+
     def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":
         """Return the mean over samples and heads; all tensors are (batch, head, z, y, x)."""
         from monai.losses import tversky
 
         loss = tversky.TverskyLoss(
             sigmoid=True,
-            alpha=_FALSE_POSITIVE_WEIGHT,
-            beta=_FALSE_NEGATIVE_WEIGHT,
+            alpha=self.alpha,
+            beta=self.beta,
             reduction="none",
         )
         return mean_over_heads(loss(logits, target), counted)

@@ -1,0 +1,153 @@
+"""A user's own Python modules: finding them without running them, and importing the allowed ones.
+
+Plans, records and models name classes too, and they may come from anyone. So a class is only
+imported once the user's configuration or command has allowed it.
+"""
+
+import functools
+import importlib.util
+import itertools
+import os
+import sys
+from collections.abc import Iterable
+from dataclasses import dataclass
+from importlib.machinery import ModuleSpec, PathFinder
+from pathlib import Path
+from typing import NamedTuple
+
+from quorum.core.code_digest import imported_names, script_digest
+from quorum.core.errors import InputError
+from quorum.core.files import sha256_text
+from quorum.core.paths import PACKAGE, WORKFLOW
+
+CLASSES_VARIABLE = "QUORUM_CLASSES"
+"""Lists the allowed classes, separated by commas. Jobs and their processes inherit it."""
+
+_LIBRARY_FOLDERS = {"site-packages", "dist-packages"}
+
+
+class UserCode(NamedTuple):
+    """Modules that are neither Quorum's nor an installed library's."""
+
+    sources: dict[str, str]
+    """Their text, by their dotted names."""
+    digest: str
+    """It ignores comments and layout, and is empty if there is no module."""
+
+
+def allow_classes(class_paths: Iterable[str]) -> None:
+    """Let this process and its children import classes that the user has named."""
+    if added := set(class_paths):
+        os.environ[CLASSES_VARIABLE] = ",".join(sorted(_allowed_classes() | added))
+
+
+def import_class(class_path: str) -> object:
+    """Return what a dotted name stands for. Its module is installed, or in the working directory.
+
+    Raises:
+        InputError: If it isn't allowed, or can't be found.
+    """
+    if class_path not in _allowed_classes():
+        raise InputError(
+            f"the class {class_path} is needed, but importing it runs its code",
+            "that your own experiment or command names it",
+            f"name it if you trust it: --class-path {class_path} for predict, evaluate and export "
+            f"onnx, and otherwise the environment variable {CLASSES_VARIABLE}={class_path}",
+        )
+    module, _, name = class_path.rpartition(".")
+    finder = _LocalFinder(_find_modules([module], Path.cwd()))
+    if finder not in sys.meta_path:
+        sys.meta_path.insert(0, finder)
+    try:
+        return getattr(importlib.import_module(module), name)
+    except (ImportError, AttributeError) as error:
+        raise InputError(
+            f"the class {class_path} can't be imported ({error})",
+            f"a class of a module that is installed, or is in {Path.cwd()}",
+            "correct class_path, or install what is missing",
+        ) from error
+
+
+@functools.cache
+def read_user_code(modules: tuple[str, ...], folder: Path) -> UserCode:
+    """Return the user's code among some modules and all that these import. None of it is run.
+
+    A process reads it only once, so an edit during a training isn't credited to that training.
+
+    Args:
+        modules: Dotted names.
+        folder: The working directory.
+
+    Raises:
+        InputError: If a file isn't valid Python.
+    """
+    specs = sorted(_find_modules(modules, folder).items())
+    files = {name: path for name, spec in specs if (path := _source_file(spec))}
+    digests = " ".join(f"{name}:{script_digest(path)}" for name, path in files.items())
+    sources = {
+        name: importlib.util.decode_source(path.read_bytes()) for name, path in files.items()
+    }
+    return UserCode(sources, sha256_text(digests)[:16] if files else "")
+
+
+@dataclass
+class _LocalFinder:
+    """Lets Python import only these modules from the working directory.
+
+    With that directory on `sys.path`, a library's optional imports would find any file in it.
+    """
+
+    specs: dict[str, ModuleSpec]
+
+    def find_spec(self, name: str, path: object, target: object = None) -> ModuleSpec | None:
+        # A package finds its own modules.
+        return None if "." in name else self.specs.get(name)
+
+
+def _allowed_classes() -> set[str]:
+    return set(os.environ.get(CLASSES_VARIABLE, "").replace(",", " ").split())
+
+
+def _find_modules(modules: Iterable[str], folder: Path) -> dict[str, ModuleSpec]:
+    """Return the user's modules among these, their packages, and all that they import."""
+    specs: dict[str, ModuleSpec] = {}
+    pending = list(modules)
+    while pending:
+        package = None
+        # Of a.b.c, Python imports a, a.b, and a.b.c if that is a module.
+        for name in itertools.accumulate(pending.pop().split("."), "{}.{}".format):
+            spec = _find_in(package, name) if package else _find_top_level(name, folder)
+            if spec is None:
+                break
+            if name not in specs and (path := _source_file(spec)):
+                pending += imported_names(name, path)
+            package = specs[name] = spec
+    return specs
+
+
+def _find_in(package: ModuleSpec, name: str) -> ModuleSpec | None:
+    folders = list(package.submodule_search_locations or ())
+    return PathFinder.find_spec(name.rpartition(".")[2], folders)
+
+
+def _find_top_level(name: str, folder: Path) -> ModuleSpec | None:
+    """Return a module if it is the user's. A file in the folder never shadows an installed one."""
+    if name in sys.stdlib_module_names or name == "__main__":
+        return None
+    spec = importlib.util.find_spec(name)
+    if spec and spec.origin:
+        path = Path(spec.origin).resolve()
+        is_ours = path.is_relative_to(PACKAGE) or path.is_relative_to(WORKFLOW)
+        return None if is_ours or _is_in_library(spec.origin) else spec
+    # Any folder on `sys.path` passes for a namespace package, such as an extension's `config`.
+    if spec and any(map(_is_in_library, spec.submodule_search_locations or ())):
+        return None
+    return PathFinder.find_spec(name, [str(folder)]) or spec
+
+
+def _is_in_library(path: str) -> bool:
+    return not _LIBRARY_FOLDERS.isdisjoint(Path(path).parts)
+
+
+def _source_file(spec: ModuleSpec) -> Path | None:
+    return Path(spec.origin) if spec.origin and spec.origin.endswith(".py") else None
