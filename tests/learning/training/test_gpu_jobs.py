@@ -13,6 +13,7 @@ import pytest
 import torch
 import yaml
 from model_factory import history_of, tiny_experiment
+from network_factory import BUNDLED_NETWORKS
 from scored_runs import explain, predicting_positive, train_classifier
 from simulated_gpu import simulated_gpu
 from task_runs import EXPERIMENTS, SHORT, make_runs, train_resume_score
