@@ -3,7 +3,16 @@
 import numpy as np
 import openpyxl
 import pytest
-from labelled_folders import LABELS, ct, describe, photo, save, save_labelled, save_pairs
+from labelled_folders import (
+    LABELS,
+    ct,
+    describe,
+    follow_advice,
+    photo,
+    save,
+    save_labelled,
+    save_pairs,
+)
 from sample_steps import make_single_shard
 
 from quorum.core.errors import InputError
@@ -131,6 +140,8 @@ def test_a_row_per_patient(tmp_path, path, patients):
             save(tmp_path / path.format(patient=patient, view=view), photo(3 * number + view))
     rows = [f"{patient},{name},50" for patient, name in class_of.items()]
     (tmp_path / "labels.csv").write_text("\n".join(["Patient ID,Diagnosis,Age", *rows]))
+    if patients[0] not in ("P01", "ann"):
+        follow_advice(tmp_path, "which row")
     cases = describe(tmp_path).cases
     assert len(cases) == 9
     for patient, name in class_of.items():
@@ -179,6 +190,7 @@ def test_a_workbook_with_notes_a_title_and_lost_zeros(tmp_path):
     workbook.save(tmp_path / "labels.xlsx")
     for number in (7, 8, 9):
         save(tmp_path / f"images/00{number}.png", photo(number))
+    follow_advice(tmp_path, "which row")
     cases = describe_folder(tmp_path).cases
     assert {case.name: case.category for case in cases} == {"007": "1", "008": "0"}
 

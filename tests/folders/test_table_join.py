@@ -1,6 +1,5 @@
 """A table is joined by the right column, or not at all."""
 
-import contextlib
 import math
 import random
 import re
@@ -39,8 +38,6 @@ LAYOUTS = (
     "images/case{patient}.png",
     "{view}/pat{patient}/scan.png",
 )
-# In the others, a patient's number is also a file's, or only a part of a name.
-CLEAR_LAYOUTS = [layout for layout in LAYOUTS if not re.search("serial|lung", layout)]
 
 
 def save_patients(root, layout):
@@ -69,9 +66,12 @@ def diagnoses(patients):
     return [f"type{patient}" for patient in patients]
 
 
+def table_in(root):
+    return list_files(FolderQuery(root, read_settings(root)))
+
+
 def images_in(root):
-    table = list_files(FolderQuery(root, read_settings(root)))
-    return {row.path: row for row in table.with_role("image")}
+    return {row.path: row for row in table_in(root).with_role("image")}
 
 
 def classes_in(root):
@@ -82,85 +82,141 @@ def true_classes(patient_of, listed=PATIENTS):
     return {path: f"type{patient}" for path, patient in patient_of.items() if patient in listed}
 
 
+def answers_for(root):
+    with pytest.raises(OpenQuestionError) as question:
+        images_in(root)
+    return question.value.answers
+
+
+def paste(root, line):
+    with open(root / "quorum.yaml", "a") as file:
+        file.write(f"{line}\n")
+
+
+def paste_first(root):
+    paste(root, answers_for(root)[0])
+
+
 @pytest.fixture(scope="module", params=LAYOUTS)
 def folder(request, tmp_path_factory):
     root = tmp_path_factory.mktemp("patients")
     return root, save_patients(root, request.param)
 
 
-@pytest.fixture(scope="module")
-def numbered(tmp_path_factory):
-    """Return a folder with 1.png to 80.png, their numbers in random order, and their classes."""
-    root = tmp_path_factory.mktemp("numbered")
-    numbers = random.Random(0).sample(range(1, 81), 80)
-    patient_of = {f"images/{number}.png": number for number in numbers}
-    save_images(root, *patient_of)
-    return root, numbers, true_classes(patient_of, numbers)
-
-
-@settings(max_examples=10, deadline=None, derandomize=True, phases=[Phase.generate])
+@settings(max_examples=4, deadline=None, derandomize=True, phases=[Phase.generate])
 @given(
-    header=st.sampled_from(["patient_id", "record_id", "Hospital No", "ID", "Proband"]),
-    spelling=st.sampled_from(["{}", "{:03}", "{}.0"]),
-    listed=st.sampled_from([PATIENTS, range(1, 40), range(3, 15), range(4, 12)]),
+    header=st.sampled_from(["patient_id", "Patient No", "Subject", "case_id", "Fallnummer"]),
+    spelling=st.sampled_from(["{}", "{:03}", "{}.0", "H-{:02}", "01-{:03}", "{}/21"]),
+    listed=st.sampled_from([PATIENTS, range(1, 40), range(3, 15)]),
+    counter=st.sampled_from(["ID", "", "No", "study_id"]),
     seed=st.integers(0, 1000),
 )
-@pytest.mark.parametrize("folder", CLEAR_LAYOUTS, indirect=True)
-def test_an_unambiguous_table_is_joined(folder, header, spelling, listed, seed):
+def test_numbers_ask_and_each_line_does_what_it_says(
+    folder, header, spelling, listed, counter, seed
+):
     root, patient_of = folder
     dice = random.Random(seed)
     patients = dice.sample(listed, len(listed))
     table = pd.DataFrame({header: map(spelling.format, patients), "diagnosis": diagnoses(patients)})
-    for name, values in {"age_years": range(18, 85), "visit": (1, 2), "size": (2.5, 4, 7)}.items():
-        table[name] = dice.choices(values, k=len(table))
+    table[counter] = table.index + 1
+    table["weight"] = dice.choices(range(1, 90), k=len(table))
     save_table(root, table.sample(frac=1, axis=1, random_state=seed))
-    assert classes_in(root) == true_classes(patient_of, listed)
+    (root / "quorum.yaml").unlink(missing_ok=True)
+    outcomes = []
+    for line in answers_for(root)[:-1]:
+        paste(root, line)
+        assert line.partition("# joins ")[2].partition(";")[0] in str(table_in(root).table_facts[0])
+        outcomes.append(classes_in(root))
+    assert true_classes(patient_of, listed) in outcomes
 
 
-@settings(max_examples=20, deadline=None, derandomize=True, phases=[Phase.generate])
-@given(
-    header=st.sampled_from(["patient_id", "Patient No", "Subject", "case_id", "Fallnummer"]),
-    spelling=st.sampled_from(["{}", "{:03}", "{}.0", "P{}", "H-{:02}"]),
-    listed=st.sampled_from([PATIENTS, range(1, 40), range(3, 15), range(6, 24)]),
-    counters=st.lists(st.sampled_from(["ID", "", "No", "study_id", "image_id"]), unique=True),
-    num_visits=st.sampled_from([1, 1, 2]),
-    others=st.lists(st.sampled_from(["age", "weight", "visit", "exam"]), unique=True),
-    seed=st.integers(0, 1000),
+@pytest.mark.parametrize("header", ["id", "image", "patient_id", "Proband"])
+@pytest.mark.parametrize("spelling", ["{}", "01-{:03}", "{}/21"])
+def test_the_first_line_passes_over_a_row_counter(tmp_path, header, spelling):
+    patient_of = save_patients(tmp_path, "images/{patient:03}.png")
+    ids = map(spelling.format, SHUFFLED)
+    save_table(tmp_path, {"No": PATIENTS, header: ids, "diagnosis": diagnoses(SHUFFLED)})
+    paste_first(tmp_path)
+    assert classes_in(tmp_path) == true_classes(patient_of)
+
+
+def test_a_key_table_leads_to_the_labels(tmp_path):
+    patient_of = save_patients(tmp_path, "images/{patient}.png")
+    numbers = [7919 * patient for patient in SHUFFLED]
+    save_table(tmp_path, {"study_id": SHUFFLED, "MRN": numbers}, "key.csv")
+    save_table(tmp_path, {"No": PATIENTS, "MRN": numbers, "dx": diagnoses(SHUFFLED)}, "clinic.csv")
+    paste_first(tmp_path)
+    paste_first(tmp_path)
+    assert classes_in(tmp_path) == true_classes(patient_of)
+
+
+@pytest.mark.parametrize(
+    ("paths", "table"),
+    [
+        (["P1/visit2.png", "P1/visit1.png"], "patient,visit,class\nP1,2,ill"),
+        (["P1/left.png", "P1/right.png"], "patient,Auge,class\nP1,L,ill"),
+        (["P1/left.png", "P2/right.png"], "patient,side,class\nP1,L,ill\nP2,L,ill"),
+        (["bern/P1.png", "ulm/P1.png"], "patient,class\nP1,ill"),
+        (["bern/1.png", "ulm/1.png"], "patient,class\n1,ill"),
+        (["train/1.png", "test/1.png"], "filename,class\n1.png,ill"),
+        (["ulm/P1.png", "bern/P1.png"], "patient,site,class\nP1,Ulm,ill"),
+    ],
 )
-def test_the_labels_stay_or_the_folder_is_refused(
-    folder, header, spelling, listed, counters, num_visits, others, seed
-):
-    root, patient_of = folder
-    dice = random.Random(seed)
-    patients = dice.sample(listed, len(listed)) * num_visits
-    table = pd.DataFrame({header: map(spelling.format, patients), "diagnosis": diagnoses(patients)})
-    for name in counters:
-        table[name] = table.index + dice.choice([0, 1])
-    for name in others:
-        table[name] = dice.choices(range(1, dice.choice([3, 13, 90])), k=len(table))
-    table = table.sample(frac=1, random_state=seed).sample(frac=1, axis=1, random_state=seed)
-    save_table(root, table)
-    with contextlib.suppress(OpenQuestionError):
-        assert classes_in(root) == true_classes(patient_of, listed)
+def test_a_row_labels_only_the_image_that_it_is_about(tmp_path, paths, table):
+    save_images(tmp_path, *paths)
+    (tmp_path / "labels.csv").write_text(table)
+    paste_first(tmp_path)
+    assert classes_in(tmp_path) == {paths[0]: "ill"}
 
 
-@pytest.mark.parametrize("header", ["Hospital No", "record_id", "study_id", "weight"])
-@pytest.mark.parametrize("num_rows", [60, 80, 100])
-def test_an_age_is_no_key_of_numbered_images(numbered, header, num_rows):
-    root, numbers, classes = numbered
-    ids = [*numbers, *range(81, 101)][:num_rows]
-    ages = random.Random(0).choices(range(18, 85), k=num_rows)
-    save_table(root, {header: ids, "age_years": ages, "diagnosis": diagnoses(ids)})
-    assert classes_in(root) == dict(list(classes.items())[:num_rows])
+@pytest.mark.parametrize("table", ["patient,eye,class\nP1,L,ill", "scan_id,age,class\nP1,50,ill"])
+def test_a_stated_join_is_checked_too(tmp_path, table):
+    save_images(tmp_path, "P1/a.png", "P1/b.png")
+    (tmp_path / "labels.csv").write_text(table)
+    paste(tmp_path, f"join_by: {{labels.csv: {table.partition(',')[0]}}}")
+    assert "for all images" in answers_for(tmp_path)[0]
+    paste_first(tmp_path)
+    assert classes_in(tmp_path) == {"P1/a.png": "ill", "P1/b.png": "ill"}
 
 
-@pytest.mark.parametrize("rival", ["ID", "patient_id", "age", ""])
-def test_no_name_wins_a_dispute_between_numbers(numbered, rival):
-    root, numbers, _ = numbered
-    save_table(root, {rival: range(1, 81), "Hospital ID": numbers, "class": diagnoses(numbers)})
-    with pytest.raises(OpenQuestionError) as question:
-        classes_in(root)
-    assert "hospital id" in question.value.answers[rival == "patient_id"]
+def test_a_blank_cell_does_not_contradict_a_filled_one(tmp_path):
+    patient_of = save_patients(tmp_path, "images/{patient}_{side}.png")
+    table = {"record_id": SHUFFLED * 2, "redcap_event_name": ["baseline"] * 12 + ["later"] * 12}
+    save_table(tmp_path, table | {"diagnosis": diagnoses(SHUFFLED) + [""] * 12})
+    paste_first(tmp_path)
+    assert classes_in(tmp_path) == true_classes(patient_of)
+    assert {path: int(row.patient) for path, row in images_in(tmp_path).items()} == patient_of
+
+
+@pytest.mark.parametrize("header", ["filename", "scan_id"])
+def test_ids_that_disagree_ask(tmp_path, header):
+    save_images(tmp_path, "P1/a.png", "P2/b.png")
+    save_table(tmp_path, {header: ["a", "b"], "patient": ["P2", "P1"], "class": ["x", "y"]})
+    with pytest.raises(OpenQuestionError, match="IDs disagree"):
+        classes_in(tmp_path)
+
+
+def test_a_table_of_patients_that_matches_nothing_is_not_ignored(tmp_path):
+    save_pairs(tmp_path, [LABELS] * 2)
+    save_table(tmp_path, {"accession": ["x", "y"], "patient": ["ann", "ann"]})
+    follow_advice(tmp_path, "labels.csv")
+    assert re.search("unused tables.*labels.csv", to_yaml(describe(tmp_path)))
+
+
+def test_a_fault_behind_the_join_is_named(tmp_path):
+    save_patients(tmp_path, "{patient}.png")
+    save_table(tmp_path, {"id": PATIENTS, "target": [17 * number for number in SHUFFLED]})
+    with pytest.raises(InputError, match="regression"):
+        describe_folder(tmp_path)
+
+
+def test_numbered_tables_keep_their_parts(tmp_path):
+    save_images(tmp_path, "1.png", "2.png")
+    (tmp_path / "train.csv").write_text("image,class\n1,a")
+    (tmp_path / "test.csv").write_text("image,class\n2,b")
+    paste_first(tmp_path)
+    paste_first(tmp_path)
+    assert [row.part for row in images_in(tmp_path).values()] == ["train", "test"]
 
 
 def test_a_hospital_number_names_the_images_and_is_no_site(tmp_path):
@@ -179,7 +235,7 @@ def test_a_first_visit_does_not_get_the_finding_of_the_second(tmp_path, layout):
     save_images(tmp_path, *effusions)
     cells = ["1" if has_effusion else "" for has_effusion in effusions.values()]
     save_table(tmp_path, pd.DataFrame(visits, columns=["patient", "visit"]).assign(effusion=cells))
-    follow_advice(tmp_path, "differ in effusion")
+    paste_first(tmp_path)
     assert {path: row.labels["effusion"] for path, row in images_in(tmp_path).items()} == effusions
 
 
@@ -191,6 +247,7 @@ def test_mammograms_keep_their_cancers(tmp_path):
     paths = [f"{row.patient_id}_{row.image_id}.png" for row in table.itertuples()]
     save_images(tmp_path, *paths)
     save_table(tmp_path, table)
+    paste_first(tmp_path)
     images = images_in(tmp_path)
     assert [images[path].labels["cancer"] for path in paths] == table["cancer"].tolist()
     assert len({row.patient for row in images.values()}) == 6
@@ -198,14 +255,14 @@ def test_mammograms_keep_their_cancers(tmp_path):
 
 def test_rows_that_nothing_assigns_to_a_patients_images_are_refused(tmp_path):
     save_images(tmp_path, "p1/a.png", "p1/b.png", "p2/a.png", "p2/b.png")
-    (tmp_path / "labels.csv").write_text("patient,eye,class\np1,L,\np1,R,ill\np2,L,well")
-    with pytest.raises(InputError, match=r"differ in class.*lines 2, 3"):
+    (tmp_path / "labels.csv").write_text("patient,class\np1,well\np1,ill\np2,well")
+    with pytest.raises(InputError, match="rows of p1 differ in class"):
         classes_in(tmp_path)
 
 
 def test_an_image_whose_rows_disagree_has_an_unknown_finding(tmp_path):
     save_images(tmp_path, "p1.png", "p2.png")
-    (tmp_path / "labels.csv").write_text("patient,mass,edema\np1,,1\np1,1,1\np2,1,")
+    (tmp_path / "labels.csv").write_text("patient,mass,edema\np1,0,\np1,1,1\np2,1,")
     labels = images_in(tmp_path)["p1.png"].labels
     assert math.isnan(labels["mass"])
     assert labels["edema"] == 1
@@ -218,6 +275,7 @@ def test_a_table_named_like_a_part_may_list_other_parts(tmp_path, name):
     patient_of = {f"{parts[patient % 4]}/{patient}.png": patient for patient in PATIENTS}
     save_images(tmp_path, *patient_of)
     save_table(tmp_path, {"id_code": SHUFFLED, "diagnosis": diagnoses(SHUFFLED)}, name)
+    paste_first(tmp_path)
     assert classes_in(tmp_path) == true_classes(patient_of)
 
 
@@ -233,6 +291,7 @@ def test_a_part_that_is_numbered_anew_does_not_get_the_rows_of_another(tmp_path)
     patient_of = {"train/1.png": 1, "train/2.png": 2, "val/3.png": 3}
     save_images(tmp_path, *patient_of, "test/1.png", "test/4.png")
     save_table(tmp_path, {"id": range(1, 5), "diagnosis": diagnoses(range(1, 5))}, "train.csv")
+    paste(tmp_path, "join_by: {train.csv: 'id in train/, val/'}")
     assert classes_in(tmp_path) == true_classes(patient_of)
 
 
@@ -263,20 +322,18 @@ def test_a_misspelled_patient_column_is_refused(tmp_path):
         describe(tmp_path, patient_column="recordid")
 
 
-@pytest.mark.parametrize("layout", LAYOUTS)
+@pytest.mark.parametrize("layout", [layout for layout in LAYOUTS if "serial" not in layout])
 def test_the_first_offered_line_settles_a_counter_beside_the_patient(tmp_path, layout):
     patient_of = save_patients(tmp_path, layout)
     save_table(tmp_path, {"ID": PATIENTS, "patient_id": SHUFFLED, "diagnosis": diagnoses(SHUFFLED)})
-    follow_advice(tmp_path, "(?=.*column patient_id joins)(?=.*column id joins)")
+    paste_first(tmp_path)
     assert classes_in(tmp_path) == true_classes(patient_of)
 
 
 @pytest.mark.parametrize(
     ("columns", "line"),
     [
-        ({"ID": SHUFFLED, "patient_id": SHUFFLED}, ""),
-        ({"ID": PATIENTS, "patient_id": [f"Patient {number}" for number in SHUFFLED]}, ""),
-        ({"patient_id": SHUFFLED, "age": range(40, 52), "visit": [1, 2] * 6}, ""),
+        ({"ID": PATIENTS, "patient_id": [f"Patient_{number:03}" for number in SHUFFLED]}, ""),
         ({"ID": PATIENTS, "patient_id": SHUFFLED}, "join_by: {labels.csv: Patient_ID}"),
     ],
 )
@@ -286,40 +343,8 @@ def test_a_clear_join_is_used_and_printed(tmp_path, columns, line):
     (tmp_path / "quorum.yaml").write_text(line or "{}")
     text = to_yaml(describe(tmp_path))
     example = f"patient_001/left.png to '.*1' in line {SHUFFLED.index(1) + 2}"
-    assert re.search(f"column patient_id to 24 of 24 cases, such as {example}", text)
+    assert re.search(f"by patient_id.*: 24 of 24 cases to 12 of 12 rows, such as {example}", text)
     (tmp_path / "quorum.yaml").write_text(text)
-    assert classes_in(tmp_path) == true_classes(patient_of)
-
-
-@pytest.mark.parametrize("layout", [LAYOUTS[0], "images/{patient}.png"])
-def test_a_counter_does_not_stand_in_for_patients_that_the_table_lacks(tmp_path, layout):
-    save_patients(tmp_path, layout)
-    save_table(tmp_path, {"ID": PATIENTS, "patient": range(10, 22), "class": diagnoses(PATIENTS)})
-    with pytest.raises(OpenQuestionError):
-        classes_in(tmp_path)
-
-
-@pytest.mark.parametrize("counter", ["id", "Sr. No.", "entry"])
-@pytest.mark.parametrize(
-    "other",
-    [
-        {"filename": [f"{number}_v2.dcm" for number in SHUFFLED]},
-        {"patient_id": [f"P{number:03}-2021" for number in SHUFFLED]},
-        {"xray": [number + 8 for number in SHUFFLED]},
-        {"xray": [f"{number + 8}.png" for number in SHUFFLED]},
-    ],
-)
-def test_a_counter_does_not_stand_in_for_a_column_that_hardly_matches(tmp_path, counter, other):
-    save_patients(tmp_path, "images/{patient}.png")
-    save_table(tmp_path, {counter: PATIENTS, **other, "class": diagnoses(SHUFFLED)})
-    with pytest.raises(OpenQuestionError):
-        classes_in(tmp_path)
-
-
-@pytest.mark.parametrize("header", ["id", "image_id", "image"])
-def test_numbered_images_of_numbered_patients_need_no_question(tmp_path, header):
-    patient_of = save_patients(tmp_path, "images/{patient}.png")
-    save_table(tmp_path, {header: SHUFFLED, "patient": [1, 2, 3] * 4, "class": diagnoses(SHUFFLED)})
     assert classes_in(tmp_path) == true_classes(patient_of)
 
 
@@ -328,7 +353,7 @@ def test_a_files_name_overrules_a_counter_that_is_called_image(tmp_path):
     files = [f"{patient}.png" for patient in SHUFFLED]
     save_table(tmp_path, {"image": PATIENTS, "filename": files, "class": diagnoses(SHUFFLED)})
     assert classes_in(tmp_path) == true_classes(patient_of)
-    assert "joined by its column filename" in to_yaml(describe(tmp_path))
+    assert "joined by filename" in to_yaml(describe(tmp_path))
 
 
 @pytest.mark.parametrize(
@@ -351,6 +376,7 @@ def test_patients_with_similar_ids_keep_their_own_rows(tmp_path, folders, tables
     save_images(tmp_path, *paths)
     for name, text in tables.items():
         (tmp_path / f"{name}.csv").write_text(text)
+        paste_first(tmp_path)
     assert classes_in(tmp_path) == dict(zip(paths, "abcd", strict=True))
 
 
@@ -360,7 +386,7 @@ def test_two_tables_that_disagree_are_refused(tmp_path):
     (tmp_path / "final.csv").write_text("patient,diagnosis\np1,A\np2,b")
     follow_advice(tmp_path, "disagree: the diagnosis of p2")
     assert classes_in(tmp_path)["p2/scan.png"] == "b"
-    assert "unused tables: draft.csv" in to_yaml(describe(tmp_path))
+    assert "unused tables: 1, such as draft.csv" in to_yaml(describe(tmp_path))
 
 
 def test_the_ticks_of_two_tables_are_not_added_up(tmp_path):

@@ -185,6 +185,8 @@ class FileTable:
     """The names that were told apart by their part."""
     listed_in: Sequence[str] = ()
     """The names of the spreadsheets that list its files."""
+    join_by: dict[str, str | None] = field(default_factory=dict)
+    """The keys that its format defines, as in the setting of this name."""
     table_facts: list[Fact] = field(default_factory=list)
     """How each spreadsheet was joined to the cases."""
     private_columns: set[str] = field(default_factory=set)

@@ -156,7 +156,7 @@ class FolderSettings(Settings):
     """For a spreadsheet, the column that names the cases, as in `{labels.csv: patient_id}`.
 
     With `patient_id = folder 1`, it also says what the cells match, and `patient_id + visit` joins
-    by two columns. `null` ignores the spreadsheet.
+    by two columns. `null` ignores the spreadsheet. Where this is needed, Quorum offers lines.
     """
     patient_column: str | None = None
     """The spreadsheet's column that names the patients, unless it has a name such as `MRN`."""
@@ -214,6 +214,15 @@ class OpenQuestionError(InputError):
         fix = f"add the line {choices} to {SETTINGS_FILE} in the folder"
         super().__init__(what, expected, fix if answers else "correct the files")
         self.answers = answers
+
+
+class UnclearJoinError(OpenQuestionError):
+    """It is open how to join a table. Each answer has a comment, and so gets a line of its own."""
+
+    def __str__(self) -> str:
+        fix = f"add the right one of these lines to the end of {SETTINGS_FILE} in the folder"
+        question = InputError(self.what, self.expected, fix)
+        return "\n".join([str(question), "", *self.answers])
 
 
 class UnclearRolesError(InputError):

@@ -1,6 +1,7 @@
 """New images' clinical data, from a CSV in their folder as in training."""
 
 import math
+import os
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -11,40 +12,43 @@ from quorum.core.arrays import Array
 from quorum.core.errors import Dropped, DropReason, InputError
 from quorum.core.logs import LOG
 from quorum.folders.cases import Case
-from quorum.folders.file_table import FolderQuery
-from quorum.folders.files.formats import case_table
+from quorum.folders.file_table import FileRow, FolderQuery
 from quorum.folders.settings import read_settings
 from quorum.folders.tables.cells import is_missing, plain_number
+from quorum.folders.tables.table_join import find_join
 from quorum.inference.description import ModelDescription
 
 
 def with_clinical_data(cases: Sequence[Case], root: Path, names: Sequence[str]) -> list[Case]:
     """Return the cases with these columns as labels. One without a row is excluded.
 
-    A row names an image's first file, or the folder of its files.
-
     Raises:
-        InputError: If the folder has no such table.
+        InputError: If the folder has no such table, or its join is unclear.
     """
     if not names:
         return list(cases)
-    table = case_table.list_files(FolderQuery(root, read_settings(root)))
-    rows = table.with_role("image") if table else []
-    if missing := [name for name in names if not rows or name not in (rows[0].cells or {})]:
+    query = FolderQuery(root, read_settings(root))
+    files = [file for file in query.spreadsheets if set(names) <= set(file.columns)]
+    if not files:
         raise InputError(
-            f"the model needs clinical data, but no table in {root} has {', '.join(missing)}",
+            f"the model needs clinical data, but no table in {root} has {', '.join(names)}",
             f"a CSV with the columns image, {', '.join(names)}",
             "add it there; leave a cell empty if its value is unknown",
         )
-    for fact in table.table_facts if table else ():
-        LOG.info("%s", fact)
-    labels_by_path = {(root / row.path).resolve(): row.cells for row in rows}
+    rows = {
+        case.name: FileRow(os.path.relpath(case.files_on_disk(root)[0], root), "image")
+        for case in cases
+        if not case.dropped
+    }
+    cells: dict[str, dict[str, str]] = {}
+    for file in files:
+        join = find_join(rows, file.name, file.read(), query.settings)
+        LOG.info("%s", join.fact)
+        cells |= join.cells
 
     def with_labels(case: Case) -> Case:
-        first_file = case.files_on_disk(root)[0]
-        for path in (first_file, *first_file.parents):
-            if labels := labels_by_path.get(path.resolve()):
-                return replace(case, labels={name: labels[name] for name in names})
+        if case.name in cells:
+            return replace(case, labels={name: cells[case.name][name] for name in names})
         return replace(case, dropped=DropReason("no clinical data", "the table has no row for it"))
 
     return [case if case.dropped else with_labels(case) for case in cases]

@@ -3,7 +3,7 @@
 import json
 import re
 from collections import Counter
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator
 
 import pandas as pd
 
@@ -53,6 +53,10 @@ def assign_patients(rows_by_case: RowsByCase, table: FileTable, query: FolderQue
             first.part = first.part or row.part
             first.site = first.site or row.site
 
+    if pattern := query.settings.patient:
+        for name, row in heads.items():
+            row.patient = find_patient(row.path if row.modality else row.case or name, pattern)
+        table.patient_origin = "your settings"
     has_patients = any(row.patient for row in heads.values())
     if (column := query.settings.patient_column) and not query.settings.files:
         known = {name for file in query.spreadsheets for name in file.columns}
@@ -60,11 +64,7 @@ def assign_patients(rows_by_case: RowsByCase, table: FileTable, query: FolderQue
         check_name(column_name(column), known, "column", fix)
     cells = fill_from_tables(heads, table, query)
     assign_labels(list(heads.values()), table, query.settings)
-    if pattern := query.settings.patient:
-        for name, row in heads.items():
-            row.patient = find_patient(row.path if row.modality else row.case or name, pattern)
-        table.patient_origin = "your settings"
-    elif has_patients:
+    if has_patients:
         table.patient_origin = table.patient_origin or "the wildcard or column patient"
     elif origin := table.patient_origin:
         for row in heads.values():
@@ -111,11 +111,9 @@ def _join_by_names(heads: Collection[FileRow], table: FileTable) -> None:
         table.patient_origin = f"the files' names: {patient} of {name}"
 
 
-def _offer_patient_column(
-    cells: Mapping[str, Mapping[str, str]], query: FolderQuery
-) -> Iterator[Fact]:
+def _offer_patient_column(cells: list[dict[str, str]], query: FolderQuery) -> Iterator[Fact]:
     """Yield a warning for each column that may name the patients, given each case's cells."""
-    sheet = pd.DataFrame(list(cells.values())).fillna("")
+    sheet = pd.DataFrame(cells).fillna("")
     skipped = find_columns(sheet, CATEGORY_COLUMNS)
     skipped.append(column_name(query.settings.class_column or "class"))
     for name in sheet:

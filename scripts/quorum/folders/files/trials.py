@@ -11,6 +11,7 @@ from quorum.folders.files.offers import FolderOffers
 from quorum.folders.settings import (
     FolderSettings,
     OpenQuestionError,
+    UnclearJoinError,
     UnclearRolesError,
     pattern_lines,
 )
@@ -29,6 +30,7 @@ Trial: TypeAlias = Callable[[FolderSettings], Outcome]
 
 _MAX_OFFERS = 4
 _MAX_TRIALS = 12
+_MAX_QUESTIONS = 5
 _MAX_NAMED = 5
 _CSV_ADVICE = (
     "If a spreadsheet has the images' classes, put it directly into the folder, "
@@ -44,7 +46,7 @@ class _Offer(NamedTuple):
     has_question: bool
 
 
-def with_tried_answers(question: OpenQuestionError, trial: Trial) -> OpenQuestionError:
+def with_tried_answers(question: OpenQuestionError, trial: Trial) -> InputError:
     """Return a question with only the answers that leave usable cases, or lead to another one."""
 
     def works(answer: str) -> bool:
@@ -56,7 +58,13 @@ def with_tried_answers(question: OpenQuestionError, trial: Trial) -> OpenQuestio
             return False
 
     answers = list(filter(works, question.answers))
-    return OpenQuestionError(question.what, question.expected, *answers)
+    if isinstance(question, UnclearJoinError) and not answers:
+        if question.answers[1:]:
+            # The join isn't the only fault. This raises the other one.
+            trial(_parse(question.answers[:1]))
+        fix = "correct the table, or move it out of the folder"
+        return InputError(question.what, question.expected, fix)
+    return type(question)(question.what, question.expected, *answers)
 
 
 def with_offers(error: UnclearRolesError, query: FolderQuery, trial: Trial) -> UnclearRolesError:
@@ -103,22 +111,25 @@ def _best_offers(candidates: Iterable[FolderSettings], trial: Trial) -> list[_Of
 def _try_patterns(patterns: FolderSettings, trial: Trial) -> _Offer | None:
     """Return the lines to paste, with what they give as a comment; None if they don't work."""
     lines = pattern_lines(patterns)
-    try:
+    for _ in range(_MAX_QUESTIONS):
         try:
-            outcome = trial(patterns)
+            outcome = trial(_parse(lines))
+            break
         except OpenQuestionError as question:
-            if not question.answers:
+            is_further = lines != pattern_lines(patterns) and "join_by:" not in lines[-1]
+            if is_further or not question.answers:
                 return None
             answer, *others = question.answers
             # A file that is named after a structure and has several labels isn't that structure.
-            explains_labels = answer.startswith(("scale_of:", "instances:"))
+            explains_labels = answer.startswith(("scale_of:", "instances:", "join_by:"))
             is_misnamed = "{structure" in str(patterns.masks) and not explains_labels
             if is_misnamed or answer.startswith("masks:"):
                 return None
             lines += [f"# in the cases that were tried, {question.what}, so choose:"]
             lines += [answer, *(f"# or instead: {other}" for other in others)]
-            outcome = trial(_parse(lines))
-    except InputError:
+        except InputError:
+            return None
+    else:
         return None
     rows = [row for row in outcome.rows if row.role != "unused" and not row.reason]
     if not rows:

@@ -55,6 +55,15 @@ def spelling_key(name: str) -> str:
     return re.sub(r"(?<=[^\W\d_])[\s_-]+(?=[^\W_])", "", " ".join(text.split()))
 
 
+def merge_cells(cells: Iterable[str]) -> str:
+    """Return what several cells say, or `CONFLICT`. A blank contradicts nothing."""
+    distinct = sorted(set(cells))
+    if len(distinct) == 1:
+        return distinct[0]
+    filled = [cell for cell in distinct if cell == "-" or not is_missing(cell)] or distinct[-1:]
+    return CONFLICT if len(set(map(spelling_key, filled))) > 1 else filled[0]
+
+
 def usual_spellings(names: Iterable[str]) -> dict[str, str]:
     """Return each name's most frequent spelling among the names."""
     counts = Counter(names)

@@ -23,6 +23,15 @@ _PERSON = (
 )
 PATIENT_COLUMNS = (*_PERSON, "lesionid", "(patient|subject)name")
 ID_COLUMNS = (*PATIENT_COLUMNS, "id|case|study|accession|folder|record", f".+{_ID}")
+KEY_COLUMNS = (*IMAGE_COLUMNS, *ID_COLUMNS, "(case|folder|sample)?name|sample|uid")
+"""Only these join a table without the setting `join_by`."""
+SIDE_OR_VISIT_COLUMNS = (
+    ".*(side|seite|laterality|eye|leftorright.*)|(image)?view(position)?|breast|knee",
+    f".*(visit|session|timepoint).*|(event|week|phase|slice)({_ID}|name)?",
+    f"(scan|exam|series|accession){_ID}?|(scan|exam|study|acquisition)?date",
+    *IMAGE_COLUMNS,
+)
+"""These may say which of a patient's images a row is about."""
 COUNTER_COLUMNS = (
     r"(unnamed\d*)?",
     "index|idx",

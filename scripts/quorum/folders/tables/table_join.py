@@ -1,237 +1,337 @@
-"""Join a spreadsheet to the cases: by the right column, or not at all.
+"""Join a table to the cases by a stated key, or by whole names. In every other case, ask."""
 
-A column is a candidate if it could be a key, and names some of the cases. If the candidates agree
-and one of them clearly names most cases, the table is joined. Otherwise the user is asked.
-"""
-
+import functools
 import json
-from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from itertools import islice, product
 
 import pandas as pd
 
-from quorum.core.errors import InputError, check_name
+from quorum.core.terminal import printable
 from quorum.folders.facts import Fact
-from quorum.folders.parsers.spreadsheets import Spreadsheet, column_name
-from quorum.folders.settings import SETTINGS_FILE, FolderSettings, OpenQuestionError
-from quorum.folders.tables.columns import (
-    CATEGORY_COLUMNS,
-    CLASS_COLUMNS,
-    MAX_CATEGORIES,
-    find_column,
-    standard_columns,
-)
-from quorum.folders.tables.identifiers import (
-    MIN_DISTINCT_SHARE,
-    Cases,
-    Lines,
-    Match,
-    list_matches,
-    split_by_part,
-)
+from quorum.folders.names import published_part
+from quorum.folders.parsers.spreadsheets import column_name
+from quorum.folders.settings import FolderSettings, UnclearJoinError
+from quorum.folders.tables import columns
+from quorum.folders.tables.cells import CONFLICT, merge_cells
+from quorum.folders.tables.columns import find_column, find_columns, standard_columns
+from quorum.folders.tables.identifiers import Cases, Key, LinesByCase, matching_keys, words_in
+from quorum.folders.tables.labels import label_columns
 
-# ASSUME: a measurement whose values rarely repeat fills at most a fifth of its range, so it names
-# at most that share of numbered cases (the birthday problem, for a tenth of repeats).
-_MAX_CHANCE_SHARE = 0.2
+_FOR_ALL = " for all images"
+_CHOICE = re.compile(f"(?P<keys>.*?)(?: in (?P<folders>[^=]+/))?(?P<all>{_FOR_ALL})?", re.DOTALL)
 _MAX_OFFERS = 4
-_SCOPES = ("site", "part")
 
 
 @dataclass(frozen=True, eq=False)
 class Join:
-    """A spreadsheet, the match that joins it, and the lines of each case that has some."""
+    """Which rows of the table called `name` belong to which case."""
 
+    cases: Cases
     name: str
     table: pd.DataFrame
-    key: Match
-    lines: Mapping[str, Lines]
-    fact: Fact
+    settings: FolderSettings
+    has_boxes: bool
+    keys: tuple[Key, ...] = ()
+    folders: tuple[str, ...] = ()
+    """If there are any, only the cases in these are joined."""
+    is_for_all: bool = False
+    """Whether the user says that a row holds for all images that it names."""
+
+    def __str__(self) -> str:
+        folders = f" in {', '.join(self.folders)}" if self.folders else ""
+        return " + ".join(map(str, self.keys)) + folders + (_FOR_ALL if self.is_for_all else "")
+
+    @property
+    def column(self) -> str:
+        """The column of its first key."""
+        return self.keys[0].cells.source
+
+    @functools.cached_property
+    def labels(self) -> list[str]:
+        """The columns that a classifier would learn."""
+        return label_columns(self.table.to_dict("list"), self.settings)
+
+    @property
+    def other_columns(self) -> list[str]:
+        """The columns that are none of its keys."""
+        return list(self.table.columns.drop([key.cells.source for key in self.keys]))
+
+    @functools.cached_property
+    def lines(self) -> LinesByCase:
+        """The lines that all keys give a case."""
+        lines = {
+            case: first.intersection(*(key.lines.get(case, ()) for key in self.keys[1:]))
+            for case, first in self.keys[0].lines.items()
+            if self.cases[case].path.startswith(self.folders or "")
+        }
+        return {case: each for case, each in lines.items() if each}
+
+    @functools.cached_property
+    def cells(self) -> dict[str, dict[str, str]]:
+        """Each case's cells by their column, in the table's order; see `merge_cells`."""
+        rows = self.table.to_dict("index")
+        merged = {
+            lines: {name: merge_cells(rows[line][name] for line in lines) for name in self.table}
+            for lines in set(self.lines.values())
+        }
+        in_order = sorted(self.lines, key=lambda case: min(self.lines[case]))
+        return {case: merged[self.lines[case]] for case in in_order}
+
+    @functools.cached_property
+    def shared(self) -> list[list[str]]:
+        """The groups of cases that get the same rows."""
+        groups = defaultdict(list)
+        for case, lines in self.lines.items():
+            groups[lines].append(case)
+        return [group for group in groups.values() if len(group) > 1]
+
+    @property
+    def extent(self) -> str:
+        """How many cases get how many rows, with an example."""
+        case, lines = next(iter(self.lines.items()))
+        cells = " and ".join(f"'{self.table[key.cells.source][min(lines)]}'" for key in self.keys)
+        num_rows = len(set().union(*set(self.lines.values())))
+        return (
+            f"{len(self.lines)} of {len(self.cases)} cases to {num_rows} of {len(self.table)} "
+            f"rows, such as {self.cases[case].path} to {cells} in line {min(lines)}"
+        )
+
+    @property
+    def fact(self) -> Fact:
+        """The line that shows it in a folder's summary."""
+        return join_fact(self.name, " + ".join(map(str, self.keys)), self.extent)
 
 
-def find_joins(
-    cases: Cases, files: Sequence[Spreadsheet], settings: FolderSettings, *, needs_classes: bool
-) -> Iterator[Join]:
-    """Yield each join that `find_join` finds.
+def find_join(
+    cases: Cases,
+    name: str,
+    table: pd.DataFrame,
+    settings: FolderSettings,
+    *,
+    has_boxes: bool = False,
+) -> Join:
+    """Return the join that the setting `join_by` states, or else the one by whole names.
+
+    The table is indexed by its lines. If it `has_boxes`, each row belongs to only one image.
 
     Raises:
-        InputError: As `find_join` does. If the cases need classes and no table is joined, also if
-            a table of classes names only a few of them.
+        UnclearJoinError: If there is no such join, or a row may reach images that it isn't about.
     """
-    for file in files:
-        if join := find_join(cases, file, settings):
-            needs_classes = False
-            yield join
-    for file in files:
-        if needs_classes and find_column(file.columns, CLASS_COLUMNS):
-            ids = (match for match in list_matches(cases, file.read()) if match.column.has_ids)
-            offers = [
-                match for match in ids if match.share > _MAX_CHANCE_SHARE or not match.may_be_chance
-            ]
-            if offers:
-                raise _question(offers, file, settings)
+    join = Join(cases, name, table, settings, has_boxes)
+    if choice := (settings.join_by or {}).get(name):
+        join = _stated(join, choice)
+    else:
+        keys = spelled_out_keys(cases, table)
+        key = agreed_key(keys)
+        if key is None:
+            why = "its IDs disagree" if keys else "no ID spells out whole names, such as P007"
+            raise _question(join, why, _possible_joins(join, table))
+        join = replace(join, keys=(key,))
+    if doubt := _doubt(join):
+        raise _question(join, doubt, [join])
+    return join
 
 
-def find_join(cases: Cases, file: Spreadsheet, settings: FolderSettings) -> Join | None:
-    """Return the join in the setting `join_by`, or else the one on which the candidates agree.
+def spelled_out_keys(cases: Cases, table: pd.DataFrame) -> list[Key]:
+    """Return the columns that are headed as an ID or a file, and spell out names of the cases."""
+    ids = table[find_columns(table, columns.KEY_COLUMNS)]
+    return [key for key in matching_keys(cases, ids, tries_pieces=False) if key.is_spelled_out]
 
-    Raises:
-        InputError: If the candidates disagree or are all doubtful, or the setting is wrong.
-    """
-    table = file.read()
-    own, *other_parts = split_by_part(cases, file.name)
-    keys = _find_keys(own, table, file, settings)
-    if other_parts and not keys:
-        keys, other_parts = _find_keys(cases, table, file, settings), []
-    lines = _lines_of_cases(keys, table) if keys else {}
-    if not lines:
+
+def agreed_key(keys: Sequence[Key]) -> Key | None:
+    """Return the key that tells the most cases apart, unless another one contradicts it."""
+    if not keys:
         return None
-    for part in other_parts:
-        matches = [key.among(part) for key in keys]
-        more = _lines_of_cases(matches, table) if all(m.lines_of for m in matches) else {}
-        # A part that claims the same rows has numbered its cases anew.
-        if _all_lines(more).isdisjoint(_all_lines(lines)):
-            lines |= more
-
-    extent = f"{len(lines)} of {len(cases)} cases"
-    if num_spare := len(table) - len(_all_lines(lines)):
-        extent += f" (rows without a case: {num_spare})"
-    name, first_lines = next(iter(lines.items()))
-    example = keys[0].column.example(cases[name].path, min(first_lines))
-    columns = " and ".join(key.column.name for key in keys)
-    return Join(file.name, table, keys[0], lines, join_fact(file.name, columns, extent, example))
-
-
-def parse_choice(choice: str) -> list[tuple[str, str]]:
-    """Return each column and its place, if any, in a `join_by` such as `id = folder 1 + visit`."""
-    terms = (term.partition(" = ") for term in choice.split(" + "))
-    return [(column_name(header), place) for header, _, place in terms]
-
-
-def join_line(table_name: str, keys: Sequence[Match], settings: FolderSettings) -> str:
-    """Return the line of a quorum.yaml that joins a table by some keys, or ignores it if none."""
-    choice = " + ".join(f"{key.column.name} = {key.identifiers.place}" for key in keys)
-    choices = {**(settings.join_by or {}), table_name: choice or None}
-    return f"join_by: {json.dumps(choices, ensure_ascii=False)}"
-
-
-def join_fact(table_name: str, column: str, extent: str, example: str) -> Fact:
-    """Return the line that tells the user how a table was joined."""
-    text = f"{table_name} is joined by its column {column} to {extent}, such as {example}"
-    return Fact("table", text, "to change it, see `join_by`")
-
-
-def _find_keys(
-    cases: Cases, table: pd.DataFrame, file: Spreadsheet, settings: FolderSettings
-) -> list[Match]:
-    if choice := (settings.join_by or {}).get(file.name):
-        chosen = (_chosen_matches(cases, table, file, *term) for term in parse_choice(choice))
-        return [_agreed(matches, file, settings) for matches in chosen]
-    candidates = _candidates(list_matches(cases, table))
-    if not candidates:
-        return []
-    key = _agreed(candidates, file, settings)
-    if any(map(_is_clear, candidates)):
-        return [key]
-    if key.names_most and (key.column.has_id_name or find_column(table, CLASS_COLUMNS)):
-        raise _question([key], file, settings)
-    return []
-
-
-def _chosen_matches(
-    cases: Cases, table: pd.DataFrame, file: Spreadsheet, column: str, place: str
-) -> list[Match]:
-    fix = f"correct `join_by` in {SETTINGS_FILE}"
-    check_name(column, table, "column", fix)
-    matches = list_matches(cases, table[[column]])
-    matches = [match for match in matches if place in ("", match.identifiers.place)]
-    if not matches:
-        what = f"the column {column} of {file.name} names none of the cases"
-        raise InputError(what, "the names of their files, folders or patients", fix)
-    return _candidates(matches) or [match for match in matches if match.names_most] or matches
-
-
-def _candidates(matches: Iterable[Match]) -> list[Match]:
-    keys = [match for match in matches if _could_be_key(match) and match.share > _MAX_CHANCE_SHARE]
-    clear = list(filter(_is_clear, keys))
-
-    def is_overruled(match: Match, by: Match) -> bool:
-        if match.column is by.column and by in clear and match not in clear:
-            return match.size <= by.size or not by.may_be_chance
-        # Names such as P007 or 7.png don't match by chance, as mere numbers may.
-        return match.may_be_chance and not by.may_be_chance and bool(match.disputed_case(by))
-
-    return [match for match in keys if not any(is_overruled(match, by) for by in keys)]
-
-
-def _could_be_key(match: Match) -> bool:
-    """Return whether a column has enough different values, unlike ages, visits or classes."""
-    column = match.column
-    if not column.is_numeric and find_column([column.name], CATEGORY_COLUMNS):
-        return False
-    num_rows, num_names = len(column.cells), len(match.identifiers.counts)
-    num_values = len(column.lines_by_key(match.likeness)) if match.is_loose else column.num_distinct
-    num_ids = num_values if column.has_id_name and not match.identifiers.may_be_serial else num_rows
-    if match.identifiers.is_group and num_names <= min(num_ids // 2, MAX_CATEGORIES):
-        # So few folders may be classes or visits.
-        return column.has_ids and not match.may_be_chance
-    # An ID may have several rows, unless there is exactly one row for each name.
-    may_repeat = not match.may_be_chance or (column.has_repeated_ids and num_rows != num_names)
-    return may_repeat or num_values >= MIN_DISTINCT_SHARE * min(num_rows, num_names)
-
-
-def _is_clear(match: Match) -> bool:
-    is_telling = match.column.has_ids and not match.identifiers.may_be_serial
-    return match.names_most and not match.is_loose and (is_telling or not match.column.is_numeric)
-
-
-def _agreed(candidates: Sequence[Match], file: Spreadsheet, settings: FolderSettings) -> Match:
-    """Return the candidate that tells the most cases apart, or ask if another disagrees with it."""
-    finest = max(candidates, key=lambda match: (match.size, match.plausibility))
-    if any(map(finest.disputed_case, candidates)):
-        raise _question(candidates, file, settings)
+    finest = max(keys, key=lambda key: (_num_distinct(key.lines), -len(key.lines)))
+    for other in keys:
+        claimed = set().union(*set(other.lines.values()))
+        for case, lines in finest.lines.items():
+            others = other.lines.get(case, frozenset())
+            if (lines - others) & claimed or (others and lines.isdisjoint(others)):
+                return None
     return finest
 
 
-def _question(
-    matches: Iterable[Match], file: Spreadsheet, settings: FolderSettings
-) -> OpenQuestionError:
-    offers: list[Match] = []
-    for match in sorted(matches, key=lambda match: match.plausibility, reverse=True):
-        if len(offers) < _MAX_OFFERS and all(map(match.disputed_case, offers)):
-            offers.append(match)
-    first = offers[0]
-    case = first.disputed_case(offers[1]) if offers[1:] else next(iter(first.lines))
-    examples = ", but ".join(
-        f"the column {match.column.name} joins {match.example(case)}" for match in offers[:2]
-    )
-    return OpenQuestionError(
-        f"it is unclear which row of {file.name} belongs to which image: {examples}",
-        "to be told which is right" if offers[1:] else "to be told whether that is right",
-        *(join_line(file.name, [match], settings) for match in offers),
-        join_line(file.name, [], settings),
+def join_line(table_name: str, choice: str | None, settings: FolderSettings) -> str:
+    """Return the line of a quorum.yaml that joins a table, or ignores it if there is no choice."""
+    choices = {**(settings.join_by or {}), table_name: choice}
+    return f"join_by: {json.dumps(choices, ensure_ascii=False)}"
+
+
+def join_fact(table_name: str, key: str, extent: str) -> Fact:
+    """Return the line that tells the user how a table was joined."""
+    return Fact(
+        "table", f"{table_name} is joined by {key}: {extent}", "to change it, see `join_by`"
     )
 
 
-def _lines_of_cases(keys: Sequence[Match], table: pd.DataFrame) -> dict[str, Lines]:
-    """Return the lines that all keys give each case, within the site or part that it lies in."""
-    key, *further_keys = keys
-    lines = dict(key.lines)
-    for other in further_keys:
-        lines = {name: lines[name] & other.lines[name] for name in lines if name in other.lines}
-    scopes = [name for meaning, name in standard_columns(table).items() if meaning in _SCOPES]
-    for scope in list_matches(key.cases, table[scopes]) if scopes else ():
-        if scope.identifiers.place.startswith("folder") and not scope.is_loose:
-            # Two hospitals may each have a patient 1.
-            ids = key.identifiers.texts
-            num_folders = Counter(
-                text for text, _ in set(zip(ids, scope.identifiers.texts, strict=True))
-            )
-            for name, text in zip(key.cases, ids, strict=True):
-                if name in lines and num_folders[text] > 1:
-                    lines[name] &= scope.lines.get(name, frozenset())
-    return {name: of_case for name, of_case in lines.items() if of_case}
+def _stated(join: Join, choice: str) -> Join:
+    match = _CHOICE.fullmatch(choice)
+    assert match, "every part is optional"
+    for term in match["keys"].split(" + "):
+        header, _, place = map(column_name, term.partition(" = "))
+        named = join.table[[name for name in join.table if header.endswith(name)]]
+        matching = matching_keys(join.cases, named, tries_pieces=True)
+        keys = [key for key in matching if str(key.cells) == header]
+        exact = [key for key in keys if str(key.names) == place]
+        keys = exact or [key for key in keys if place in ("", key.names.source)]
+        key = agreed_key([key for key in keys if key.is_spelled_out] or keys)
+        if key is None:
+            why = f"`{term}` matches {'in several ways' if keys else 'no case'}"
+            raise _question(join, why, _possible_joins(join, named if keys else join.table))
+        join = replace(join, keys=(*join.keys, key))
+    folders = tuple(re.split("(?<=/), ", match["folders"])) if match["folders"] else ()
+    stated = replace(join, folders=folders, is_for_all=bool(match["all"]))
+    if not stated.lines:
+        raise _question(join, f"`{choice}` matches no case", _possible_joins(join, join.table))
+    return stated
 
 
-def _all_lines(lines: Mapping[str, Lines]) -> set[int]:
-    return set().union(*set(lines.values()))
+def _doubt(join: Join) -> str:
+    """Return why a row may reach an image that it isn't about; empty if it can't."""
+    if join.is_for_all and not join.has_boxes:
+        return ""
+    if column := _telling_column(join):
+        return f"the column {column} may say which of a patient's images a row is about"
+    if not join.shared:
+        return ""
+    namesakes = _namesakes(join)
+    first, second, *_ = (join.cases[case].path for case in namesakes or join.shared[0])
+    both = f"{first} and {second} would get the same row"
+    if join.has_boxes:
+        return f"{both} of boxes"
+    if namesakes or not _is_by_patient(join):
+        return f"{both}, but may be from different patients"
+    for column, cells in product(join.labels, join.cells.values()):
+        if cells[column] == CONFLICT:
+            return f"the rows of {cells[join.column]} differ in {column}"
+    return ""
+
+
+def _telling_column(join: Join) -> str:
+    """Return a column of sides, visits or sites that the join would wrongly pass over."""
+    others = [name for name in join.other_columns if not (join.has_boxes or name in join.labels)]
+    details = find_columns(others, columns.SIDE_OR_VISIT_COLUMNS)
+    if details and join.shared:
+        return details[0]
+    words_of = {case: words_in(row.path) for case, row in join.cases.items()}
+    in_paths = {(word,) for words in words_of.values() for word in words if word.isalpha()}
+    for name in others if join.shared else details + find_columns(others, columns.SITE_COLUMNS):
+        for case, cells in join.cells.items():
+            words = words_in(cells[name])
+            names_another = words in in_paths and words[0] not in words_of[case]
+            if names_another or (name in details and cells[name] == CONFLICT):
+                return name
+    return ""
+
+
+def _is_by_patient(join: Join) -> bool:
+    patient = standard_columns(join.table, join.settings.patient_column).get("patient")
+    patient = patient or find_column(join.table, ["recordid"])
+    return any(key.cells.source == patient or key.names.source == "patient" for key in join.keys)
+
+
+def _namesakes(join: Join) -> list[str]:
+    """Return some cases that share a row, but not their site, part, patient or parent folder."""
+    for group in join.shared:
+        rows = ((case, join.cases[case]) for case in group)
+        by_origin = {
+            (row.site, published_part(row.part), row.patient, _parent_folder(join, case)): case
+            for case, row in rows
+        }
+        if len(by_origin) > 1:
+            return list(by_origin.values())
+    return []
+
+
+def _parent_folder(join: Join, case: str) -> str:
+    """Return the path of the folder in which a case has the name that the first key matches."""
+    names = join.keys[0].names
+    folders = join.cases[case].path.split("/")[:-1]
+    if depth := re.fullmatch(r"folder (\d+)", names.source):
+        folders = folders[: int(depth[1]) - 1]
+    elif names.source == "patient":
+        above, found, _ = join.cases[case].path.partition(join.cases[case].patient)
+        folders = above.split("/")[:-1] if found else []
+    return "".join(f"{folder}/" for folder in folders)
+
+
+def _num_distinct(lines: LinesByCase) -> int:
+    return len(set(lines.values()))
+
+
+def _possible_joins(join: Join, table: pd.DataFrame) -> list[Join]:
+    """Return the likeliest joins by one column. They are only offered."""
+
+    def rank(key: Key) -> tuple[int, bool, bool]:
+        name = key.cells.source
+        is_named = bool(find_column([name], columns.PATIENT_COLUMNS + columns.IMAGE_COLUMNS))
+        is_id = key.is_spelled_out or bool(find_column([name], columns.KEY_COLUMNS))
+        num_signs = is_id + is_named + (not _counts_rows(table[name]))
+        is_folder = key.names.source.startswith(("patient", "folder"))
+        return _num_distinct(key.lines) * 3**num_signs, key.is_spelled_out, is_folder
+
+    skipped = [*join.labels, *find_columns(table, columns.CATEGORY_COLUMNS)]
+    keys = matching_keys(join.cases, table[table.columns.difference(skipped)], tries_pieces=True)
+    ranked = sorted(keys, key=rank, reverse=True)
+    best = {key.cells.source: key.lines for key in reversed(ranked)}
+    notable = (key for key in ranked if _is_notable(key.lines, best[key.cells.source]))
+    return _first_distinct(replace(join, keys=(key,)) for key in notable)
+
+
+def _is_notable(lines: LinesByCase, beside: LinesByCase) -> bool:
+    # Any number, such as an age, matches a few files.
+    return 4 * _num_distinct(lines) > _num_distinct(beside)
+
+
+def _counts_rows(cells: pd.Series) -> bool:
+    return bool((pd.to_numeric(cells, errors="coerce").diff().iloc[1:] == 1).all())
+
+
+def _settled(join: Join) -> Iterator[Join]:
+    """Yield a join or, if it is in doubt, those that say more."""
+    if not _doubt(join):
+        yield join
+        return
+    keys = matching_keys(join.cases, join.table[join.other_columns], tries_pieces=True)
+    keys = (key for key in keys if key.is_spelled_out or key.cells.source not in join.labels)
+    narrower = [replace(join, keys=(*join.keys, key)) for key in keys if not key.cells.piece]
+    narrower = [each for each in narrower if each.lines != join.lines]
+    if not join.folders:
+        folders = sorted({_parent_folder(join, case) for case in _namesakes(join)} - {""})
+        folders.sort(key=lambda path: (path.split("/")[-2] not in join.name, "train" not in path))
+        narrower += (replace(join, folders=(folder,)) for folder in folders)
+    narrower.sort(key=lambda each: _num_distinct(each.lines), reverse=True)
+    notable = (each for each in narrower if _is_notable(each.lines, join.lines))
+    for each in _first_distinct(notable)[:2]:
+        yield from islice(_settled(each), 1)
+    if not join.has_boxes:
+        yield replace(join, is_for_all=True)
+
+
+def _first_distinct(joins: Iterable[Join]) -> list[Join]:
+    distinct: list[Join] = []
+    for join in joins:
+        if all(join.lines != other.lines for other in distinct):
+            distinct.append(join)
+        if len(distinct) == _MAX_OFFERS:
+            break
+    return distinct
+
+
+def _question(join: Join, why: str, candidates: Iterable[Join]) -> UnclearJoinError:
+    answers = []
+    for offer in _first_distinct(each for candidate in candidates for each in _settled(candidate)):
+        caution = "; it may only count the rows" if _counts_rows(join.table[offer.column]) else ""
+        line = join_line(join.name, str(offer), join.settings)
+        answers.append(printable(f"{line}  # joins {offer.extent}{caution}"))
+    return UnclearJoinError(
+        f"it is unclear which row of {join.name} belongs to which image: {why}",
+        "a column image with the files' names, or to be told how to join the table",
+        *answers,
+        printable(f"{join_line(join.name, None, join.settings)}  # ignores the table"),
+    )

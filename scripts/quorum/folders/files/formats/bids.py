@@ -52,7 +52,10 @@ def list_files(query: FolderQuery) -> FileTable | None:
         case = stems[path] if is_per_image else sessions[path][0]
         channel = stems[path].removeprefix(case).strip("_")
         rows.append(FileRow(path, "image", case, patient=sessions[path][1], channel=channel))
-    return FileTable(rows + masks, "BIDS", patient_origin="BIDS' subjects")
+    table = FileTable(rows + masks, "BIDS", patient_origin="BIDS' subjects")
+    if "participants.tsv" in query.paths:
+        table.join_by = {"participants.tsv": "participant_id = patient"}
+    return table
 
 
 def _image_in_name(stem: str, image_stems: set[str]) -> str:

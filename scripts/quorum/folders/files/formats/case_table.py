@@ -21,15 +21,16 @@ from quorum.folders.tables.cells import plain_number
 from quorum.folders.tables.columns import (
     CLASS_COLUMNS,
     IMAGE_COLUMNS,
+    KEY_COLUMNS,
     MASK_COLUMNS,
     find_column,
     find_columns,
     standard_columns,
     with_standard_names,
 )
-from quorum.folders.tables.identifiers import are_short_numbers
+from quorum.folders.tables.identifiers import LETTER
 from quorum.folders.tables.labels import find_findings
-from quorum.folders.tables.table_join import find_join, join_fact, parse_choice
+from quorum.folders.tables.table_join import agreed_key, join_fact, spelled_out_keys
 from quorum.images.legend import Structure
 from quorum.images.suffixes import IMAGE_SUFFIXES
 
@@ -61,6 +62,9 @@ def list_files(query: FolderQuery) -> FileTable | None:
     file = next(iter(tables))
     other_columns = _other_columns(table.columns)
     images = [files.find(cell) for cell in table["image"]]
+    if any(map(files.is_ambiguous, images)):
+        return None
+    _check_rows(table, file.path)
     names = [image_stem(Path(image)) or Path(image).stem for image in images]
     if len(set(names)) < len(names):
         names = images
@@ -153,25 +157,21 @@ def _read_listing(file: Spreadsheet, query: FolderQuery) -> _Listing | None:
 
 
 def _image_column(file: Spreadsheet, table: pd.DataFrame, query: FolderQuery) -> str | None:
-    """Return the column that lists the images; None if the table is to be joined by another."""
-    named = find_columns(table, IMAGE_COLUMNS)
+    """Return the column that spells out the images; None if the table needs `find_join`."""
+    named = _columns_of_files(table, IMAGE_COLUMNS) or find_columns(table, IMAGE_COLUMNS)
     if choice := (query.settings.join_by or {}).get(file.name):
-        (chosen, place), *further = parse_choice(choice)
-        names_files = chosen in named and place in ("", "file name", "path")
-        return chosen if names_files and not further else None
-    candidates = _columns_of_files(table, IMAGE_COLUMNS) or named
-    if not candidates:
-        return None
-    may_count_rows = are_short_numbers(table[candidates[0]])
-    if len(candidates) > 1 or may_count_rows:
+        chosen = column_name(choice).removesuffix(" = file name").removesuffix(" = path")
+        has_masks = _mask_columns(table) or _columns_of_files(table, MASK_COLUMNS)
+        return chosen if has_masks and chosen in named else None
+    named = [name for name in named if all(map(LETTER.search, filter(None, table[name])))]
+    if named and len(find_columns(table, KEY_COLUMNS)) > 1:
         paths = (path for path in query.paths if path.lower().endswith(_SUFFIXES))
         images = {path: FileRow(path, "image") for path in paths if not is_mask_name(path)}
-        join = find_join(images, file, query.settings)
-        if join and join.key.column.name in candidates:
-            return join.key.column.name
-        if join and may_count_rows:
+        keys = spelled_out_keys(images, table)
+        if keys and not agreed_key(keys):
             return None
-    return candidates[0]
+        named.sort(key=lambda name: all(key.cells.source != name for key in keys))
+    return next(iter(named), None)
 
 
 def _columns_of_files(table: pd.DataFrame, patterns: Sequence[str]) -> list[str]:
@@ -185,7 +185,9 @@ def _join_facts(tables: Mapping[Spreadsheet, _Listing], images: Sequence[str]) -
     for file, (table, column, _) in tables.items():
         if len(table):
             example = f"{images[start]} to '{table['image'].iloc[0]}' in line {table.index[0]}"
-            yield join_fact(file.name, column, "the images", example)
+            yield join_fact(
+                file.name, column, f"{len(table)} images to their rows, such as {example}"
+            )
         start += len(table)
 
 
@@ -217,20 +219,19 @@ def _join_tables(tables: dict[Spreadsheet, pd.DataFrame], index: "_FileIndex") -
         table = table.fillna(unknown).fillna("")
     if "part" in table:
         table = table.assign(image=list(map(index.find_in_part, table["image"], table["part"])))
-    _require_one_row_per_image(table, file.path)
+    return table
+
+
+def _check_rows(table: pd.DataFrame, path: Path) -> None:
     if {"patient", "part"} <= set(table):
         known = table[table["patient"] != ""]
         num_parts = known["part"].map(published_part).groupby(known["patient"]).nunique()
         if (num_parts > 1).any():
             raise InputError(
-                f"{file.path} has the patient {num_parts.idxmax()} in several parts",
+                f"{path} has the patient {num_parts.idxmax()} in several parts",
                 "each patient in one part, so that test patients are unseen in training",
                 "correct the column part, or remove it",
             )
-    return table
-
-
-def _require_one_row_per_image(table: pd.DataFrame, path: Path) -> None:
     num_without_image = (table["image"] == "").sum()
     num_repeated = table["image"].duplicated().sum()
     if table.empty or num_without_image or num_repeated:
@@ -270,6 +271,11 @@ class _FileIndex:
                 for name in {file.name, stem, re.sub(r"^0+(?=\d+$)", "", stem)}:
                     self._by_role_and_name[is_mask_name(path), name].append(path)
         self.has_masks = any(is_mask for is_mask, _ in self._by_role_and_name)
+
+    def is_ambiguous(self, path: str) -> bool:
+        """Return whether a result of `find` is still a bare name, which several images have."""
+        namesakes = self._by_role_and_name.get((False, path), [])
+        return len(namesakes) > 1 and path not in namesakes
 
     def find_in_part(self, cell: str, part: str) -> str:
         """Return the path in a part's folder, if several images have a name; else the cell."""

@@ -6,32 +6,40 @@ from quorum.folders.file_table import FileRow, FileTable, FolderQuery
 from quorum.folders.files import layouts
 from quorum.folders.files.file_tree import are_masks
 from quorum.folders.names import PART_NAME, group_similar_paths, image_stem, is_mask_name
-from quorum.folders.tables.table_join import find_joins
+from quorum.folders.parsers.spreadsheets import Spreadsheet
+from quorum.folders.tables.identifiers import Cases
+from quorum.folders.tables.labels import label_columns
+from quorum.folders.tables.table_join import find_join
 
 _NUM_CHECKED_GROUPS = 8
 
 
 def list_files(query: FolderQuery) -> FileTable | None:
-    """Return each image as a case, if a spreadsheet names most of them, or their folders.
+    """Return each image as a case, if there are spreadsheets but no masks.
 
     `patients.assign_patients` adds the cells later.
     """
     if not query.image_paths or any(map(is_mask_name, query.image_paths)):
         return None
-    if not query.spreadsheets or _has_masks(query):
+    files = [file for file in query.spreadsheets if len(file.columns) > 1]
+    if not files or _has_masks(query):
         return None
     rows = [FileRow(path, "image") for path in query.image_paths]
     _name_cases(rows)
     cases = {row.case: row for row in rows}
     by_layout = layouts.list_masks_or_classes(query)
-    joins = find_joins(cases, query.spreadsheets, query.settings, needs_classes=not by_layout)
-    join = next(joins, None)
-    if join is None:
-        return None
-    # A folder per class stays one, unless the table has a row for each of these folders.
-    if by_layout and len({row.category for row in by_layout.rows}) < len(join.key.lines_of):
+    if by_layout and not any(_labels_folders(file, cases, query) for file in files):
         return by_layout
-    return FileTable(rows, f"the images that {join.name} names")
+    return FileTable(rows, "the images beside your table")
+
+
+def _labels_folders(file: Spreadsheet, cases: Cases, query: FolderQuery) -> bool:
+    """Return whether a table of labels is joined by the folders, which then are no classes."""
+    table = file.read()
+    if not label_columns(table.to_dict("list"), query.settings):
+        return False
+    join = find_join(cases, file.name, table, query.settings)
+    return bool(join.folders) or any(key.names.source.startswith("folder") for key in join.keys)
 
 
 def _has_masks(query: FolderQuery) -> bool:
