@@ -322,7 +322,7 @@ def test_a_misspelled_patient_column_is_refused(tmp_path):
         describe(tmp_path, patient_column="recordid")
 
 
-@pytest.mark.parametrize("layout", [layout for layout in LAYOUTS if "serial" not in layout])
+@pytest.mark.parametrize("layout", [*LAYOUTS[:2], *LAYOUTS[3:-1]])
 def test_the_first_offered_line_settles_a_counter_beside_the_patient(tmp_path, layout):
     patient_of = save_patients(tmp_path, layout)
     save_table(tmp_path, {"ID": PATIENTS, "patient_id": SHUFFLED, "diagnosis": diagnoses(SHUFFLED)})

@@ -6,7 +6,7 @@ import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from itertools import islice, product
+from itertools import groupby, islice, product
 
 import pandas as pd
 
@@ -146,7 +146,12 @@ def agreed_key(keys: Sequence[Key]) -> Key | None:
     """Return the key that tells the most cases apart, unless another one contradicts it."""
     if not keys:
         return None
-    finest = max(keys, key=lambda key: (_num_distinct(key.lines), -len(key.lines)))
+    # Of a column's keys, the widest shows all cases that may be meant.
+    widest = (
+        max(of_column, key=lambda key: (_num_distinct(key.lines), len(key.lines)))
+        for _, of_column in groupby(keys, lambda key: key.cells)
+    )
+    finest = max(widest, key=lambda key: (_num_distinct(key.lines), -len(key.lines)))
     for other in keys:
         claimed = set().union(*set(other.lines.values()))
         for case, lines in finest.lines.items():
@@ -267,13 +272,13 @@ def _num_distinct(lines: LinesByCase) -> int:
 def _possible_joins(join: Join, table: pd.DataFrame) -> list[Join]:
     """Return the likeliest joins by one column. They are only offered."""
 
-    def rank(key: Key) -> tuple[int, bool, bool]:
+    def rank(key: Key) -> tuple[int, ...]:
         name = key.cells.source
         is_named = bool(find_column([name], columns.PATIENT_COLUMNS + columns.IMAGE_COLUMNS))
         is_id = key.is_spelled_out or bool(find_column([name], columns.KEY_COLUMNS))
         num_signs = is_id + is_named + (not _counts_rows(table[name]))
-        is_folder = key.names.source.startswith(("patient", "folder"))
-        return _num_distinct(key.lines) * 3**num_signs, key.is_spelled_out, is_folder
+        score = _num_distinct(key.lines) * 3**num_signs
+        return score, not key.cells.piece, len(key.lines), not key.names.piece
 
     skipped = [*join.labels, *find_columns(table, columns.CATEGORY_COLUMNS)]
     keys = matching_keys(join.cases, table[table.columns.difference(skipped)], tries_pieces=True)
