@@ -144,9 +144,13 @@ class StudyConfig(Settings):
     external_models: dict[Annotated[str, Field(pattern=r"^\w+$")], str] = Field(
         default_factory=dict
     )
-    """Models that were trained elsewhere, to score on all of this study's nodules: by name, a file.
+    """Models that were trained elsewhere: by name, a folder of their masks, or a `.pt` file.
 
-    If it has a `*`, all files that match are one ensemble. Such a study has no `experiments`.
+    A folder has `fold0/CASE.nii.gz` and so on for each of the `run_folds`, and `test` once the test
+    set is opened. These masks are scored like an experiment's.
+
+    Another study's `model.pt` is tested on all nodules, so this study can't have `experiments`. If
+    its path has a `*`, all files that match are one ensemble.
     """
     papers: PaperSelection = ()
     """Further papers for the target `reproduce_papers`, each a file in config/papers; or `all`.
@@ -165,6 +169,16 @@ class StudyConfig(Settings):
     def trained_folds(self) -> tuple[int, ...]:
         """The fold number of each run. `num_folds`, one past the last fold, holds none out."""
         return self.run_folds or (self.split_patients.num_folds,)
+
+    @property
+    def tested_models(self) -> list[str]:
+        """The `external_models` that are model files."""
+        return [name for name, path in self.external_models.items() if path.endswith(".pt")]
+
+    @property
+    def imported_models(self) -> list[str]:
+        """The `external_models` that are folders of masks."""
+        return [name for name in self.external_models if name not in self.tested_models]
 
     def experiment_names(self) -> list[str]:
         """Return the experiments to run, with each sweep expanded to its points."""
@@ -219,6 +233,7 @@ class StudyConfig(Settings):
             self._require_reading_sessions,
             self._keep_external_models_from_a_test_set,
             self._require_cubes_for_external_models,
+            self._require_distinct_names,
         )
 
     def _require_lesions_for_auto_cubes(self) -> None:
@@ -240,10 +255,11 @@ class StudyConfig(Settings):
 
     def _require_folds_for_comparisons(self) -> None:
         compares = self.judge_fifth_reader.opens_test_set or self.train_nnunet.schedules
-        if compares and not self.run_folds:
+        if (compares or self.imported_models) and not self.run_folds:
             raise InputError(
                 "run_folds is empty, as is the default for few patients, so nothing is scored",
-                "held-out folds for judge_fifth_reader.opens_test_set and for train_nnunet",
+                "held-out folds for judge_fifth_reader.opens_test_set, train_nnunet and "
+                "external_models",
                 "add --config 'run_folds=[0]', or name all folds",
             )
 
@@ -256,17 +272,25 @@ class StudyConfig(Settings):
             )
 
     def _keep_external_models_from_a_test_set(self) -> None:
-        if self.external_models and self.experiments:
+        uses_folds = self.experiments or self.imported_models or self.train_nnunet.schedules
+        if self.tested_models and uses_folds:
             raise InputError(
-                "external_models are scored on all nodules, also on the experiments' test set",
-                "a study with one of the two",
-                "set experiments to [], or empty external_models",
+                "a model file in external_models is scored on all nodules, also on the "
+                "experiments' test set",
+                "a study of only model files, or of only experiments and folders of masks",
+                "set experiments to [], or give the model's masks of each fold instead",
             )
 
     def _require_cubes_for_external_models(self) -> None:
-        if self.external_models and self.make_samples.shape_vox is None:
+        if self.tested_models and self.make_samples.shape_vox is None:
             raise InputError(
-                "external_models are scored on cubes, but the samples are whole images",
+                "a model file in external_models is scored on cubes, but these are whole images",
                 "cubes around nodules",
-                "use a data set of nodules, or empty external_models",
+                "give the model's masks of each fold instead, or use `quorum evaluate`",
             )
+
+    def _require_distinct_names(self) -> None:
+        taken = {"readers", *self.experiments, *self.train_nnunet.variants()}
+        if shared := taken.intersection(self.external_models):
+            what = f"external_models has the name {min(shared)}, which this study already uses"
+            raise InputError(what, "a name of its own", "rename the external model")

@@ -172,12 +172,10 @@ def test_nlst501_is_downloaded_and_the_pretrained_model_is_compared_with_its_rea
     manifest = read_tables(results.glob("download_images/*.manifest.csv"), "manifest")
     assert manifest["series_uid"].nunique() == 3 * (1 + 4), "each scan that was read, and its reads"
     assert "device: cuda (simulated GPU" in output
-    tables = results / "score_external_model/pretrained"
+    table = read_table(results / "judge_fifth_reader/fifth_reader.csv", "fifth_reader")
     # The endpoint "others" is the Dice with the consensus of the other readers.
-    dice = (
-        read_table(tables / "verdict.csv", "benchmark_verdict").set_index("endpoint").loc["others"]
-    )
-    assert (dice["num_samples"], dice["num_seen_patients"]) == (6, 0)
+    dice = table.set_index("endpoint").loc["others"]
+    assert (dice["experiment"], dice["part"], dice["num_samples"]) == ("pretrained", "all", 6)
     assert min(dice["model"], dice["reader"]) > 0.7
     page = (results / "write_report/index.html").read_text()
     assert f"a reader <b>{dice['reader']:.2f}" in page

@@ -45,10 +45,10 @@ STEPS_WITH_NETWORKS = {
     "learn_gates",
     "generate_nodules",
     "measure_fit",
+    "predict_external",
     "predict_samples",
     "preview_masks",
     "score_other_tasks",
-    "score_external_model",
     "score_radiomics",
     "search_skips",
     "train_model",
@@ -66,7 +66,10 @@ def commands(tmp_path_factory) -> list[Command]:
     images.mkdir()
     for needed_file in ("write_report", "train_model/unet/run/model.pt"):
         (folder / "other" / needed_file).mkdir(parents=True)
+    for part in ("fold0", "test"):
+        (folder / "my masks" / part).mkdir(parents=True)
     settings = [
+        "external_models={Mine: my masks}",
         "plan_shards={num_shards: 1}",
         "train_nnunet={schedules: [small]}",
         "judge_fifth_reader={opens_test_set: true, without_verdict: true}",

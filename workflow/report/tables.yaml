@@ -166,30 +166,6 @@ failures:
     num_empty: no mask in some run
     num_behind: worse than the {reader}
 
-external-measures:
-  caption: All measures of the external test
-  columns:
-    experiment: model
-    measure:
-    reference:
-    side: of
-    value low high: mean (95 % CI)
-    num_samples:
-
-external-test:
-  caption: External models and {reader}
-  columns:
-    experiment: model
-    endpoint: measure
-    model:
-    reader: '{reader}'
-    difference low high: advantage of the model (95 % CI)
-    margin: [margin, 2]
-    verdict:
-    num_samples:
-    num_patients:
-    num_truncated: 'left out: larger than the cube'
-
 fifth-reader:
   caption: Model and {reader}
   columns:

@@ -1,6 +1,8 @@
 # Predict and score; compare the models with each other, with the readers and with papers.
 
 RUN_OR_ENSEMBLE = r"fold\d+_seed\d+|ensemble"
+# Another study's model is scored on all patients, who needn't be enough for a split.
+SCORED_SPLITS = [] if CONFIG.tested_models else rules.split_patients.output.splits
 
 
 rule predict_samples:
@@ -70,6 +72,85 @@ use rule predict_samples as predict_baseline with:
 ruleorder: predict_baseline > predict_samples
 
 
+rule predict_external:
+    """Segment all nodules with a model that another study trained."""
+    input:
+        rules.accept_samples.output.accepted,
+        models=RUNS.external_model_files,
+        shards=SHARD_FILES,
+    output:
+        predictions="<results>/predict_external/{model}/all.h5",
+    log:
+        "<logs>/predict_external/{model}.log",
+    benchmark:
+        "<benchmarks>/predict_external/{model}.tsv"
+    wildcard_constraints:
+        model=r"\w+",
+    conda:
+        "../../envs/quorum.yaml"
+    threads: 2
+    resources:
+        **ON_GPU,
+        mem_mb=per_attempt(3000),
+        runtime=SITE.runtime(240),
+    params:
+        script=script("predict_external"),
+        code=step_code("predict_external"),
+        python=python,
+        flags=as_flags(CONFIG.predict_samples),
+    shell:
+        "{params.python} {params.script:q}"
+        " --models {input.models:q}"
+        " --shards {input.shards:q}"
+        " --out-predictions {output.predictions:q}"
+        " --name {wildcards.model}"
+        " --threads {threads}"
+        " {params.flags}"
+        " > {log:q} 2>&1"
+
+
+rule import_masks:
+    """Store an external model's masks of a held-out fold, or of the test set, as predictions."""
+    input:
+        rules.accept_samples.output.accepted,
+        listed=rules.list_samples.output.samples,
+        splits=rules.split_patients.output.splits,
+        shards=SHARD_FILES,
+        frozen_plan=RUNS.frozen_plan,
+    output:
+        predictions="<results>/import_masks/{model}/{run}.h5",
+    log:
+        "<logs>/import_masks/{model}/{run}.log",
+    benchmark:
+        "<benchmarks>/import_masks/{model}/{run}.tsv"
+    wildcard_constraints:
+        model=one_of(CONFIG.imported_models),
+        run=r"fold\d+_seed0|ensemble",
+    # Faulty masks are reported before hours of training.
+    priority: 25
+    conda:
+        "../../envs/quorum.yaml"
+    resources:
+        mem_mb=RESOURCES.for_files(3000, bytes_per_vox=25, kb_per_image=20),
+        runtime=SITE.runtime(60, RESOURCES.minutes("fold", ms_per_image=300, ns_per_file_vox=500)),
+    params:
+        script=script("import_masks"),
+        code=step_code("import_masks"),
+        optional=optional_inputs("frozen_plan"),
+        masks=RUNS.mask_folder,
+        digest=RUNS.masks_digest,
+    shell:
+        "python {params.script:q}"
+        " --masks {params.masks:q}"
+        " --listed {input.listed:q}"
+        " --splits {input.splits:q}"
+        " --shards {input.shards:q}"
+        " {params.optional}"
+        " --out-predictions {output.predictions:q}"
+        " --name {wildcards.model}"
+        " > {log:q} 2>&1"
+
+
 rule measure_fit:
     """Measure how well a segmenter of whole images fits a few of its own training cases."""
     input:
@@ -137,7 +218,7 @@ rule score_segmentations:
         RUNS.scores_of_planned_network,
         predictions=RUNS.predictions_of,
         shards=SHARD_FILES,
-        splits=rules.split_patients.output.splits,
+        splits=SCORED_SPLITS,
         agreement=COHORT_TABLES.get("agreement", []),
         analysis_plan=config_file("config/analysis_plan.yaml"),
         frozen_plan=RUNS.frozen_plan,
@@ -153,7 +234,8 @@ rule score_segmentations:
     benchmark:
         "<benchmarks>/score_segmentations/{experiment}/{run}.tsv"
     wildcard_constraints:
-        run=r"fold\d+_seed\d+|ensemble",
+        experiment=f"{EXPERIMENT_NAME}|{one_of(CONFIG.external_models)}",
+        run=f"{RUN_OR_ENSEMBLE}|all",
     conda:
         "../../envs/quorum.yaml"
     resources:
@@ -163,14 +245,13 @@ rule score_segmentations:
     params:
         script=script("score_segmentations"),
         code=step_code("score_segmentations"),
-        optional=optional_inputs("agreement", "frozen_plan"),
+        optional=optional_inputs("splits", "agreement", "frozen_plan"),
         flags=as_flags(consensus=CONFIG.consensus, access_log=ACCESS_LOG),
         decision=RUNS.test_set_decision,
     shell:
         "python {params.script:q}"
         " --predictions {input.predictions:q}"
         " --shards {input.shards:q}"
-        " --splits {input.splits:q}"
         " --analysis-plan {input.analysis_plan:q}"
         " {params.optional}"
         " --out-scores {output.scores:q}"
@@ -296,22 +377,12 @@ rule judge_fifth_reader:
     """List the worst results and subgroups, and run the fifth-reader test by the frozen plan."""
     input:
         scores=RUNS.scored_runs("<results>/score_segmentations/{run}.csv"),
-        test_scores=branch(
-            CONFIG.judge_fifth_reader.opens_test_set,
-            expand(
-                "<results>/score_segmentations/{experiment}/ensemble.csv", experiment=SEGMENTATIONS
-            ),
-        ),
+        test_scores=RUNS.test_runs("<results>/score_segmentations/{run}.csv"),
         votes=RUNS.scored_runs("<results>/score_segmentations/{run}.votes.parquet"),
-        test_votes=branch(
-            CONFIG.judge_fifth_reader.opens_test_set,
-            expand(
-                "<results>/score_segmentations/{experiment}/ensemble.votes.parquet",
-                experiment=SEGMENTATIONS,
-            ),
-        ),
+        test_votes=RUNS.test_runs("<results>/score_segmentations/{run}.votes.parquet"),
+        external=[RUNS.prediction_file(run) for run in RUNS.external_runs("{run}")],
         samples=rules.check_samples.output.samples,
-        splits=rules.split_patients.output.splits,
+        splits=SCORED_SPLITS,
         frozen_plan=rules.freeze_plan.output.plan,
     output:
         fifth_reader=report(
@@ -335,6 +406,7 @@ rule judge_fifth_reader:
         script=script("judge_fifth_reader"),
         is_phantom=IS_PHANTOM,  # for the caption
         code=step_code("judge_fifth_reader"),
+        optional=optional_inputs("external", "splits"),
         flags=as_flags(CONFIG.compare_experiments, access_log=ACCESS_LOG),
     shell:
         "python {params.script:q}"
@@ -342,7 +414,7 @@ rule judge_fifth_reader:
         " --test-scores {input.test_scores:q}"
         " --votes {input.votes:q} {input.test_votes:q}"
         " --samples {input.samples:q}"
-        " --splits {input.splits:q}"
+        " {params.optional}"
         " --frozen-plan {input.frozen_plan:q}"
         " --out-fifth-reader {output.fifth_reader:q}"
         " --out-sensitivity {output.sensitivity:q}"
@@ -382,45 +454,6 @@ rule score_ranking:
         " {params.optional}"
         " --out-cases {output.cases:q}"
         " --out-rankings {output.rankings:q}"
-        " {params.flags}"
-        " > {log:q} 2>&1"
-
-
-rule score_external_model:
-    """Score a model that was trained elsewhere on all nodules, beside their readers."""
-    input:
-        rules.accept_samples.output.accepted,
-        models=RUNS.external_model_files,
-        shards=SHARD_FILES,
-        analysis_plan=config_file("config/analysis_plan.yaml"),
-    output:
-        tables=directory("<results>/score_external_model/{model}"),
-    log:
-        "<logs>/score_external_model/{model}.log",
-    benchmark:
-        "<benchmarks>/score_external_model/{model}.tsv"
-    wildcard_constraints:
-        model=r"\w+",
-    conda:
-        "../../envs/quorum.yaml"
-    threads: 2
-    resources:
-        **ON_GPU,
-        mem_mb=per_attempt(3000),
-        runtime=SITE.runtime(240),
-    params:
-        script=script("score_external_model"),
-        code=step_code("score_external_model"),
-        python=python,
-        flags=as_flags(CONFIG.predict_samples, test_set=SOURCE.kind),
-    shell:
-        "{params.python} {params.script:q}"
-        " --models {input.models:q}"
-        " --shards {input.shards:q}"
-        " --analysis-plan {input.analysis_plan:q}"
-        " --out-tables {output.tables:q}"
-        " --name {wildcards.model}"
-        " --threads {threads}"
         " {params.flags}"
         " > {log:q} 2>&1"
 

@@ -12,7 +12,7 @@ rule describe_splits:
         headers=branch(
             SERIES_RULE, DATA.all_shards("<results>/check_images/{shard}.headers.parquet")
         ),
-        scores=RUNS.all_runs("<results>/score_segmentations/{run}.csv"),
+        scores=RUNS.scored_runs("<results>/score_segmentations/{run}.csv"),
     output:
         table1="<results>/describe_splits/table1.csv",
         performance="<results>/describe_splits/performance.csv",
@@ -53,9 +53,11 @@ if CONFIG.make_samples.shape_vox is None:
 if RUNS.scored:
     REPORT_DOCUMENTS = expand("<results>/write_cards/{file}", file=CARD_FILES) + REPORT_DOCUMENTS
 
+if USES_SPLIT:
+    REPORT_TABLES.append(rules.split_patients.output.splits)
+
 if EXPERIMENTS:
     REPORT_TABLES += [
-        rules.split_patients.output.splits,
         *rules.list_runs.output,
         *RUNS.all_runs("<results>/train_model/{run}/history.csv", EXPERIMENTS),
         *expand("<results>/score_other_tasks/{experiment}", experiment=OTHER_TASKS),
@@ -66,7 +68,7 @@ if EXPERIMENTS:
         *RUNS.explanations("evidence.csv"),
     ]
 
-if SEGMENTATIONS:
+if SCORES_MASKS:
     REPORT_TABLES += [
         *RUNS.scored_runs("<results>/score_segmentations/{run}.csv"),
         *RUNS.scored_runs("<results>/score_segmentations/{run}.distributions.csv"),
@@ -75,22 +77,16 @@ if SEGMENTATIONS:
         *rules.judge_fifth_reader.output,
     ]
 
-if SEGMENTATIONS and CONFIG.make_samples.shape_vox is None:
+if SCORES_MASKS and CONFIG.make_samples.shape_vox is None:
     REPORT_TABLES += [
         *RUNS.scored_runs("<results>/score_segmentations/{run}.lesions.csv"),
         *RUNS.scored_runs("<results>/score_segmentations/{run}.lesion_counts.csv"),
+        *RUNS.test_runs("<results>/score_segmentations/{run}.lesions.csv"),
+        *RUNS.test_runs("<results>/score_segmentations/{run}.lesion_counts.csv"),
     ]
-    if CONFIG.judge_fifth_reader.opens_test_set:
-        REPORT_TABLES += expand(
-            "<results>/score_segmentations/{experiment}/ensemble.{table}.csv",
-            experiment=SEGMENTATIONS,
-            table=["lesions", "lesion_counts"],
-        )
 
-if SEGMENTATIONS and COHORT_TABLES:
+if SCORES_MASKS and USES_SPLIT and COHORT_TABLES:
     REPORT_TABLES += rules.describe_splits.output
-
-REPORT_TABLES += expand("<results>/score_external_model/{model}", model=CONFIG.external_models)
 
 if IS_XML:
     REPORT_TABLES.append(rules.read_xml.output.sessions)
@@ -139,8 +135,7 @@ rule write_report:
         tables=REPORT_TABLES,
         shards=SHARD_FILES,
         predictions=[
-            *RUNS.all_runs("<results>/predict_samples/{run}.h5"),
-            *RUNS.nnunet_runs("<results>/train_nnunet/{run}.h5"),
+            *map(RUNS.prediction_file, RUNS.scored_runs("{run}")),
             # Without held-out cases, the pictures show the masks of training cases.
             *branch(not CONFIG.run_folds, RUNS.training_fits("h5")),
         ],

@@ -10,6 +10,7 @@ rule split_patients:
         earlier_assignments=(STUDY.earlier and STUDY.earlier.assignments) or [],
     output:
         splits="<results>/split_patients/splits.csv",
+        nnunet_splits="<results>/split_patients/splits_final.json",
     log:
         "<logs>/split_patients/split_patients.log",
     benchmark:
@@ -32,6 +33,7 @@ rule split_patients:
         " --samples {input.samples:q}"
         " {params.optional}"
         " --out-splits {output.splits:q}"
+        " --out-nnunet-splits {output.nnunet_splits:q}"
         " --out-assignments {params.assignments:q}"
         " {params.others}"
         " {params.folds}"

@@ -279,8 +279,10 @@ def _verdict_lines(results: Path) -> list[str]:
         return _test_set_lines(table, network)
 
     folds_row = row_by_part.get("cross_validation")
+    if folds_row is None:
+        return []
     # With too few seeds, opening the test set would use it up without a verdict.
-    if folds_row is None or int(folds_row["num_seeds"]) < plan["min_seeds"]:
+    if folds_row["num_seeds"] and int(folds_row["num_seeds"]) < plan["min_seeds"]:
         return []
     splits = results / "split_patients" / "splits.csv"
     if not (splits.is_file() and any(row["part"] == "test" for row in _read_rows(splits))):

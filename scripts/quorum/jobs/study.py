@@ -108,7 +108,7 @@ class Study:
             study._check_earlier_study,
             study._check_folds,
             study._check_native_images,
-            study._check_nnunet_labels,
+            study._check_plain_masks,
             study._check_planned_network,
         )
         raise_together(
@@ -344,13 +344,16 @@ class Study:
         if conflicts and experiment.settings.task.predicts_masks and self._has_objects():
             raise_together(conflicts)
 
-    def _check_nnunet_labels(self) -> None:
+    def _check_plain_masks(self) -> None:
         if self.config.train_nnunet.schedules and self._has_objects():
             raise InputError(
                 "train_nnunet.schedules is set, but the labels are instances or boxes",
                 "plain masks, since nnU-Net doesn't tell objects apart",
                 "remove train_nnunet.schedules",
             )
+        if self.config.imported_models and self._has_objects():
+            what = "external_models is set, but the labels are instances or boxes"
+            raise InputError(what, "plain masks", "empty it, and use `quorum compare` instead")
 
     def _has_objects(self) -> bool:
         return isinstance(self.config.source, FolderSource) and self.config.source.has_objects()
@@ -401,6 +404,7 @@ class Study:
             for experiment in self.experiments()
             if experiment.settings.task.predicts_masks
         ]
+        names += self.config.imported_models
         if names and planned_network() not in names:
             raise InputError(
                 f"the analysis plan gives the verdict on the test set to {planned_network()}, "
@@ -414,7 +418,8 @@ class Study:
             from quorum.results.evaluation.analysis_plan import AnalysisPlan
 
             plan = AnalysisPlan.read(find_config_file(ANALYSIS_PLAN))
-            plan.require_possible_verdict(plan.network, len(self.config.seeds_of(plan.network)))
+            if plan.network not in self.config.imported_models:
+                plan.require_possible_verdict(plan.network, len(self.config.seeds_of(plan.network)))
 
 
 def find_config_file(path: str) -> Path:

@@ -1,8 +1,8 @@
 table: benchmark_summary
-made_by: score_benchmark or score_external_model
+made_by: score_benchmark
 meaning: one row per measure, reference and side; means over the test nodules that are within their cubes
 columns:
-  - {name: experiment, meaning: "the model: its name in external_models, or that of the folder of its masks"}
+  - {name: experiment, meaning: "the model: the name of the folder of its masks"}
   - data_kind
   - {name: measure, dtype: string, unit: null, nullable: false, meaning: a column of the table scores}
   - {name: reference, dtype: string, unit: null, nullable: false, meaning: "others: the majority of three readers, with each left out in turn; readers: single readers"}

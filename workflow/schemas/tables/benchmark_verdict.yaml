@@ -1,10 +1,10 @@
 table: benchmark_verdict
-made_by: score_benchmark or score_external_model
-meaning: one row per endpoint of the fifth-reader test, for one entry to a benchmark or an external test
+made_by: score_benchmark
+meaning: one row per endpoint of the fifth-reader test, for one entry to a benchmark
 columns:
-  - {name: experiment, meaning: "the model: its name in external_models, or that of the folder of its masks"}
+  - {name: experiment, meaning: "the model: the name of the folder of its masks"}
   - data_kind
-  - {name: benchmark, dtype: string, unit: null, nullable: false, meaning: "its name and version, or the external test's data set"}
+  - {name: benchmark, dtype: string, unit: null, nullable: false, meaning: "its name and version"}
   - {name: num_samples, meaning: samples that were tested}
   - columns_of: compared_fifth_reader
     only: [verdict, question, endpoint, model, reader, difference, low, high, margin, p_non_inferior, answer,

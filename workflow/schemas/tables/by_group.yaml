@@ -3,7 +3,7 @@ made_by: judge_fifth_reader
 meaning: one row per experiment, part and group of samples; exploratory, without a verdict
 columns:
   - experiment
-  - {name: part, dtype: string, unit: null, nullable: false, meaning: "cross_validation: each nodule is scored by the runs that held out its fold; test: the locked test set, scored by the ensemble"}
+  - {name: part, dtype: string, unit: null, nullable: false, meaning: "cross_validation: each nodule is scored by the runs that held out its fold; test: the locked test set, scored by the ensemble; all: every patient, for another study's model"}
   - data_kind
   - {name: group, dtype: string, unit: null, nullable: false, meaning: "what the samples are grouped by: a column covariate_* of the table samples without this beginning (readers' ratings are medians), class, site, or is_truncated"}
   - {name: level, dtype: string, unit: null, nullable: false, meaning: "range or value, for example 8 to 15; numbers without limits in the analysis plan are divided into thirds"}

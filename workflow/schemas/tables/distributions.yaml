@@ -3,7 +3,7 @@ made_by: score_segmentations
 meaning: one row per sample and structure of a run, with values that don't depend on a reference mask
 columns:
   - run
-  - {name: part, dtype: string, unit: null, nullable: false, meaning: "part of the split that was scored: fold0, fold1, .. or test"}
+  - {name: part, dtype: string, unit: null, nullable: false, meaning: "part of the split that was scored: fold0, fold1, .., test or all"}
   - sample_id
   - patient_id
   - structure

@@ -3,7 +3,7 @@ made_by: judge_fifth_reader
 meaning: "one row per experiment, part, structure and endpoint: tests whether the model agrees with the readers as well as they agree with each other. It shows agreement with readers who saw each other's marks, not that the model is better than they are"
 columns:
   - experiment
-  - {name: part, dtype: string, unit: null, nullable: false, meaning: "cross_validation: each nodule is scored by the runs that held out its fold; test: the locked test set, scored by the ensemble"}
+  - {name: part, dtype: string, unit: null, nullable: false, meaning: "cross_validation: each nodule is scored by the runs that held out its fold; test: the locked test set, scored by the ensemble; all: every patient, for another study's model"}
   - data_kind
   - {name: structure, nullable: true, meaning: "what is segmented; missing if a plan of version 1 averages several"}
   - {name: num_samples, meaning: samples that were tested}
@@ -13,7 +13,7 @@ columns:
       num_failed_cases, num_scored_patients, num_failed_patients, failure_bound, readers_failure_share,
       no_verdict_reason, no_pass_reason, notes]
   - {name: num_runs, dtype: integer, unit: null, nullable: false, meaning: "number of runs (folds x seeds); for an ensemble, its members"}
-  - {name: num_seeds, dtype: integer, unit: null, nullable: false, meaning: number of different seeds}
+  - {name: num_seeds, dtype: integer, unit: null, nullable: true, meaning: "number of different seeds; missing for an external model"}
   - {name: num_truncated, dtype: integer, unit: null, nullable: false, meaning: nodules left out because they extend beyond the cube}
   - {name: num_too_few_readers, dtype: integer, unit: null, nullable: false, meaning: "nodules left out because fewer than four readers marked them"}
   - {name: seed_smallest, dtype: number, unit: null, nullable: true, meaning: smallest difference for a single seed; missing for an ensemble}

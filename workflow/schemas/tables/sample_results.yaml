@@ -3,7 +3,7 @@ made_by: judge_fifth_reader
 meaning: one row per experiment, part, sample and structure, failures first, then the samples with the worst agreement
 columns:
   - experiment
-  - {name: part, dtype: string, unit: null, nullable: false, meaning: "cross_validation: each nodule is scored by the runs that held out its fold; test: the locked test set, scored by the ensemble"}
+  - {name: part, dtype: string, unit: null, nullable: false, meaning: "cross_validation: each nodule is scored by the runs that held out its fold; test: the locked test set, scored by the ensemble; all: every patient, for another study's model"}
   - data_kind
   - sample_id
   - patient_id

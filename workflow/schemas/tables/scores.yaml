@@ -3,7 +3,7 @@ made_by: score_segmentations
 meaning: "one row per sample, structure, click offset, subject and reference; readers are scored like the model, on the same grid and covered region. Definitions: docs/explanations/evaluation.md"
 columns:
   - run
-  - {name: part, dtype: string, unit: null, nullable: false, meaning: "part of the split that was scored: fold0, fold1, .. or test"}
+  - {name: part, dtype: string, unit: null, nullable: false, meaning: "part of the split that was scored: fold0, fold1, .., test or all"}
   - sample_id
   - patient_id
   - structure

@@ -23,6 +23,8 @@ from quorum.metrics.bootstrap import number_patients
 
 TEST_PART = "test"
 TRAINING_PART = "train"
+ALL_PARTS = "all"
+"""In place of a part: all patients, on whom another study's model is tested."""
 # ASSUME: without a validation fold, 100 training samples are enough to choose a threshold (choice).
 MAX_VALIDATION_SAMPLES = 100
 

@@ -3,13 +3,15 @@
 import functools
 import os
 from collections.abc import Iterable
+from pathlib import Path
 
 from snakemake.io import ancient
 from snakemake.iocontainers import Wildcards
 
 from quorum.config.nnunet import NNUNET_VARIANTS
 from quorum.config.training import TrainingConfig
-from quorum.core.errors import one_line_errors
+from quorum.core.content_digests import content_digest
+from quorum.core.errors import InputError, one_line_errors
 from quorum.core.files import sha256_file
 from quorum.jobs.inputs.paths import Paths, existing_files, expand_paths, optional_path
 from quorum.jobs.params import format_flags, module_code, project_file
@@ -93,9 +95,26 @@ class RunInputs:
         )
         return expand_paths(pattern, run=runs)
 
+    def external_runs(self, pattern: str) -> list[str]:
+        """Return one path per external model and fold. A model file has the single run `all`."""
+        runs = expand_paths(
+            "{name}/fold{fold}_seed0",
+            name=self._config.imported_models,
+            fold=self._config.run_folds,
+        )
+        runs += [f"{name}/all" for name in self._config.tested_models]
+        return expand_paths(pattern, run=runs)
+
     def scored_runs(self, pattern: str) -> list[str]:
-        """Return one path per run that predicts masks, including nnU-Net's."""
-        return self.all_runs(pattern) + self.nnunet_runs(pattern)
+        """Return one path per run that predicts masks, including nnU-Net's and external ones."""
+        return self.all_runs(pattern) + self.nnunet_runs(pattern) + self.external_runs(pattern)
+
+    def test_runs(self, pattern: str) -> list[str]:
+        """Return one path per model whose masks of the test set are scored, if that is open."""
+        if not self._config.judge_fifth_reader.opens_test_set:
+            return []
+        names = self.segmentations + self._config.imported_models
+        return expand_paths(pattern, run=[f"{name}/ensemble" for name in names])
 
     def explanations(self, suffix: str) -> list[str]:
         """Return the explain_predictions file with this suffix for each run that gets heat maps."""
@@ -220,9 +239,17 @@ class RunInputs:
         return "<results>/train_model/{experiment}/{run}/model.pt"
 
     def predictions_of(self, wildcards: Wildcards) -> str:
-        """Return a run's predicted probabilities. nnU-Net writes its own."""
-        rule_name = "train_nnunet" if wildcards.experiment in NNUNET_VARIANTS else "predict_samples"
-        return f"<results>/{rule_name}/{wildcards.experiment}/{wildcards.run}.h5"
+        """Return the file of a run's predictions."""
+        return self.prediction_file(f"{wildcards.experiment}/{wildcards.run}")
+
+    def prediction_file(self, run: str) -> str:
+        """Return the predictions of a run such as `unet/fold0_seed0`, whichever rule makes them."""
+        rule_of = (
+            dict.fromkeys(NNUNET_VARIANTS, "train_nnunet")
+            | dict.fromkeys(self._config.imported_models, "import_masks")
+            | dict.fromkeys(self._config.tested_models, "predict_external")
+        )
+        return f"<results>/{rule_of.get(run.partition('/')[0], 'predict_samples')}/{run}.h5"
 
     def masks_of_run(self, wildcards: Wildcards) -> Paths:
         """Return the file of a run's predicted masks, or no input if its task predicts none."""
@@ -276,6 +303,24 @@ class RunInputs:
         with one_line_errors():
             return self._study.external_model_files(wildcards.model)
 
+    def mask_folder(self, wildcards: Wildcards) -> Path:
+        """Return the folder with an external model's masks of a fold, or of the test set."""
+        part = "test" if wildcards.run == "ensemble" else wildcards.run.removesuffix("_seed0")
+        root = os.path.expandvars(self._config.external_models[wildcards.model])
+        folder = Path(os.path.expanduser(root), part)
+        with one_line_errors():
+            if not os.path.isdir(folder):
+                raise InputError(
+                    f"the external model {wildcards.model} has no folder {folder}",
+                    "its masks of each of the run_folds, and of the test set if that is opened",
+                    "write them there, or correct external_models or run_folds",
+                )
+        return folder
+
+    def masks_digest(self, wildcards: Wildcards) -> str:
+        """Return a digest of a `mask_folder`. As a param, it has changed masks scored again."""
+        return content_digest([self.mask_folder(wildcards)])
+
     def frozen_plan(self, wildcards: Wildcards) -> Paths:
         """Return the frozen analysis plan if the run is "ensemble", which sees the test set."""
         return "<results>/freeze_plan/plan.json" if wildcards.run == "ensemble" else []
@@ -305,7 +350,8 @@ class RunInputs:
         if not is_on_test_set:
             return []
         planned = planned_network()
-        if planned not in self.segmentations or planned == wildcards.experiment:
+        has_masks = planned in self.segmentations + self._config.imported_models
+        if not has_masks or planned == wildcards.experiment:
             return []
         return f"<results>/score_segmentations/{planned}/ensemble.csv"
 

@@ -162,9 +162,11 @@ class AnalysisPlan(Settings):
         )
 
     def require_possible_verdict(
-        self, experiment: str, num_seeds: int, num_patients: int | None = None
+        self, experiment: str, num_seeds: int | None, num_patients: int | None = None
     ) -> None:
         """Check that the first use of the test set can give a verdict, before it is opened.
+
+        `num_seeds` is None for an external model, whose verdict is only about its masks.
 
         Raises:
             InputError: If it can't. The message says how to open it all the same.
@@ -172,7 +174,7 @@ class AnalysisPlan(Settings):
         if experiment != self.network:
             problem = f"the plan gives it to {self.network}, not to {experiment}"
             fix = f"name {experiment} as `network` in config/analysis_plan.yaml"
-        elif num_seeds < self.min_seeds:
+        elif num_seeds is not None and num_seeds < self.min_seeds:
             problem = f"the plan requires {self.min_seeds} seeds, and {experiment} has {num_seeds}"
             fix = f"set seeds to {list(range(self.min_seeds))}"
         elif num_patients is not None and num_patients < self.min_patients:

@@ -24,7 +24,7 @@ from quorum.agreement.votes import Votes
 from quorum.core.arrays import BoolArray
 from quorum.core.tables import Row
 from quorum.data.samples.shards import NODULE, SampleSet
-from quorum.data.splits.split import TEST_PART
+from quorum.data.splits.split import ALL_PARTS, TEST_PART
 from quorum.images.geometry import tight_box
 from quorum.images.settings import MinLesionSize
 from quorum.pages.formatting import format_count, python_rows
@@ -127,23 +127,27 @@ class Trial:
 
     data_kind: str
     part: str
-    """`test` or `cross_validation`."""
-    num_seeds: int
-    """The number of seeds that the experiment was trained with."""
+    """`test`, `cross_validation`, or `all` for another study's model."""
+    num_seeds: int | None
+    """The number of seeds that the experiment was trained with; None for an external model."""
     accesses: pd.DataFrame
     """The experiment's rows of the table `test_set_accesses`."""
     frozen: FrozenPlan
+    leakage: str | None = None
+    """Why the patients may not be new to another study's model."""
 
     def obstacle(self) -> str | None:
         """Return why it gets no verdict, whatever its results; None if it can get one."""
         plan = self.frozen.plan
+        if self.part == ALL_PARTS:
+            return self.leakage or NO_CLAIM.get(self.data_kind)
         if self.data_kind in NO_CLAIM:
             return NO_CLAIM[self.data_kind]
         if self.part != TEST_PART:
             return "this is cross-validation, and the plan requires the locked test set"
         if reason := self._improper_access():
             return reason
-        if self.num_seeds < plan.min_seeds:
+        if self.num_seeds is not None and self.num_seeds < plan.min_seeds:
             seeds = format_count(self.num_seeds, "seed")
             return f"it was trained with {seeds}, but the plan requires {plan.min_seeds}"
         return None

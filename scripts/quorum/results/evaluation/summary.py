@@ -8,6 +8,7 @@ import pandas as pd
 from quorum.agreement.measures import MEASURES
 from quorum.core.data_kinds import label_of
 from quorum.core.tables import Row
+from quorum.data.splits.split import ALL_PARTS
 from quorum.metrics.bootstrap import Bootstrap
 from quorum.metrics.intervals import proportion
 from quorum.results.evaluation.comparison import (
@@ -152,7 +153,8 @@ def pool_calibration(calibration: pd.DataFrame) -> list[Row]:
     sums = calibration[["mean_probability", "mean_share"]].mul(num_voxels, axis=0).fillna(0)
     sums.insert(0, "num_voxels", num_voxels)
     pooled = sums.groupby(calibration["bin"]).sum().to_numpy(float)
-    return [row | {"part": CROSS_VALIDATION} for row in bin_rows(pooled)]
+    part = ALL_PARTS if (calibration["part"] == ALL_PARTS).all() else CROSS_VALIDATION
+    return [row | {"part": part} for row in bin_rows(pooled)]
 
 
 def _subset_rows(

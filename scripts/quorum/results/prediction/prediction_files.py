@@ -54,6 +54,8 @@ SCHEMA_VERSION = 3
 
 ENSEMBLE = -1
 """The fold and the seed of an ensemble's predictions."""
+EXTERNAL = "external"
+"""The method of a model that this study didn't train."""
 
 # ASSUME: probabilities below 0.001 are stored as 0 (float16 noise that wouldn't compress).
 MIN_STORED_PROBABILITY = 1e-3
@@ -86,7 +88,7 @@ class PredictionAttributes(TypedDict):
     """The part of the split that was predicted, such as `fold0`."""
     data_kind: str
     method: str
-    """`network`, or the name of a baseline."""
+    """`network`, `EXTERNAL`, or the name of a baseline."""
     made_by: Mapping[str, object]
     """The step's provenance; it is stored as JSON."""
     threshold: float | FloatArray | None
@@ -102,6 +104,8 @@ class PredictionAttributes(TypedDict):
     """Their seeds."""
     analysis_plan_sha256: NotRequired[str]
     """The digest of the frozen plan under which the test set was predicted."""
+    leakage: NotRequired[str | None]
+    """For another study's model: why these patients may not be new to it."""
 
 
 class PredictionsWriter:

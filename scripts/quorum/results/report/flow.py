@@ -44,8 +44,8 @@ def steps_of(losses: list[Loss], num_in: int) -> list[Step]:
 
 
 def unscored_losses(inputs: ReportInputs) -> list[Loss]:
-    """Return why samples have no score, in a study that has scores."""
-    if "scores" not in inputs.tables:
+    """Return why samples have no score, in a study that has scores and a split."""
+    if not {"scores", "splits"} <= inputs.tables.keys():
         return []
     samples = inputs.require_samples().table()
     unscored = samples[~samples["sample_id"].isin(inputs.tables["scores"]["sample_id"])]

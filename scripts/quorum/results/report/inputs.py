@@ -403,6 +403,7 @@ class ReportInputs:
         This excludes baselines, and control networks that see only the coverage.
         """
         names = {run.experiment for run in self.predictions if run.method == "network"}
+        names.update(self.study.external_models)
         runs = self.tables.get("runs")
         if runs is None:
             return names

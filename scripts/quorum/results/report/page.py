@@ -133,7 +133,8 @@ def _study_variables(inputs: ReportInputs) -> dict[str, object]:
     if "splits" in inputs.tables:
         patients |= set(inputs.tables["splits"]["patient_id"])
     kind = inputs.terms.object_kind
-    can_train_longer = not inputs.is_linear_probe(inputs.shown_experiment)
+    is_external = inputs.shown_experiment in inputs.study.external_models
+    can_train_longer = not (is_external or inputs.is_linear_probe(inputs.shown_experiment))
     return {
         "data_kind": inputs.data_kind,
         "data_label": label_of(inputs.data_kind),
@@ -146,6 +147,9 @@ def _study_variables(inputs: ReportInputs) -> dict[str, object]:
         "chance_points": None if _only_segments(inputs) else _chance_points(len(patients)),
         "planned_accesses": _test_set_accesses(inputs, is_exploratory=False),
         "exploratory_accesses": _test_set_accesses(inputs, is_exploratory=True),
+        "external_models": list(inputs.study.external_models),
+        "has_imported_masks": bool(inputs.study.imported_models),
+        "leakage": {run.experiment: run.attributes.get("leakage") for run in inputs.predictions},
         "links": inputs.links,
         "layers": legend_layers(inputs),
         "color_key": describe_colors(kind) if kind and inputs.predictions else "",

@@ -1,5 +1,6 @@
 """The step of the rule judge_fifth_reader."""
 
+from collections.abc import Sequence
 from pathlib import Path
 
 import pandas as pd
@@ -10,7 +11,7 @@ from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import Row, make_table, read_table, read_tables, write_table
-from quorum.data.splits.split import TEST_PART
+from quorum.data.splits.split import ALL_PARTS, TEST_PART
 from quorum.metrics.bootstrap import Bootstrap
 from quorum.pages.formatting import python_rows
 from quorum.results.evaluation.analysis_plan import (
@@ -26,6 +27,7 @@ from quorum.results.evaluation.comparison import (
 )
 from quorum.results.evaluation.fifth_reader import StructureTest, Trial
 from quorum.results.evaluation.subgroups import group_rows, sample_groups, sample_results
+from quorum.results.prediction.prediction_files import Predictions
 
 
 @step
@@ -34,6 +36,7 @@ def judge_fifth_reader(
     scores: list[Path],
     test_scores: list[Path] | None = None,
     votes: list[Path],
+    external: Sequence[Path] = (),
     samples: Path,
     splits: Path | None = None,
     frozen_plan: Path,
@@ -66,6 +69,8 @@ def judge_fifth_reader(
         scores: Tables `scores` of cross-validation, one per run.
         test_scores: Tables `scores` of each ensemble on the test set, if it was opened.
         votes: Tables `votes` of all these runs and ensembles.
+        external: The predictions of external models, whose seeds don't count. Another study's model
+            gets its verdict on all patients, unless it may have seen some of them.
         samples: Table `samples`, whose columns define the subgroups.
         splits: Table `splits`. If it has sites, they replace those of the samples.
         frozen_plan: The file of freeze_plan.
@@ -96,10 +101,12 @@ def judge_fifth_reader(
     cohort = _read_cohort(samples, splits)
     groups = sample_groups(cohort, frozen.plan.groups)
     fold_scores = _read_part(scores, CROSS_VALIDATION, cohort)
-    scores_by_part = {CROSS_VALIDATION: fold_scores}
+    is_external_test = (fold_scores["part"] == ALL_PARTS).all()
+    scores_by_part = {ALL_PARTS if is_external_test else CROSS_VALIDATION: fold_scores}
     if test_scores:
         scores_by_part[TEST_PART] = _read_part(test_scores, TEST_PART, cohort)
 
+    leakage = {run.experiment: run.attributes.get("leakage") for run in map(Predictions, external)}
     all_votes = read_tables(votes, "votes")
     subgroups = _deciding_subgroups(groups)
     tests: list[Row] = []
@@ -113,7 +120,9 @@ def judge_fifth_reader(
             run_columns = {"experiment": experiment, "part": part, "data_kind": data_kind}
             its_accesses = accesses[accesses["experiment"] == experiment]
             runs = _runs_of(experiment, fold_scores)
-            trial = Trial(data_kind, part, runs["seed"].nunique(), its_accesses, frozen)
+            is_external = experiment in leakage
+            num_seeds = None if is_external else runs["seed"].nunique()
+            trial = Trial(data_kind, part, num_seeds, its_accesses, frozen, leakage.get(experiment))
             test_columns = run_columns | trial.as_row() | {"num_runs": len(runs)}
             is_of_part = (all_votes["part"] == TEST_PART) == (part == TEST_PART)
             its_votes = all_votes[is_of_part & (all_votes["experiment"] == experiment)]

@@ -19,7 +19,7 @@ from quorum.core.provenance import step
 from quorum.core.tables import Row, make_table, read_table, write_table
 from quorum.data.samples.native_masks import NativeMasks
 from quorum.data.samples.shards import SampleSet, open_shards
-from quorum.data.splits.split import TEST_PART, TRAINING_PART, run_parts
+from quorum.data.splits.split import ALL_PARTS, TEST_PART, TRAINING_PART, run_parts
 from quorum.images.geometry import joint_box
 from quorum.images.mask import Mask
 from quorum.images.settings import MIN_LESION, MinLesionSize
@@ -39,7 +39,7 @@ from quorum.results.evaluation.scores import (
     reference_readers,
     score_structure,
 )
-from quorum.results.prediction.prediction_files import Predictions
+from quorum.results.prediction.prediction_files import EXTERNAL, Predictions
 
 # One to train on, one to validate on, and one to be scored on.
 _MIN_FOLDS_OF_A_RUN = 3
@@ -50,7 +50,7 @@ def score_segmentations(
     *,
     predictions: Path,
     shards: list[Path],
-    splits: Path,
+    splits: Path | None = None,
     agreement: Path | None = None,
     analysis_plan: Path | None = None,
     frozen_plan: Path | None = None,
@@ -84,9 +84,9 @@ def score_segmentations(
     Source: surface distances are defined as in MONAI (quorum.agreement.measures).
 
     Args:
-        predictions: HDF5 file of predict_samples or train_nnunet.
+        predictions: HDF5 file of predict_samples, or one like it.
         shards: HDF5 files of make_samples.
-        splits: Table `splits`.
+        splits: Table `splits`. Only another study's model, which predicts all samples, needs none.
         agreement: Table `agreement`, for the surface Dice at the distance between readers.
         analysis_plan: Has a lesion's minimum size. On the test set, the frozen plan's counts.
         frozen_plan: The file of freeze_plan. Predictions of the test set need it.
@@ -105,7 +105,7 @@ def score_segmentations(
             set under another plan; or if they would use up the test set without a verdict.
     """
     samples = open_shards(shards)
-    split_table = read_table(splits, "splits")
+    split_table = read_table(splits, "splits") if splits else make_table([], "splits")
     run = Predictions(predictions)
     min_lesion = AnalysisPlan.read(analysis_plan).min_lesion if analysis_plan else MIN_LESION
     if run.part == TEST_PART:
@@ -116,7 +116,8 @@ def score_segmentations(
             _require_possible_verdict(run, samples, frozen.plan)
         log_test_set_access(access_log, run.experiment, predictions=[predictions], frozen=frozen)
     predicted = run.indices_in(samples)
-    _require_part(run.part, set(samples.patient_id[predicted]), split_table)
+    if run.part != ALL_PARTS:
+        _require_part(run.part, set(samples.patient_id[predicted]), split_table)
     indices = [index for index in predicted if not samples.is_sparse[index]]
     if not indices:
         raise InputError(
@@ -333,7 +334,8 @@ def _require_possible_verdict(run: Predictions, samples: SampleSet, plan: Analys
     if run.data_kind in NO_CLAIM or samples.legend.object_kind or not has_readers.any():
         return  # There is no verdict to lose.
     num_patients = len(set(samples.patient_id[indices][has_readers]))
-    plan.require_possible_verdict(run.experiment, len(run.attributes["seeds"]), num_patients)
+    num_seeds = None if run.method == EXTERNAL else len(run.attributes["seeds"])
+    plan.require_possible_verdict(run.experiment, num_seeds, num_patients)
 
 
 def _require_part(part: str, patients: set[str], splits: pd.DataFrame) -> None:

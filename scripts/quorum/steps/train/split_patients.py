@@ -12,6 +12,7 @@ from quorum.core.logs import LOG, log_counts
 from quorum.core.provenance import record_inputs, step
 from quorum.core.pseudonyms import patient_digest
 from quorum.core.tables import read_table, write_table
+from quorum.data.datasets.folder.splits_file import write_splits_file
 from quorum.data.samples.listing import samples_in
 from quorum.data.samples.sample import ListedSample
 from quorum.data.splits.assignments import Assignments
@@ -36,6 +37,7 @@ def split_patients(
     earlier_assignments: Path | None = None,
     other_assignments: Sequence[Path] = (),
     out_splits: Path,
+    out_nnunet_splits: Path | None = None,
     out_assignments: Path | None = None,
     needs_folds: bool = True,
     config: SplitConfig,
@@ -64,6 +66,7 @@ def split_patients(
         other_assignments: The `assignments.json` of the other studies of the same folder. Patients
             who are new to this study keep their parts there, as far as `config` allows.
         out_splits: Table `splits` to write, one row per patient.
+        out_nnunet_splits: The same folds to write as nnU-Net's `splits_final.json`.
         out_assignments: JSON with the parts that earlier runs gave. It is read if it exists, and
             then updated.
         needs_folds: Whether a run holds out a fold. If not, the patients may be too few for folds.
@@ -113,6 +116,8 @@ def split_patients(
         LOG.info("%s: %s", part, ", ".join(f"{name} {count}" for name, count in totals.items()))
     if out_assignments:
         binding.with_split(listed, part_of, ancestors).save(out_assignments)
+    if out_nnunet_splits:
+        write_splits_file(out_nnunet_splits, listed, part_of, config.num_folds)
     write_table(splits.sort_values("patient_id"), out_splits, "splits")
 
 

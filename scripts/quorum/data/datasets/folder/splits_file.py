@@ -1,13 +1,15 @@
 """nnU-Net's splits_final.json: for each fold, the cases to train on and those to hold out."""
 
+import json
 import os
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from pydantic import BaseModel, Field, TypeAdapter
+from pydantic import BaseModel, Field, TypeAdapter, ValidationError
 
 from quorum.core.errors import DropReason, InputError, reading
+from quorum.core.files import write_text
 from quorum.core.logs import LOG
 from quorum.data.samples.sample import ListedSample
 from quorum.folders.cases import Case
@@ -118,6 +120,32 @@ def find_splits_file(root: Path) -> Path | None:
     preprocessed = Path(os.environ.get("nnUNet_preprocessed") or next_to_raw)  # noqa: SIM112
     candidates = (folder / SPLITS_FILE, preprocessed / folder.name / SPLITS_FILE)
     return next((path for path in candidates if path.is_file()), None)
+
+
+def write_splits_file(
+    path: Path, samples: Sequence[ListedSample], part_of: Mapping[str, str], num_folds: int
+) -> None:
+    """Write the folds of the labelled cases, given each patient's part. Pseudonyms are kept."""
+    usable = [sample for sample in samples if not sample.dropped]
+    labelled = [sample for sample in usable if not sample.is_unsegmented] or usable
+    parts = {
+        sample.sample_id if sample.original_patient_id else case_name(sample): part
+        for sample in labelled
+        if (part := part_of[sample.patient_id]) != "test"
+    }
+    folds = []
+    for number in range(num_folds):
+        held_out = {name for name, part in parts.items() if part == f"fold{number}"}
+        folds.append({"train": sorted(parts.keys() - held_out), "val": sorted(held_out)})
+    write_text(path, json.dumps(folds, indent=1) + "\n")
+
+
+def case_name(sample: ListedSample) -> str:
+    """Return the name of a sample's image in the user's folder; for other data sets, its ID."""
+    try:
+        return sample.recipe_as(Case).name
+    except ValidationError:
+        return sample.sample_id
 
 
 def _names_of(sample: ListedSample) -> list[str]:

@@ -186,6 +186,8 @@ class MainResults(Section):
         ]
         if self.inputs.is_linear_probe(result.experiment):
             remedies[-1] = "if the finding is small, crop the images to its organ, or segment it"
+        if result.experiment in study.external_models:
+            remedies[-1] = "check there that its masks are in the right place"
         if (result.num_patients or 0) < _FEW_PATIENTS:
             remedies.append(f"add {self.terms.patients}")
             if 0 < len(study.run_folds) < study.split_patients.num_folds:

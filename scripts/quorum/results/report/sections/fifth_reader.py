@@ -58,7 +58,7 @@ class FifthReader(Section):
             values={
                 "reader": self.terms.reader,
                 "is_lidc": "nodules" in self.tables,
-                "is_on_test_set": first["part"] == TEST_PART,
+                "part": first["part"],
                 "summary": summarize_verdicts(model, test),
                 "statements": statements,
                 "advice": sample_size_advice(power),

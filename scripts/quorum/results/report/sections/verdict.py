@@ -15,12 +15,13 @@ class Verdict(Section):
     required_tables = ("fifth_reader",)
 
     def build(self) -> Content | None:
-        """Return the statement on each structure. Only one experiment can have a verdict."""
+        """Return the statement on each structure. Of several external models, the main one's."""
         tests = self.tables["fifth_reader"]
         judged = tests[tests["verdict"] != "none"]
         if judged.empty:
             return None
-        experiment, part = judged[["experiment", "part"]].iloc[0]
+        experiment = self.inputs.main_experiment(judged["experiment"])
+        part = judged.loc[judged["experiment"] == experiment, "part"].iloc[0]
         test = tests[(tests["experiment"] == experiment) & (tests["part"] == part)]
         model = self.terms.title_of(experiment)
         return Content(

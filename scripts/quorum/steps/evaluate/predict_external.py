@@ -1,4 +1,4 @@
-"""The step of the rule score_external_model."""
+"""The step of the rule predict_external."""
 
 from collections.abc import Sequence
 from pathlib import Path
@@ -7,49 +7,47 @@ import numpy as np
 import torch
 
 from quorum.config.evaluation import PredictionConfig
-from quorum.core.arrays import BoolArray, paste
 from quorum.core.errors import InputError
-from quorum.core.logs import LOG, log_counts
-from quorum.core.provenance import step
+from quorum.core.files import atomic_file
+from quorum.core.logs import LOG, progress
+from quorum.core.provenance import current_provenance, step
 from quorum.core.pseudonyms import patient_digest
 from quorum.core.tables import read_table
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.seen_patients import find_seen
+from quorum.data.splits.split import ALL_PARTS
 from quorum.learning.training.model_files import TrainedModel, load_model
-from quorum.results.evaluation.analysis_plan import AnalysisPlan
-from quorum.results.evaluation.entries import Entry, score_masks
 from quorum.results.export.screening_models import require_suitable
 from quorum.results.prediction.predict import NoduleSegmenter
+from quorum.results.prediction.prediction_files import (
+    ENSEMBLE,
+    EXTERNAL,
+    PredictionAttributes,
+    PredictionsWriter,
+)
 
 
 @step
-def score_external_model(
+def predict_external(
     *,
     models: list[Path],
     shards: list[Path],
-    analysis_plan: Path,
-    out_tables: Path,
+    out_predictions: Path,
     name: str,
-    test_set: str,
     config: PredictionConfig,
     threads: int = 1,
 ) -> None:
-    """Score a model that was trained elsewhere on all of a study's nodules, beside their readers.
+    """Segment all of a study's nodules with a model that another study trained.
 
     As in the benchmark, the model is given the cube's centre, and no reader's mask. Its threshold
     and post-processing are those that it came with: nothing is fitted here.
 
-    The verdict is that of the fifth-reader test. There is none if the model saw one of the
-    patients, if it is unknown whom it saw, or if there are too few patients.
-
     Args:
         models: The `model.pt` of a network that segments nodules; or several, as an ensemble.
         shards: The nodules' cubes, from make_samples.
-        analysis_plan: config/analysis_plan.yaml, for the test's margins.
-        out_tables: The folder to write: the tables `scores`, `benchmark_summary` and
-            `benchmark_verdict`.
+        out_predictions: HDF5 file to write, like that of predict_samples. It also says if the model
+            may have seen some of the patients, which prevents a verdict.
         name: What the tables call the model.
-        test_set: What they call the data set.
         config: Whether to average over flips.
         threads: Number of threads.
 
@@ -65,18 +63,26 @@ def score_external_model(
 
     segmenter = NoduleSegmenter(trained, samples, config)
     center_vox = (np.array(samples.shape_vox) - 1) / 2
-
-    def mask_of(index: int) -> BoolArray:
-        (predicted,) = segmenter.segment_at(index, center_vox[None])
-        mask = predicted.probability >= segmenter.threshold
-        return paste(mask, predicted.box[:3], samples.shape_vox)
-
+    attributes = PredictionAttributes(
+        experiment=name,
+        fold=ENSEMBLE,
+        seed=ENSEMBLE,
+        part=ALL_PARTS,
+        data_kind=samples.data_kind,
+        method=EXTERNAL,
+        made_by=current_provenance(),
+        threshold=segmenter.threshold,
+        postprocess=segmenter.postprocess,
+        leakage=_find_leakage(set(samples.patient_id), trained, models),
+    )
     indices = sorted(range(len(samples)), key=samples.stable_id)
-    scores, votes = score_masks(name, samples, indices, mask_of)
-    num_seen_patients = _count_seen(set(scores["patient_id"]), trained, models)
-    entry = Entry(test_set, scores, votes, num_seen_patients)
-    entry.write(out_tables, AnalysisPlan.read(analysis_plan))
-    log_counts("nodules", came_in=len(samples), went_out=scores["sample_id"].nunique())
+    with (
+        atomic_file(out_predictions) as temporary,
+        PredictionsWriter.for_samples(temporary, attributes, samples, indices) as writer,
+    ):
+        for row, index in enumerate(progress(indices, "nodules")):
+            (mask,) = segmenter.segment_at(index, center_vox[None])
+            writer.put(row, 0, click=center_vox, box=mask.box, probability=mask.probability)
 
 
 def _require_fit(model: TrainedModel, samples: SampleSet) -> None:
@@ -94,10 +100,10 @@ def _require_fit(model: TrainedModel, samples: SampleSet) -> None:
         )
 
 
-def _count_seen(
+def _find_leakage(
     patient_ids: set[str], models: Sequence[TrainedModel], paths: Sequence[Path]
-) -> int | None:
-    """Return how many of the patients any model may have learned from; None if that is unknown.
+) -> str | None:
+    """Return why the patients may not be new to the models; None if they are.
 
     A model lists the digests of its patients' IDs. If it doesn't, all patients of the study that
     trained it count.
@@ -108,9 +114,9 @@ def _count_seen(
         seen = find_seen(patient_ids, digests)
         if seen.doubt:
             LOG.warning("warning: %s may have seen the test patients: %s", path, seen.doubt)
-            return None
+            return "it isn't known which patients the model learned from"
         seen_ids |= seen.patient_ids
-    return len(seen_ids)
+    return f"the model saw {len(seen_ids)} of the test patients" if seen_ids else None
 
 
 def _patients_of_study(model: Path) -> list[str]:

@@ -1,0 +1,135 @@
+"""The step of the rule import_masks."""
+
+from collections.abc import Mapping
+from pathlib import Path
+
+import pandas as pd
+
+from quorum.core.errors import InputError, reading
+from quorum.core.files import atomic_file
+from quorum.core.logs import LOG, log_counts, progress
+from quorum.core.provenance import current_provenance, step
+from quorum.core.tables import read_table
+from quorum.core.walking import is_hidden
+from quorum.data.datasets.folder.splits_file import SPLITS_FILE, case_name
+from quorum.data.samples.clicks import click_points
+from quorum.data.samples.listing import read_listing
+from quorum.data.samples.mask_files import read_cube_mask, read_image_masks
+from quorum.data.samples.shards import open_shards
+from quorum.data.splits.split import TEST_PART, samples_of
+from quorum.folders.cases import Case
+from quorum.folders.names import image_stem, plain_name
+from quorum.results.evaluation.analysis_plan import read_frozen_plan
+from quorum.results.prediction.prediction_files import (
+    ENSEMBLE,
+    EXTERNAL,
+    PredictionAttributes,
+    PredictionsWriter,
+)
+
+
+@step
+def import_masks(
+    *,
+    masks: Path,
+    listed: Path,
+    splits: Path,
+    shards: list[Path],
+    frozen_plan: Path | None = None,
+    out_predictions: Path,
+    name: str,
+) -> None:
+    """Store an external model's masks of a held-out fold, or of the test set, as predictions.
+
+    They are placed by their world coordinates, and aren't post-processed. A mask is named after its
+    sample, or after its case in the user's folder. So a whole scan's mask serves all its cubes.
+
+    Args:
+        masks: The folder, named after its part of the split: `fold0` and so on, or `test`.
+        listed: Table `listed_samples`, for the cases' names.
+        splits: Table `splits`.
+        shards: The samples, from make_samples.
+        frozen_plan: The file of freeze_plan. The test set needs it.
+        out_predictions: HDF5 file to write, like that of predict_samples.
+        name: What the tables call the model.
+
+    Raises:
+        InputError: If a mask is missing, is of another part's case, or doesn't fit its image.
+    """
+    samples = open_shards(shards)
+    split_table = read_table(splits, "splits")
+    part = masks.name
+    indices = samples_of(samples, split_table, [part])
+    scored = [k for k in indices if samples.num_readers[k] and not samples.is_sparse[k]]
+    is_test = part == TEST_PART
+    attributes = PredictionAttributes(
+        experiment=name,
+        fold=ENSEMBLE if is_test else int(part.removeprefix("fold")),
+        seed=ENSEMBLE if is_test else 0,
+        part=part,
+        data_kind=samples.data_kind,
+        method=EXTERNAL,
+        made_by=current_provenance(),
+        threshold=None,
+    )
+    if is_test:
+        attributes["analysis_plan_sha256"] = read_frozen_plan(frozen_plan).plan_sha256
+
+    listing = {sample.sample_id: sample for sample in read_listing(listed)}
+    case_of = {sample_id: case_name(sample) for sample_id, sample in listing.items()}
+    patient_of = {case_of[sample_id]: sample.patient_id for sample_id, sample in listing.items()}
+    patient_of.update(zip(samples.sample_id, samples.patient_id, strict=True))
+    part_of = pd.Series(patient_of).map(split_table.set_index("patient_id")["part"])
+    files = _list_masks(masks, part_of.to_dict())
+    sample_ids = samples.sample_id[scored].tolist()
+    names = [each if each in files else case_of.get(each, each) for each in sample_ids]
+    if missing := sorted(set(names) - set(files)):
+        raise InputError(
+            f"{masks} lacks {len(missing)} of {len(set(names))} masks, such as {missing[0]}.nii.gz",
+            f"a mask of every labelled case of {part}",
+            "add or rename them; if the model found nothing, write an empty mask",
+        )
+
+    with (
+        atomic_file(out_predictions) as temporary,
+        PredictionsWriter.for_samples(
+            temporary, attributes, samples, scored, wants_probabilities=not samples.is_whole
+        ) as writer,
+    ):
+        for row, index in enumerate(progress(scored, "masks")):
+            path = files[names[row]]
+            if samples.is_whole:
+                writer.put_image(row, read_image_masks(path, samples, index), None)
+                continue
+            is_of_scan = names[row] != sample_ids[row]
+            legend = listing[sample_ids[row]].recipe_as(Case).legend if is_of_scan else None
+            (click,) = click_points(samples, index, offsets_mm=[0])
+            mask = read_cube_mask(path, samples, index, click, legend).astype(float)
+            writer.put(row, 0, click=click, box=[0, 0, 0, *mask.shape], probability=mask)
+    unused = {"of no fully labelled sample": len(set(files) - set(names))}
+    log_counts("masks", came_in=len(files), dropped=unused, went_out=len(set(names)))
+
+
+def _list_masks(folder: Path, part_of: Mapping[str, str]) -> dict[str, Path]:
+    """Return each case's file or folder. Refuse those that `part_of` puts into another part."""
+    with reading(folder, "a folder of masks", "check its permissions"):
+        paths = sorted(folder.iterdir())
+    files: dict[str, Path] = {}
+    for path in paths:
+        stem = path.name if path.is_dir() else image_stem(path)
+        if not stem or is_hidden(stem):
+            continue
+        name = stem if stem in part_of else plain_name(stem)
+        if name in files:
+            raise InputError(f"both {files[name]} and {path} exist", "one mask", "remove one")
+        if part_of.get(name, folder.name) != folder.name:
+            raise InputError(
+                f"{path} is a case of {part_of[name]}, so the model seems to have another split",
+                f"only cases of {folder.name}, from a model that never trained on them",
+                f"train on this study's folds, which split_patients/{SPLITS_FILE} lists",
+            )
+        files[name] = path
+    if unknown := sorted(set(files) - set(part_of)):
+        message = "warning: %d masks in %s are of no case in this study, such as %s"
+        LOG.warning(message, len(unknown), folder, unknown[0])
+    return files
