@@ -28,6 +28,7 @@ from quorum.results.evaluation.analysis_plan import (
 from quorum.results.evaluation.comparison import against_others
 from quorum.results.evaluation.fifth_reader import StructureTest, Trial
 from quorum.results.evaluation.subgroups import group_rows, sample_groups, sample_results
+from quorum.results.prediction.prediction_files import EXTERNAL, PredictionsWriter
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.sections.verdict import Verdict
 from quorum.steps.evaluate.judge_fifth_reader import judge_fifth_reader
@@ -90,7 +91,7 @@ def study(tmp_path):
     frozen_plan = freeze(tmp_path)
     access_log = tmp_path / "test_set_accesses"
 
-    def run(runs, ensembles=()):
+    def run(runs, ensembles=(), external=()):
         frozen = read_frozen_plan(frozen_plan)
         for ensemble in ensembles:
             experiment = ensemble["experiment"].iloc[0]
@@ -113,6 +114,7 @@ def study(tmp_path):
             scores=write_runs(tmp_path, "scores", runs),
             test_scores=write_runs(tmp_path, "scores", ensembles, name="ensemble"),
             votes=[tmp_path / "votes.parquet"],
+            external=external,
             samples=tmp_path / "samples.csv",
             frozen_plan=frozen_plan,
             access_log=access_log,
@@ -245,6 +247,29 @@ def test_too_few_seeds_get_no_verdict(study):
     fifth, *_ = study(make_runs("scan", lift=0.1, seeds=(0, 1)), [make_ensemble("scan", lift=0.1)])
     of_test = fifth[fifth["part"] == "test"]
     assert of_test["no_verdict_reason"].str.contains("2 seeds, but the plan requires 3").all()
+
+
+def external_predictions(path, leakage=None):
+    """Write a file that says that the model `unet` is external."""
+    run = {"experiment": "unet", "fold": 0, "seed": 0, "part": "fold0", "data_kind": "scan"}
+    attributes = run | {"method": EXTERNAL, "made_by": {}, "threshold": None, "leakage": leakage}
+    with PredictionsWriter(path, attributes, sample_id=["a"], cube_vox=(1, 1, 1)):
+        return path
+
+
+def test_imported_masks_get_a_verdict_without_several_seeds(study, tmp_path):
+    runs = make_runs("scan", lift=0.0, seeds=(0,))
+    external = [external_predictions(tmp_path / "run.h5")]
+    fifth_reader, *_ = study(runs, [make_ensemble("scan", lift=0.0)], external)
+    verdicts = fifth_reader.groupby("part")["verdict"].agg(set).to_dict()
+    assert verdicts == {"cross_validation": {"none"}, "test": {"not_inferior"}}
+
+
+@pytest.mark.parametrize(("leakage", "verdict"), [(None, "not_inferior"), ("it saw one", "none")])
+def test_another_studys_model_gets_a_verdict_on_new_patients(study, tmp_path, leakage, verdict):
+    runs = [make_ensemble("scan", lift=0.0).assign(part="all")]
+    fifth_reader, *_ = study(runs, external=[external_predictions(tmp_path / "all.h5", leakage)])
+    assert set(fifth_reader["verdict"]) == {verdict}
 
 
 def test_an_improper_access_to_the_test_set_gets_no_verdict():

@@ -1,0 +1,219 @@
+"""import_masks: any model's masks arrive at the right voxels, and only those of the right cases."""
+
+import json
+import shutil
+
+import numpy as np
+import pytest
+import SimpleITK as sitk
+from labelled_folders import (
+    CORE,
+    LABELS,
+    LESION,
+    ORGAN,
+    SLICE,
+    ct,
+    declare,
+    photo,
+    save,
+    save_pairs,
+)
+from sample_steps import make_single_shard
+from score_factory import freeze
+from shard_factory import make_shard
+
+from quorum.config.cohort import SplitConfig
+from quorum.core.errors import InputError
+from quorum.data.datasets.folder.splits_file import SplitsFile
+from quorum.data.samples.mask_files import read_cube_mask, read_image_masks, write_mask
+from quorum.data.samples.shards import open_shards
+from quorum.images.geometry import Geometry
+from quorum.images.image_files import write_volume
+from quorum.images.legend import Legend, Structure
+from quorum.jobs.study import Study
+from quorum.results.evaluation.analysis_plan import read_frozen_plan
+from quorum.results.prediction.prediction_files import Predictions
+from quorum.steps.evaluate.import_masks import import_masks
+from quorum.steps.train.split_patients import split_patients
+
+CASES = {f"liver_{number:03}" for number in range(6)}
+SWAPPED_LABELS = (7 * ORGAN + 3 * LESION).astype(np.uint8)
+
+
+@pytest.fixture(scope="module")
+def study(tmp_path_factory):
+    """The results of an nnU-Net data set, whose samples have coarser voxels than its files."""
+    folder = tmp_path_factory.mktemp("study")
+    declare(folder / "data", {"liver": 7, "tumour": 3})
+    for seed, case in enumerate(sorted(CASES)):
+        save(folder / f"data/imagesTr/{case}_0000.nii.gz", ct(seed))
+        save(folder / f"data/labelsTr/{case}.nii.gz", SWAPPED_LABELS)
+    make_single_shard(folder, (1, 2, 2), kind="folder", root=folder / "data")
+    split_patients(
+        samples=folder / "listed.parquet",
+        out_splits=folder / "splits.csv",
+        out_nnunet_splits=folder / "splits_final.json",
+        config=SplitConfig(num_folds=2, test_fraction=0.33),
+    )
+    return folder
+
+
+@pytest.fixture
+def masks(study, tmp_path):
+    """The files of a perfect model by part, as the study's splits_final.json assigns them."""
+    part_of = SplitsFile.read(study / "splits_final.json").part_of
+    for case in CASES:
+        save(tmp_path / part_of.get(case, "test") / f"{case}.nii.gz", SWAPPED_LABELS)
+    return {part: sorted((tmp_path / part).iterdir()) for part in ("fold0", "fold1", "test")}
+
+
+def imported(study, folder, **more) -> Predictions:
+    import_masks(
+        masks=folder,
+        listed=study / "listed.parquet",
+        splits=study / "splits.csv",
+        shards=[study / "shard00.h5"],
+        out_predictions=folder.with_suffix(".h5"),
+        name="mine",
+        **more,
+    )
+    return Predictions(folder.with_suffix(".h5"))
+
+
+def test_the_folds_for_nnunet_have_its_names_and_no_test_case(study):
+    first, second = json.loads((study / "splits_final.json").read_text())
+    assert (first["train"], first["val"]) == (second["val"], second["train"])
+    assert len(CASES - {*first["train"], *first["val"]}) == 2
+
+
+def test_masks_on_the_files_grid_arrive_unchanged_in_any_axis_order(study, masks, tmp_path):
+    path = masks["fold1"][0]
+    sitk.WriteImage(sitk.DICOMOrient(sitk.ReadImage(path), "AIR"), path)
+    (tmp_path / "fold1/summary.json").write_text("{}")
+    run = imported(study, tmp_path / "fold1")
+    assert (run.fold, run.part, len(run.sample_id)) == (1, "fold1", 2)
+    for case in run.sample_id:
+        by_name = dict(zip(run.structure, run.label_map(case).to_readers(), strict=True))
+        assert np.array_equal(by_name["liver"], ORGAN)
+        assert np.array_equal(by_name["tumour"], LESION)
+
+
+@pytest.mark.parametrize("part", ["fold1", "test"])
+def test_a_mask_of_another_part_is_refused(study, masks, tmp_path, part):
+    shutil.copy(masks[part][0], tmp_path / "fold0")
+    with pytest.raises(InputError, match=f"is a case of {part}"):
+        imported(study, tmp_path / "fold0")
+
+
+@pytest.mark.parametrize(
+    ("spoil", "message"),
+    [
+        (lambda path: path.unlink(), "lacks 1 of 2 masks"),
+        (lambda path: path.write_bytes(b"half"), "can't be read"),
+        (lambda path: save(path.with_suffix(""), SWAPPED_LABELS), "both"),
+        (lambda path: save(path, LABELS), "the label 1"),
+        (lambda path: save(path, 0.8 * ORGAN), "probabilities"),
+        (lambda path: save(path, SWAPPED_LABELS, origin_mm=9), "field of view"),
+        (lambda path: save(path, SWAPPED_LABELS, spacing_mm=1.3), "field of view"),
+        (lambda path: save(path, SWAPPED_LABELS.T), "field of view"),
+    ],
+)
+def test_a_missing_or_faulty_mask_is_refused(study, masks, tmp_path, spoil, message):
+    spoil(masks["fold0"][1])
+    with pytest.raises(InputError, match=message):
+        imported(study, tmp_path / "fold0")
+    assert not (tmp_path / "fold0.h5").exists()
+
+
+def test_masks_of_the_test_set_need_the_frozen_plan(study, masks, tmp_path):
+    with pytest.raises(InputError, match="without a frozen analysis plan"):
+        imported(study, tmp_path / "test")
+    plan = freeze(tmp_path)
+    run = imported(study, tmp_path / "test", frozen_plan=plan)
+    assert run.attributes["analysis_plan_sha256"] == read_frozen_plan(plan).plan_sha256
+
+
+def test_a_padded_mask_on_the_samples_grid_returns_to_the_files_grid(study, tmp_path):
+    samples = open_shards(study / "shard00.h5")
+    padded = np.zeros((2, 16, 26, 28), bool)
+    padded[1, :, 6:9] = True
+    grid = samples.geometry(0).continued((-4, -4, -4), padded.shape[1:])
+    write_mask(tmp_path, samples, 0, padded, grid)
+    (path,) = tmp_path.iterdir()
+    expected = np.zeros((2, *LABELS.shape))
+    expected[1, :, 4:10] = 1
+    assert np.array_equal(read_image_masks(path, samples, 0).to_readers(), expected)
+
+
+def test_overlapping_structures_have_a_file_each(tmp_path):
+    for number in range(2):
+        save(tmp_path / f"data/images/c{number}.nii.gz", ct(number))
+        save(tmp_path / f"data/masks/c{number}/liver.nii.gz", ORGAN)
+        save(tmp_path / f"data/masks/c{number}/tumour.nii.gz", CORE)
+    samples = make_single_shard(tmp_path, kind="folder", root=tmp_path / "data")
+    write_mask(tmp_path, samples, 0, np.stack([ORGAN, CORE]), samples.geometry(0))
+    assert np.array_equal(read_image_masks(tmp_path / "c0", samples, 0).to_readers(), [ORGAN, CORE])
+    (tmp_path / "c0/tumour.nii.gz").unlink()
+    with pytest.raises(InputError, match="lacks tumour"):
+        read_image_masks(tmp_path / "c0", samples, 0)
+
+
+def test_2d_images_of_several_sizes_take_masks_on_either_grid(tmp_path):
+    def enlarged(image, number):
+        return image.repeat(number + 2, axis=0).repeat(number + 2, axis=1)
+
+    truths = [enlarged(ORGAN[SLICE], number) for number in range(3)]
+    white = [np.uint8(255) * truth for truth in truths]
+    save_pairs(tmp_path / "data", white, lambda number: enlarged(photo(number), number), ".png")
+    samples = make_single_shard(tmp_path, kind="folder", root=tmp_path / "data")
+    assert samples.legend.common_size_px
+    for index, truth in enumerate(truths):
+        save(tmp_path / "mask.png", truth)
+        write_mask(tmp_path, samples, index, samples.readers(index) > 0, samples.geometry(index))
+        for name in ("mask.png", f"c{index}.nii.gz"):
+            masks = read_image_masks(tmp_path / name, samples, index)
+            # Interpolation may round the box's corners.
+            assert np.count_nonzero(masks.values[0] != truth) <= 4
+
+
+@pytest.fixture
+def cube(tmp_path):
+    """One cube of 24 mm around the origin."""
+    return open_shards(make_shard(tmp_path / "cube.h5", 1, shape=(24, 24, 24), radii_mm=[4]))
+
+
+@pytest.mark.parametrize("is_found", [True, False])
+def test_a_crop_returns_to_its_place_in_the_cube(cube, tmp_path, is_found):
+    mask = (cube.readers(0) > 0) & is_found
+    crop = cube.geometry(0).part([(2, 20), (3, 24), (0, 21)])
+    write_mask(tmp_path / "fold0", cube, 0, mask[:, 2:20, 3:, :21], crop)
+    (path,) = (tmp_path / "fold0").iterdir()
+    assert np.array_equal(read_cube_mask(path, cube, 0, np.full(3, 12), None), mask[0])
+
+
+def test_of_a_whole_scans_mask_a_cube_gets_only_its_own_lesion(cube, tmp_path):
+    labels = np.ones((20, 80, 80), np.uint8)
+    labels[8:12, 34:46, 34:46] = 2
+    labels[6:14, 20:60, 52:62] = 2
+    legend = Legend(structures=(Structure("lung", (1,)), Structure("nodule", (2,))))
+    path = tmp_path / "scan.nii.gz"
+    write_volume(path, labels, Geometry.regular(labels.shape, (2, 0.5, 0.5), (-19.75, -19.75, -19)))
+    mask = read_cube_mask(path, cube, 0, np.full(3, 12), legend)
+    assert mask.sum() == mask[8:16, 9:15, 9:15].sum() == 8 * 6 * 6
+
+    save(path, labels, origin_mm=50)
+    with pytest.raises(InputError, match="elsewhere"):
+        read_cube_mask(path, cube, 0, np.full(3, 12), legend)
+
+
+@pytest.mark.parametrize(
+    ("settings", "message"),
+    [
+        ({"external_models": {"unet": "masks"}}, "already uses"),
+        ({"external_models": {"mine": "masks"}, "run_folds": []}, "run_folds is empty"),
+        ({"external_models": {"a": "masks", "b": "model.pt"}, "experiments": []}, "all nodules"),
+    ],
+)
+def test_conflicting_settings_are_refused(settings, message):
+    with pytest.raises(InputError, match=message):
+        Study.from_config(settings)
