@@ -4,8 +4,9 @@
 version: 3
 question: Does the model agree with these readers as well as they agree with each other?
 part: test
-# The experiment that gets the verdict, for its first access to the test set. Name yours before the test
-# set is used; the accesses of all others, and all later ones, are exploratory.
+# The reference: an experiment or an external model. If the study has none of this name, its first
+# experiment is the reference. All others are tested against it, and only its first access to the test
+# set gets the verdict. Name yours before the test set is used; all other accesses are exploratory.
 network: unet
 # All must pass, so no correction for multiple tests is needed. Each structure has its own verdict.
 # If the other readers tie, as two can, the results of both rules for ties are averaged.
@@ -53,7 +54,7 @@ groups:
   spiculation: [2, 3, 4, 5]
   malignancy: [3, 3.5]
   slice_thickness_mm: [1.5, 2.5]
-# Comparison of experiments: the tests of all pairs and measures are corrected together.
+# Comparison of experiments: all tests against the reference are corrected together.
 experiments_alpha: 0.05
 experiments_correction: holm
 limits: The readers saw each other's marks in the released reading phase, so the test shows agreement with unblinded readers, not superiority. There is no verdict for phantom images and volumes cut out around the annotations.

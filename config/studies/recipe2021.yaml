@@ -21,5 +21,5 @@ split_patients:
 predict_samples:
   flips: false
 
-experiments: [threshold, ball, recipe2021]
+experiments: [recipe2021, threshold, ball]
 run_folds: [0, 1, 2, 3, 4]

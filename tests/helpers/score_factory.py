@@ -118,10 +118,15 @@ def changed_plan(folder: Path, **changes) -> Path:
     return path
 
 
-def freeze(folder: Path, plan: Path = ANALYSIS_PLAN) -> Path:
+def freeze(folder: Path, plan: Path = ANALYSIS_PLAN, network: str = "") -> Path:
     """Freeze an analysis plan into a folder, beside its access log; return the frozen file."""
     frozen = folder / "plan.json"
-    freeze_plan(analysis_plan=plan, access_log=folder / "test_set_accesses", out_plan=frozen)
+    freeze_plan(
+        analysis_plan=plan,
+        network=network,
+        access_log=folder / "test_set_accesses",
+        out_plan=frozen,
+    )
     return frozen
 
 

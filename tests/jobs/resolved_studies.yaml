@@ -288,7 +288,7 @@ readers:
   pathvars: {results: results/studies/readers}
   read_annotations: {xml: data/lidc/LIDC-XML-only.zip}
 recipe2021:
-  experiments: [threshold, ball, recipe2021]
+  experiments: [recipe2021, threshold, ball]
   pathvars: {results: results/studies/recipe2021}
   plan_shards: {num_shards: 32}
   predict_samples: {flips: false}

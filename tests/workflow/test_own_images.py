@@ -120,5 +120,5 @@ def test_five_cases_compare_the_network_with_nnunet(project, tmp_path):
     }
     pairs = read_table(results / "compare_experiments/pairs.csv", "pairs")
     compared = pairs[["experiment_a", "experiment_b"]].drop_duplicates().to_numpy().tolist()
-    assert compared == [["unet", "nnunet_small"]]
-    assert " − nnunet_small" in (results / "write_report/models.html").read_text()
+    assert compared == [["nnunet_small", "unet"]]
+    assert "nnunet_small − " in (results / "write_report/models.html").read_text()

@@ -203,7 +203,7 @@ rule freeze_plan:
     params:
         script=script("freeze_plan"),
         code=step_code("freeze_plan"),
-        flags=as_flags(access_log=ACCESS_LOG),
+        flags=as_flags(access_log=ACCESS_LOG, network=STUDY.planned_network()),
     shell:
         "python {params.script:q}"
         " --analysis-plan {input.analysis_plan:q}"
@@ -328,6 +328,7 @@ rule compare_experiments:
         lesions=RUNS.scored_runs("<results>/score_segmentations/{run}.lesions.csv"),
         lesion_counts=RUNS.scored_runs("<results>/score_segmentations/{run}.lesion_counts.csv"),
         analysis_plan=config_file("config/analysis_plan.yaml"),
+        frozen_plan=rules.freeze_plan.output.plan,
     output:
         summary=report(
             "<results>/compare_experiments/summary.csv",
@@ -362,6 +363,7 @@ rule compare_experiments:
         " --lesions {input.lesions:q}"
         " --lesion-counts {input.lesion_counts:q}"
         " --analysis-plan {input.analysis_plan:q}"
+        " --frozen-plan {input.frozen_plan:q}"
         " --out-summary {output.summary:q}"
         " --out-offsets {output.offsets:q}"
         " --out-pairs {output.pairs:q}"

@@ -289,6 +289,7 @@ rule list_runs:
     output:
         runs="<results>/list_runs/runs.csv",
         plans="<results>/list_runs/plans.csv",
+        differences="<results>/list_runs/differing_settings.csv",
     log:
         "<logs>/list_runs/list_runs.log",
     benchmark:
@@ -304,4 +305,5 @@ rule list_runs:
         " --records {input.records:q}"
         " --out-runs {output.runs:q}"
         " --out-plans {output.plans:q}"
+        " --out-differences {output.differences:q}"
         " > {log:q} 2>&1"

@@ -251,6 +251,21 @@ class Study:
         """Return the `config` of a Snakemake module that runs this study in its own folders."""
         return self._content | {"pathvars": self.config.pathvars.to_dict()}
 
+    def planned_network(self) -> str:
+        """Return who gets the verdict: the analysis plan's `network`, or else the first experiment.
+
+        A baseline must be named, so that the test set's one verdict isn't spent on it by accident.
+        """
+        plan = read_config_file(find_config_file(ANALYSIS_PLAN))
+        named = str(plan.get("network"))
+        segmenters = [each for each in self.experiments() if each.settings.task.predicts_masks]
+        names = [each.name for each in segmenters]
+        names += [*self.config.train_nnunet.variants(), *self.config.external_models]
+        if named in names or not names or plan.get("version", 1) in (1, 2):
+            return named
+        is_baseline_first = segmenters and segmenters[0].settings.method != "network"
+        return named if is_baseline_first else names[0]
+
     def shareable_config(self) -> Block:
         """Return the settings for pages that quote them: without the folders of this machine."""
         content = self.config.to_dict()
@@ -395,6 +410,7 @@ class Study:
 
     def _check_planned_network(self) -> None:
         """Check that a study which opens the nodules' test set can get the plan's verdict."""
+        network = self.planned_network()
         if not (
             self.config.judge_fifth_reader.opens_test_set and self.config.source.is_lidc_nodules
         ):
@@ -405,9 +421,9 @@ class Study:
             if experiment.settings.task.predicts_masks
         ]
         names += self.config.imported_models
-        if names and planned_network() not in names:
+        if names and network not in names:
             raise InputError(
-                f"the analysis plan gives the verdict on the test set to {planned_network()}, "
+                f"the analysis plan gives the verdict on the test set to {network}, "
                 "which isn't run",
                 f"one of the experiments {', '.join(names)}",
                 f"name it as `network` in {ANALYSIS_PLAN}, before the test set is used",
@@ -417,7 +433,7 @@ class Study:
             # This imports pandas, which most runs of the Snakefile don't need.
             from quorum.results.evaluation.analysis_plan import AnalysisPlan
 
-            plan = AnalysisPlan.read(find_config_file(ANALYSIS_PLAN))
+            plan = AnalysisPlan.read(find_config_file(ANALYSIS_PLAN)).replace(network=network)
             if plan.network not in self.config.imported_models:
                 plan.require_possible_verdict(plan.network, len(self.config.seeds_of(plan.network)))
 
@@ -425,11 +441,6 @@ class Study:
 def find_config_file(path: str) -> Path:
     """Return a relative path as it is if that file exists, or else the path in Quorum's folder."""
     return Path(path) if Path(path).is_file() else PROJECT / path
-
-
-def planned_network() -> str:
-    """Return the name of the experiment that the analysis plan chose to judge on the test set."""
-    return str(read_config_file(find_config_file(ANALYSIS_PLAN))["network"])
 
 
 def read_config_file(path: Path) -> Block:

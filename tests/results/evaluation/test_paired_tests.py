@@ -97,9 +97,11 @@ def values_with_lift(lift, data_kind):
 
 
 @pytest.mark.slow
-def test_all_pairs_and_measures_are_corrected_together():
+def test_an_earlier_plan_corrects_all_pairs_and_measures_together():
     values = values_with_lifts({"a": 0.1, "b": 0.0, "c": 0.0})
-    table = compare_pairs(values, data_kind="scan", plan=PLAN, bootstrap=BOOTSTRAP)
+    table = compare_pairs(
+        values, data_kind="scan", plan=PLAN.replace(version=2), bootstrap=BOOTSTRAP
+    )
     others = table[(table["measure"] == "dice") & (table["reference"] == "others")]
     assert others["difference"].tolist() == pytest.approx([0.1, 0.1, 0])
     p = table["p_value"].to_numpy()
@@ -208,3 +210,17 @@ def test_bland_altman_bias_limits_and_slope_of_known_volumes():
     percent_row = table.loc[("model", "consensus", "percent")]
     assert percent_row["bias"] == pytest.approx(np.mean(100 * errors / (100 + errors / 2)))
     assert {index[0] for index in table.index} == {"model", "reader"}
+
+
+@pytest.mark.parametrize(
+    ("network", "reference", "differences"),
+    [("b", "b", {"a": 0.1, "c": 0}), ("absent", "a", {"b": -0.1, "c": -0.1})],
+)
+def test_each_experiment_is_tested_against_one_reference(network, reference, differences):
+    values = values_with_lifts({"a": 0.1, "b": 0.0, "c": 0.0})
+    plan = PLAN.replace(network=network)
+    table = compare_pairs(values, data_kind="scan", plan=plan, bootstrap=BOOTSTRAP)
+    assert set(table["experiment_b"]) == {reference}
+    dice = table.query("measure == 'dice' and reference == 'others'").set_index("experiment_a")
+    assert dice["difference"].to_dict() == pytest.approx(differences)
+    assert table["p_adjusted"].min() == pytest.approx(2 * len(COMPARED) * table["p_value"].min())

@@ -261,7 +261,7 @@ def test_baselines_follow_the_network_with_its_paired_gain_over_them():
         "experiment_a experiment_b difference", rows, low=[-0.5, 0.3], high=[-0.1, 0.6], **dice
     )
     runs = table("method", ["threshold", "network", "ball"], experiment=names, diff="{}")
-    tables = {"summary": summary, "pairs": pairs, "runs": runs}
+    tables = {"summary": summary, "pairs": pairs.assign(is_b_reference=False), "runs": runs}
     inputs = ReportInputs(StudyConfig(experiments=names), tables)
     (answer,) = MainResults(inputs).answers()
     assert [row.gain.as_row() for row in answer.result.rows[1:]] == [
@@ -269,3 +269,19 @@ def test_baselines_follow_the_network_with_its_paired_gain_over_them():
         {"value": 0.4, "low": 0.3, "high": 0.6},
     ]
     assert inputs.ordered("summary")["experiment"].tolist() == ["net", "threshold", "ball"]
+
+
+def test_the_reference_leads_and_the_latex_table_has_every_model():
+    names = ["net", "a", "b", "c", "my_net~rate=1"]
+    dice = {"measure": "dice", "reference": "consensus", "subset": "whole", "num_samples": 9}
+    summary = table("value", [0.8, 0.7, 0.7, 0.7, 0.6], experiment=names, **dice)
+    gain = {"difference": -0.2, "low": -0.5, "high": 0.1}
+    pairs = table(
+        "experiment_a", names[1:], experiment_b="net", is_b_reference=True, **dice, **gain
+    )
+    inputs = ReportInputs(tables={"summary": summary, "pairs": pairs})
+    (answer,) = MainResults(inputs).answers()
+    assert [row["name"] for row in answer.table.rows] == names[:4]
+    last = r"my\_net\textasciitilde{}rate=1 & 0.600 (0.100 to 0.900) & 0.200 ($-$0.100 to 0.500) \\"
+    assert last in answer.latex.splitlines()
+    assert r"(95~\%~CI)" in answer.latex

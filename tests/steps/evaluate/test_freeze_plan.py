@@ -12,6 +12,7 @@ from score_factory import ANALYSIS_PLAN, changed_plan, freeze
 
 from quorum.core.errors import InputError
 from quorum.core.tables import write_table
+from quorum.jobs.study import Study
 from quorum.results.evaluation.analysis_plan import (
     FIRST_PLAN,
     AnalysisPlan,
@@ -173,3 +174,24 @@ def test_a_plan_that_is_invalid_yaml_is_an_input_error(tmp_path):
     (tmp_path / "plan.yaml").write_text("margin_dice: [0.03")
     with pytest.raises(InputError, match=r"plan\.yaml can't be read"):
         AnalysisPlan.read(tmp_path / "plan.yaml")
+
+
+@pytest.mark.parametrize(
+    ("experiments", "network"),
+    [
+        (["augmented", "unet"], "unet"),
+        (["rating", "augmented", "segresnet"], "augmented"),
+        (["ball", "augmented"], "unet"),
+    ],
+)
+def test_the_first_segmenter_stands_in_for_the_plans_unless_it_is_a_baseline(experiments, network):
+    assert Study.from_config({"experiments": experiments}).planned_network() == network
+
+
+def test_only_the_reference_is_confirmatory_and_no_other_can_take_its_place(tmp_path):
+    freeze(tmp_path, network="mine")
+    use_test_set(tmp_path, "mine")
+    assert read_frozen_plan(freeze(tmp_path, network="unet")).plan.network == "mine"
+    use_test_set(tmp_path, "unet")
+    accesses = read_test_set_accesses(tmp_path / "test_set_accesses")
+    assert accesses["is_exploratory"].tolist() == [False, True]

@@ -18,7 +18,10 @@ from quorum.learning.training.records import (
     TrainingStatistics,
 )
 from quorum.learning.training.run_spec import RunSpec
+from quorum.results.report.inputs import ReportInputs
+from quorum.results.report.sections.differences import Differences
 from quorum.steps.train.list_runs import list_runs
+from quorum.study_config import StudyConfig
 
 CALIBRATION = NoduleCalibration(
     temperature=1.26,
@@ -106,3 +109,20 @@ def test_a_file_that_is_not_a_record_is_refused(tmp_path, text):
     path.write_text(text)
     with pytest.raises(InputError, match=r"record\.json"):
         list_runs(records=[path], out_runs=tmp_path / "runs.csv")
+
+
+def test_the_report_lists_what_changes_along_with_the_network(tmp_path):
+    paths = [tmp_path / name for name in ("ball", "unet", "segresnet")]
+    for path in paths:
+        record = make_record(path.name)
+        run = record.run.replace(experiment=StudyConfig().experiment(path.name))
+        record.replace(run=run).save(path)
+    list_runs(records=paths, out_runs=tmp_path / "runs.csv", out_differences=tmp_path / "d.csv")
+    tables = {"differing_settings": read_table(tmp_path / "d.csv", "differing_settings")}
+    (table,) = Differences(ReportInputs(tables=tables)).build().tables
+    assert [column.label for column in table.columns] == ["setting", "unet", "segresnet"]
+    shown = {row["setting"]: [cell.text for cell in table.cells(row)[1:]] for row in table.rows}
+    assert shown["network.name"] == ["compact_unet", "segresnet"]
+    assert shown["optimizer.name"] == ["muon", "adamw"]
+    assert shown["target"] == ["soft", "majority"]
+    assert all(first != second for first, second in shown.values())

@@ -1,9 +1,10 @@
 table: pairs
 made_by: compare_experiments
-meaning: "one row per pair of experiments and measure; paired tests on the same nodules, clustered by patient"
+meaning: "one row per tested pair of experiments and measure; paired tests on the same nodules, clustered by patient"
 columns:
   - {name: experiment_a, dtype: string, unit: null, nullable: false, meaning: one experiment}
   - {name: experiment_b, dtype: string, unit: null, nullable: false, meaning: the other experiment}
+  - {name: is_b_reference, dtype: boolean, unit: null, nullable: false, meaning: "whether all experiments are tested against b alone, as from version 3 of the analysis plan"}
   - {name: measure, dtype: string, unit: null, nullable: false, meaning: "the measure, as in summary.csv"}
   - {name: reference, dtype: string, unit: null, nullable: false, meaning: "reference, as in summary.csv"}
   - {name: num_samples, meaning: nodules with a value in both}
@@ -16,7 +17,7 @@ columns:
   - {name: test, dtype: string, unit: null, nullable: false, meaning: "patient_sign_flip: the sign of each patient's summed differences flipped at random, two-sided"}
   - {name: num_resamples, dtype: integer, unit: null, nullable: false, meaning: "number of flips: at least the analysis plan's resamples, or all possible ones if there are fewer"}
   - {name: p_value, dtype: number, unit: null, nullable: true, meaning: uncorrected p value; missing with fewer than 6 patients}
-  - {name: p_adjusted, dtype: number, unit: null, nullable: true, meaning: corrected for all tests in this table (every pair of experiments and every measure)}
+  - {name: p_adjusted, dtype: number, unit: null, nullable: true, meaning: corrected for all tests in this table (every tested pair and every measure)}
   - {name: correction, dtype: string, unit: null, nullable: false, meaning: "correction method: holm, or the analysis plan's, by its name in statsmodels"}
   - {name: num_tests, dtype: integer, unit: null, nullable: false, meaning: number of tests corrected together}
   - {name: is_different, dtype: boolean, unit: null, nullable: true, meaning: p_adjusted below the analysis plan's two-sided level; missing if no claim is made}

@@ -15,7 +15,7 @@ from quorum.core.errors import InputError, one_line_errors
 from quorum.core.files import sha256_file
 from quorum.jobs.inputs.paths import Paths, existing_files, expand_paths, optional_path
 from quorum.jobs.params import format_flags, module_code, project_file
-from quorum.jobs.study import Study, planned_network
+from quorum.jobs.study import Study
 
 _RANKED_TASKS = ("classification", "rating", "detection")
 """Besides those that predict masks."""
@@ -349,7 +349,7 @@ class RunInputs:
             is_on_test_set = bool(self.frozen_plan_if_opened(wildcards))
         if not is_on_test_set:
             return []
-        planned = planned_network()
+        planned = self._study.planned_network()
         has_masks = planned in self.segmentations + self._config.imported_models
         if not has_masks or planned == wildcards.experiment:
             return []

@@ -84,7 +84,7 @@ class AnalysisPlan(Settings):
     part: Literal["test"]
     """The part of the split that gives the verdict: test, the locked test set."""
     network: str = Field(min_length=1)
-    """The experiment that gets the verdict, for its first access to the test set."""
+    """The reference of comparisons. Only its first access to the test set gets the verdict."""
     co_primary: tuple[Endpoint, Endpoint, Endpoint]
     """The three endpoints, which must all pass."""
     nodules: IncludedNodules
@@ -136,6 +136,11 @@ class AnalysisPlan(Settings):
     def sha256(self) -> str:
         """The digest of its content. The file's comments and defaults don't count."""
         return sha256_text(json.dumps(self.non_defaults(), sort_keys=True))
+
+    @property
+    def has_reference(self) -> bool:
+        """Whether experiments are tested against one reference, instead of in all pairs."""
+        return self.version > 2
 
     @property
     def bootstrap(self) -> Bootstrap:

@@ -45,7 +45,10 @@ _RANK_DECIMALS = 12
 def compare_pairs(
     values: Mapping[str, SampleValues], *, data_kind: str, plan: AnalysisPlan, bootstrap: Bootstrap
 ) -> pd.DataFrame:
-    """Return the table `pairs`: a test of every pair of experiments, by every `COMPARED` measure.
+    """Return the table `pairs`: each experiment against the reference, by every `COMPARED` measure.
+
+    The reference is the plan's `network`, or else the first experiment. Before version 3 of the
+    plan, all pairs are tested.
 
     Args:
         values: Each experiment's, by its name.
@@ -76,6 +79,7 @@ def compare_pairs(
     allows_no_claim = table["no_claim_reason"].notna()
     return table.assign(
         is_different=is_different.mask(allows_no_claim),  # missing there: neither true nor false
+        is_b_reference=plan.has_reference,
         num_tests=int(is_tested.sum()),
         test="patient_sign_flip",
         correction=plan.experiments_correction,
@@ -146,12 +150,19 @@ def _side_by_side(
     return table, pd.Series(patient_of, table.index, dtype=object)
 
 
+def _tested_pairs(names: list[str], plan: AnalysisPlan) -> list[tuple[str, str]]:
+    if not plan.has_reference:
+        return list(itertools.combinations(names, 2))
+    reference = plan.network if plan.network in names else names[0]
+    return [(name, reference) for name in names if name != reference]
+
+
 def _pair_rows(
     values: Mapping[str, SampleValues], key: MeasureKey, plan: AnalysisPlan, bootstrap: Bootstrap
 ) -> list[Row]:
-    """Return one row of the table `pairs` per two experiments, with its sign-flip test."""
+    """Return one row of the table `pairs` per tested pair, with its sign-flip test."""
     table, patients = _side_by_side(values, key)
-    pairs = list(itertools.combinations(table.columns, 2))
+    pairs = [pair for pair in _tested_pairs(list(values), plan) if set(pair) <= set(table)]
     if not pairs or table.empty:
         return []
     columns = [(table[first] - table[second]).to_numpy(float) for first, second in pairs]

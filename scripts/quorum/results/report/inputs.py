@@ -198,7 +198,7 @@ class ReportInputs:
         """Return the experiment among the candidates that the report shows first; "" for none.
 
         It prefers, in this order: experiments that were scored on the test set as the analysis plan
-        says, networks that see the images, and such networks that aren't part of a sweep. Of those
+        says, networks that see the images, the reference, and networks outside a sweep. Of those
         that remain, the last in the configuration is chosen. Scores play no part.
         """
         candidate_names = set(candidates)
@@ -206,11 +206,19 @@ class ReportInputs:
         # Each preference narrows the choice, unless it would leave nothing.
         names = [name for name in names if name in self._planned_experiments()] or names
         names = [name for name in names if name in self._image_networks] or names
+        if self.reference_experiment in names:
+            return self.reference_experiment
         single_networks = [
             name for name in names if name in self._image_networks and SWEEP_SEPARATOR not in name
         ]
         names = single_networks or names
         return names[-1] if names else ""
+
+    @functools.cached_property
+    def reference_experiment(self) -> str:
+        """The experiment that all others were tested against; "" if there is none."""
+        pairs = python_rows(self.tables.get("pairs", pd.DataFrame()).head(1))
+        return pairs[0]["experiment_b"] if pairs and pairs[0]["is_b_reference"] else ""
 
     @functools.cached_property
     def shown_experiment(self) -> str:

@@ -13,7 +13,7 @@ from quorum.core.provenance import step
 from quorum.core.tables import Row, read_table, read_tables, write_table
 from quorum.data.splits.split import TEST_PART
 from quorum.metrics.bootstrap import Bootstrap
-from quorum.results.evaluation.analysis_plan import AnalysisPlan
+from quorum.results.evaluation.analysis_plan import AnalysisPlan, read_frozen_plan
 from quorum.results.evaluation.comparison import (
     NO_CLAIM,
     read_runs,
@@ -41,6 +41,7 @@ def compare_experiments(
     lesions: Sequence[Path] = (),
     lesion_counts: Sequence[Path] = (),
     analysis_plan: Path,
+    frozen_plan: Path | None = None,
     out_summary: Path,
     out_offsets: Path,
     out_pairs: Path,
@@ -73,6 +74,7 @@ def compare_experiments(
         lesion_counts: Likewise their tables `lesion_counts`.
         analysis_plan: Has that interval, the significance level, and the correction for multiple
             tests.
+        frozen_plan: The plan in force, which may be an earlier one. The paired tests follow it.
         out_summary: Table `summary` to write: every measure's mean.
         out_offsets: Table `offsets` to write: Dice by the click's distance from the centre.
         out_pairs: Table `pairs` to write: tests between experiments.
@@ -131,7 +133,10 @@ def compare_experiments(
         bland_altman += _with_columns(bland_altman_rows(its_scores, bootstrap), experiment_columns)
         calibration += _with_columns(pool_calibration(its_calibrations), experiment_columns)
 
-    pairs = compare_pairs(values_by_experiment, data_kind=data_kind, plan=plan, bootstrap=bootstrap)
+    in_force = read_frozen_plan(frozen_plan).plan if frozen_plan else plan
+    pairs = compare_pairs(
+        values_by_experiment, data_kind=data_kind, plan=in_force, bootstrap=bootstrap
+    )
     ranks = [row for key in COMPARED for row in rank_rows(values_by_experiment, key, bootstrap)]
     ranks = _with_columns(ranks, {"data_kind": data_kind, "is_claim": data_kind not in NO_CLAIM})
     write_table(summary, out_summary, "summary")

@@ -15,19 +15,22 @@ from quorum.results.evaluation.analysis_plan import (
 
 
 @step
-def freeze_plan(*, analysis_plan: Path, access_log: Path, out_plan: Path) -> None:
+def freeze_plan(
+    *, analysis_plan: Path, network: str = "", access_log: Path, out_plan: Path
+) -> None:
     """Store the analysis plan and its digest before anything is predicted on the test set.
 
     The digest covers the plan's content, not its comments. Once the test set has been used, only
     the plan in force at that time can be stored again. If that is version 1 of Quorum's own plan,
     or version 2 of the given one, with or without the question about the boundary, it is stored
-    instead. So an upgrade changes no study's endpoints.
+    instead. So an upgrade changes no study's endpoints. Likewise, the reference stays.
 
     Source: non-inferiority with a predefined margin, as in the CONSORT extension (Piaggio 2012, doi
     10.1001/jama.2012.87802).
 
     Args:
         analysis_plan: A file like config/analysis_plan.yaml.
+        network: The study's reference, which replaces the plan's if the study doesn't run that.
         access_log: The folder that logs each access to the test set. It need not exist yet.
         out_plan: JSON file to write: the plan, its digest, and the time.
 
@@ -44,6 +47,10 @@ def freeze_plan(*, analysis_plan: Path, access_log: Path, out_plan: Path) -> Non
             margin_boundary=None, margin_boundary_reason=None
         ),
     }
+    if plan.has_reference:
+        for used in {plan.network, *accesses["experiment"]}:
+            earlier_plans[f"a plan with the reference {used}"] = plan.replace(network=used)
+        plan = plan.replace(network=network or plan.network)
     for name, earlier in earlier_plans.items():
         if earlier != plan and set(accesses["plan_sha256"]) == {earlier.sha256}:
             LOG.warning("warning: the test set was used under %s, which stays in force", name)

@@ -2,6 +2,7 @@
 
 import json
 import math
+from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
@@ -15,10 +16,17 @@ from quorum.core.provenance import step
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import Row, write_table
 from quorum.learning.training.records import RunRecord, load_record
+from quorum.learning.training.run_spec import RunSpec
 
 
 @step
-def list_runs(*, records: list[Path], out_runs: Path, out_plans: Path | None = None) -> None:
+def list_runs(
+    *,
+    records: list[Path],
+    out_runs: Path,
+    out_plans: Path | None = None,
+    out_differences: Path | None = None,
+) -> None:
     """List all runs with their settings and costs.
 
     The gains of flips and post-processing are differences in Dice on the validation fold, which was
@@ -28,6 +36,7 @@ def list_runs(*, records: list[Path], out_runs: Path, out_plans: Path | None = N
         records: The `record.json` of each run.
         out_runs: Table `runs` to write, one row per run.
         out_plans: Table `plans` to write: what the planner chose for each experiment, and why.
+        out_differences: Table `differing_settings` to write.
 
     Raises:
         InputError: If a file isn't a record.
@@ -39,6 +48,8 @@ def list_runs(*, records: list[Path], out_runs: Path, out_plans: Path | None = N
     if out_plans:
         experiments = {record.run.experiment.name: record.run.experiment for record in loaded}
         write_table(list(_plan_rows(experiments.values())), out_plans, "plans")
+    if out_differences:
+        write_table(list(_difference_rows(loaded)), out_differences, "differing_settings")
     log_counts("runs", came_in=len(records), went_out=len(runs))
 
 
@@ -50,6 +61,29 @@ def _plan_rows(experiments: Iterable[Experiment]) -> Iterator[Row]:
             )
             settings = values.strip().removeprefix("{").removesuffix("}")
             yield {"experiment": experiment.name, "settings": settings, "why": choice.reason}
+
+
+def _difference_rows(records: list[RunRecord]) -> Iterator[Row]:
+    by_task: dict[str, dict[str, list[RunSpec]]] = defaultdict(lambda: defaultdict(list))
+    for run in (record.run for record in records if record.run.settings.method == "network"):
+        by_task[run.settings.task.family][run.experiment.name].append(run)
+    for task, experiments in by_task.items():
+        table = pd.DataFrame({name: _settings_as_text(runs) for name, runs in experiments.items()})
+        differing = table[table.nunique(axis="columns", dropna=False) > 1]
+        # The settings that all have come first, before those of a single network or loss.
+        for setting in sorted(differing.index, key=lambda key: (table.loc[key].hasnans, key)):
+            for name, value in table.loc[setting].items():
+                yield {"task": task, "setting": setting, "experiment": name, "value": value}
+
+
+def _settings_as_text(runs: list[RunSpec]) -> dict[str, str]:
+    settings = runs[0].settings
+    values = settings.effective_values()
+    weights = settings.start_from.weights
+    # The report is shared, so it names no more of a path than the experiment, the run and the file.
+    values["start_from.weights"] = weights and "/".join(Path(weights).parts[-3:])
+    values["seeds"] = sorted({run.seed for run in runs})
+    return {key: json.dumps(value, ensure_ascii=False).strip('"') for key, value in values.items()}
 
 
 def _run_row(record: RunRecord) -> Row:

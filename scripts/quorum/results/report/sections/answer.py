@@ -17,6 +17,7 @@ from quorum.pages.figures import GREY, Figure
 from quorum.pages.formatting import Record, capitalize, format_interval, python_value
 from quorum.pages.result_table import result_lines
 from quorum.results.report import RESULT_LINES, SECTIONS, SUMMARIES
+from quorum.results.report.latex import latex_table
 from quorum.results.report.section import Content, File, Section
 from quorum.results.report.summary import MainResult, ResultRow
 from quorum.results.report.tables import Heading, Table, make_table
@@ -34,6 +35,7 @@ class Answer:
     Attributes:
         result: Its sentences.
         table: Its first rows.
+        latex: The same table with all rows.
         figure: Its chart.
         counts: On how many samples and patients it rests.
         num_omitted: Number of rows that the table lacks.
@@ -43,6 +45,7 @@ class Answer:
 
     result: MainResult
     table: Table
+    latex: str
     figure: Figure
     counts: str
     num_omitted: int
@@ -94,8 +97,10 @@ class MainResults(Section):
             f"warning: {answer.result.caution}" for answer in answers if answer.result.caution
         ]
         lines += [line for answer in answers for line in answer.console_lines(tag)]
+        files = [File(RESULT_LINES, "".join(f"{line}\n" for line in lines))]
+        files += [File(f"tables/{answer.table.name}.tex", answer.latex) for answer in answers]
         return Content(
-            files=[File(RESULT_LINES, "".join(f"{line}\n" for line in lines))],
+            files=files,
             title=answers[0].result.question,
             tables=[answer.table for answer in answers],
             figures=[answer.figure for answer in answers],
@@ -127,7 +132,7 @@ class MainResults(Section):
         Only the first `_MAX_ROWS` rows are shown, and shares are given in percent.
         """
         result = dataclasses.replace(result, rows=[self._with_title(row) for row in result.rows])
-        rows = [_scaled(row, 100 if result.is_share else 1) for row in result.rows[:_MAX_ROWS]]
+        rows = [_scaled(row, 100 if result.is_share else 1) for row in result.rows]
         title = capitalize(result.measure)
         digits = 1 if result.is_share else None
         headings = [
@@ -152,8 +157,14 @@ class MainResults(Section):
             counts = self.terms.count(
                 self.inputs.data_kind, result.num_samples, result.num_patients
             )
-        figure = result.figure or _draw_intervals(name, title, rows)
-        num_omitted = len(result.rows) - len(rows)
+        figure = result.figure or _draw_intervals(name, title, rows[:_MAX_ROWS])
+        tag = label_of(self.inputs.data_kind).tag
+        caption_parts = [tag, caption, f"Scored on {counts}" if counts else ""]
+        if any(row.gain for row in in_table):
+            caption_parts.append(f"The gain is that of {rows[0].name} over each other row")
+        latex = latex_table(table, ". ".join(filter(None, caption_parts)) + ".")
+        num_omitted = len(rows[_MAX_ROWS:])
+        table = dataclasses.replace(table, rows=table.rows[: len(in_table) - num_omitted])
         sentences = [
             f"{capitalize(measure)}: {_format_estimate(score)}."
             for measure, score in in_note.items()
@@ -164,7 +175,7 @@ class MainResults(Section):
         if _lacks_interval(result):
             note += f" {why_no_interval(self.terms.patients)}"
         return Answer(
-            result, table, figure, counts, num_omitted, note.strip(), self._warning(result)
+            result, table, latex, figure, counts, num_omitted, note.strip(), self._warning(result)
         )
 
     def _with_title(self, row: ResultRow) -> ResultRow:

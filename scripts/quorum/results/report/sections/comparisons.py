@@ -1,7 +1,7 @@
 """Experiments compared: paired tests, ranks, and the spread over folds and seeds."""
 
 from quorum.pages import charts
-from quorum.pages.formatting import python_rows
+from quorum.pages.formatting import format_count, python_rows
 from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section
 from quorum.results.report.summary import estimate_in
@@ -16,7 +16,7 @@ class Comparisons(Section):
     required_tables = ("pairs", "ranks", "spread")
 
     def build(self) -> Content | None:
-        """Return the tests of all pairs with their figure, the ranks, and the spread."""
+        """Return the paired tests with their figure, the ranks, and the spread."""
         pairs = python_rows(self.tables["pairs"])
         if not pairs:
             return None
@@ -34,13 +34,14 @@ class Comparisons(Section):
             differences,
             x_label="a − b",
         )
+        tests = {key: pairs[0][key] for key in ("correction", "num_tests", "no_claim_reason")}
         return Content(
-            gist=f"{len(differences)} pairs, tested and ranked",
+            gist=f"{format_count(len(differences), 'pair')}, tested and ranked",
             tables=[
                 self.table("pairs", pairs),
                 self.table("ranks", self.inputs.ordered("ranks")),
                 self.table("spread", self.inputs.ordered("spread")),
             ],
             figures=[figure],
-            values={key: pairs[0][key] for key in ("correction", "num_tests", "no_claim_reason")},
+            values=tests | {"reference": self.terms.title_of(self.inputs.reference_experiment)},
         )
