@@ -152,7 +152,7 @@ def test_the_last_lines_warn_of_a_model_that_doesnt_beat_its_baseline(
 ):
     # The lines don't need the chart, which is slow to draw.
     monkeypatch.setattr("quorum.results.report.sections.answer._draw_intervals", lambda *_: None)
-    (file,) = MainResults(ReportInputs(tables=tables)).build().files
+    file, _ = MainResults(ReportInputs(tables=tables)).build().files
     before, _ = file.content.split("result: ")
     warnings = before.splitlines()
     assert len(warnings) == bool(shortfall)
@@ -161,7 +161,7 @@ def test_the_last_lines_warn_of_a_model_that_doesnt_beat_its_baseline(
 
 def test_a_score_of_too_few_patients_is_not_printed():
     def printed(low):
-        (file,) = MainResults(ReportInputs(tables=masks(0.2, low))).build().files
+        file, _ = MainResults(ReportInputs(tables=masks(0.2, low))).build().files
         return file.content
 
     assert "0.40" in printed(0.1)
