@@ -176,10 +176,10 @@
 
 # Prediction, scores and statistics
 - name: Test-time flips are averaged without being flipped back
-  file: scripts/quorum/learning/tasks/segmentation/nodules.py
-  old: probability.flip(_flipped_axes(flip, first_axis=0))
-  new: probability
-  tests: [tests/learning/tasks/test_segmentation_calibration.py::test_flips_are_undone]
+  file: scripts/quorum/results/prediction/networks.py
+  old: values.flip(axes) if axes else values
+  new: values
+  tests: [tests/cli/test_predict_nodules.py::test_position_clinical_data_and_crf_are_applied_as_in_evaluation]
 
 - name: Everything below the threshold is scored as nodule
   file: scripts/quorum/results/prediction/prediction_files.py
@@ -377,7 +377,7 @@
   tests: [tests/results/export/test_onnx.py::test_pooling_to_a_grid_that_divides_no_side_is_pytorchs]
 
 - name: "Studies: predictions fail on a GPU"
-  file: scripts/quorum/results/prediction/predict.py
-  old: probabilities.cpu().numpy()
-  new: probabilities.numpy()
+  file: scripts/quorum/results/prediction/networks.py
+  old: return values.numpy(force=True)
+  new: return values.numpy()
   tests: [tests/learning/training/test_gpu_jobs.py::test_a_gpu_trains_and_predicts_like_the_cpu]

@@ -20,9 +20,11 @@ from quorum.cli.export_model import export_model
 from quorum.core.arrays import paste
 from quorum.core.errors import InputError
 from quorum.data.samples.shards import SampleSet, open_shards
+from quorum.inference.point_postprocessing import postprocess_probability
 from quorum.learning.tasks.segmentation.calibration import NoduleCalibration
-from quorum.learning.tasks.segmentation.nodules import crop_probability, flip_sets
-from quorum.learning.tasks.segmentation.postprocessing import postprocess_probability
+from quorum.learning.tasks.segmentation.nodules import to_probability
+from quorum.learning.training.batches import fixed_spec
+from quorum.learning.training.crops import crop_batch
 from quorum.learning.training.model_files import TrainedModel, load_model
 from quorum.learning.training.records import load_record
 from quorum.learning.training.store import load_store
@@ -84,17 +86,13 @@ def segment_first_cube(model: TrainedModel, cubes: SampleSet, click_vox):
     calibration = model.calibration_as(NoduleCalibration)
     operating_point = calibration.operating_point()
     start = np.round(click_vox - (np.array(model.settings.crop_vox) - 1) / 2).astype(int)
-    probabilities, inputs = crop_probability(
-        model.load_network(),
-        load_store(cubes, [0]),
-        starts=start[None],
-        settings=model.settings,
-        flips=flip_sets([]),
-        temperature=calibration.temperature,
-    )
+    settings = model.settings
+    spec = fixed_spec([0], [start.tolist()])
+    inputs = crop_batch(load_store(cubes, [0]), spec, settings.crop_vox, settings).inputs
+    probabilities = to_probability(model.load_network()(inputs).detach(), calibration.temperature)
     probability = postprocess_probability(
         probabilities[0].numpy(),
-        inputs[0].numpy(),
+        inputs[0, 0].numpy(),
         choice=operating_point.postprocess,
         threshold=operating_point.threshold,
         point=click_vox - start,

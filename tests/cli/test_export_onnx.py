@@ -79,7 +79,8 @@ def test_a_model_with_a_crf_is_exported_but_not_for_the_ct_reader(segmenter, tmp
     export_onnx(models=[path], out_folder=tmp_path)
     (exported,) = tmp_path.glob("*.onnx")
     metadata = onnxruntime.InferenceSession(exported).get_modelmeta().custom_metadata_map
-    assert json.loads(metadata["runs"])[0]["needs_crf"]
+    (rule,) = json.loads(metadata["quorum_model"])["point_segmenter"]["rules"]
+    assert rule["postprocess"] == "crf"
 
 
 def test_a_graph_that_has_frozen_a_value_is_refused(tmp_path, monkeypatch):

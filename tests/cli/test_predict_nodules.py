@@ -12,14 +12,15 @@ import torch
 from chest_factory import NODULE_LPS_MM, write_chest
 from model_factory import made_store, tiny_run_spec
 
+from quorum.chest.positions import sample_positions
 from quorum.cli.export_onnx import export_onnx
 from quorum.cli.predict import predict
 from quorum.core.tables import read_table
 from quorum.images.geometry import Geometry, cube_geometry
+from quorum.inference.crf import crf_probability
 from quorum.learning.tasks.classification.calibration import ClassificationCalibration
-from quorum.learning.tasks.segmentation.crf import crf_probability
 from quorum.learning.tasks.segmentation.nodules import to_probability
-from quorum.learning.training.added_inputs import sample_positions, with_clinical
+from quorum.learning.training.added_inputs import encode_clinical
 from quorum.learning.training.crops import center_crops
 from quorum.learning.training.model_files import TrainedModel, load_model, pretrained_path
 from quorum.learning.training.run_spec import NumericColumn
@@ -137,7 +138,8 @@ def test_position_clinical_data_and_crf_are_applied_as_in_evaluation(tmp_path):
     center_lps_mm = (80, -40, -50)
     clinical = {"age": np.array([85.0])}
 
-    store = with_clinical(made_store(np.zeros_like(image), image), clinical, model.run.clinical)
+    store = made_store(np.zeros_like(image), image)
+    store.columns["clinical"] = torch.from_numpy(encode_clinical(clinical, model.run.clinical))
     slices = pd.DataFrame({"series_uid": "a", "z_mm": [-200, 0]})
     position = sample_positions(center_lps_mm, ["a"], slices=slices, spacing_mm=1)
     store.columns["position"] = torch.from_numpy(position)
@@ -159,7 +161,7 @@ def test_position_clinical_data_and_crf_are_applied_as_in_evaluation(tmp_path):
     added = [np.full(image.shape, value) for value in (0.5, -0.2, 0.4, 85)]
     session = onnxruntime.InferenceSession(tmp_path / "tiny_ensemble.onnx")
     (output,) = session.run(None, {"image": np.stack([image, *added], 1).astype(np.float32)})
-    np.testing.assert_allclose(output[0], plain, atol=1e-4)
+    np.testing.assert_allclose(output[0, 0], (plain + mirrored.flip(-1)) / 2, atol=1e-4)
 
 
 def test_each_scans_clinical_data_reach_the_ratings_and_classes_of_its_nodules(tmp_path):

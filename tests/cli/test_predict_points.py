@@ -162,7 +162,7 @@ def test_an_external_test_scores_each_lesion_that_every_reader_marked(model, tmp
 
 
 def test_one_reader_can_test_a_model_that_asked_for_two(model, tmp_path, capsys, monkeypatch):
-    monkeypatch.setattr("quorum.results.new_images.external_test._min_readers", lambda _: 2)
+    monkeypatch.setattr("quorum.results.evaluation.ensemble_cards._min_readers", lambda _: 2)
     folder, out = tmp_path / "folder", tmp_path / "out"
     write_liver(folder / "images/p1.nii.gz")
     write(balls(LARGE, SMALL), folder / "masks/p1.nii.gz")

@@ -40,6 +40,8 @@ def export_onnx(
     `quorum.load_predictor` and other programs. For models of nodules, `quorum read` takes
     the folder as `--models`.
 
+    An ensemble that segments cubes becomes one file too, for `quorum predict --points`.
+
     Args:
         models: Each is a model.pt, or a folder of results. Of a folder, the newest model for each
             role is exported, except those of sweeps and of training on fewer patients.

@@ -31,6 +31,8 @@ class ModelCard(Settings):
     """What papers call it, such as `3D U-Net`."""
     consensus: str | float
     """The study's rule for combining the readers' masks."""
+    min_readers: int | None = None
+    """For cubes: how many readers its study asked of a lesion; None for all, or if unknown."""
     data_kind: DataKind
     """The kind of images that it was trained on."""
     channels: tuple[str, ...]

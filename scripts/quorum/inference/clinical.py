@@ -1,8 +1,7 @@
 """New images' clinical data, from a CSV in their folder as in training."""
 
-import math
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -76,14 +75,3 @@ def clinical_columns(case: Case, model: ModelDescription) -> dict[str, Array]:
         except ValueError as error:
             raise Dropped("other clinical data", f"its {name} is {text}, not a number") from error
     return columns
-
-
-def clinical_constants(columns: Mapping[str, Array], model: ModelDescription) -> list[float]:
-    """Return a network's input for columns (1,): a number, a category's index, or else nan."""
-    constants = []
-    for name, categories in model.clinical.items():
-        value = columns[name].item()
-        if isinstance(value, str):
-            value = categories.index(value) if value in categories else math.nan
-        constants.append(float(value))
-    return constants

@@ -1,17 +1,19 @@
 """All that turns an image into a result, besides the network. An exported file holds it as JSON."""
 
 import math
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Annotated, Self
 
 from pydantic import Field, PositiveFloat, PositiveInt, model_validator
 
+from quorum.core.arrays import Array
 from quorum.core.errors import InputError
 from quorum.core.settings import Settings
 from quorum.images.legend import Legend, labels_per_structure
 from quorum.images.settings import MinLesionSize
 from quorum.inference.domain import TrainingDomain
+from quorum.inference.point_postprocessing import PointRule
 from quorum.inference.scale import Scale, WholeImageSizes
 
 # Far beyond any real model: the limits for files of unknown origin.
@@ -188,6 +190,23 @@ class SegmenterDescription(ModelDescription):
         return self
 
 
+class PointSegmenterDescription(SegmenterDescription):
+    """An ensemble that segments one lesion, in the crop around a point."""
+
+    rules: tuple[PointRule, ...]
+    """Each run's threshold and post-processing, in place of those for whole images."""
+    intensity_window: tuple[float, float]
+    """The values that the networks see as -1 and 1. The conditional random field needs them."""
+    takes_position: bool
+    """Whether the crop's position in the chest follows the image, as three channels."""
+
+    @model_validator(mode="after")
+    def _require_a_rule_per_run(self) -> Self:
+        if len(self.rules) != self.num_runs or self.num_outputs > 1:
+            raise ValueError("it needs one structure, and one rule per run")
+        return self
+
+
 class ClassifierDescription(ModelDescription):
     """An ensemble that classifies an image by its central crop."""
 
@@ -211,6 +230,17 @@ class ClassifierDescription(ModelDescription):
 def describe_scales(models: Iterable[ModelDescription]) -> list[str]:
     """Return the different sentences of some models' `describe_scale`."""
     return list(dict.fromkeys(filter(None, (model.describe_scale() for model in models))))
+
+
+def clinical_constants(columns: Mapping[str, Array], model: ModelDescription) -> list[float]:
+    """Return a network's input for columns (1,): a number, a category's index, or else nan."""
+    constants = []
+    for name, categories in model.clinical.items():
+        value = columns[name].item()
+        if isinstance(value, str):
+            value = categories.index(value) if value in categories else math.nan
+        constants.append(float(value))
+    return constants
 
 
 def _require_shape(thresholds: tuple[tuple[float, ...], ...], num_runs: int, length: int) -> None:

@@ -29,7 +29,11 @@ from quorum.core.onnx_sessions import open_session, require_requested_device
 from quorum.core.settings import Settings
 from quorum.inference.card import ModelCard
 from quorum.inference.classes import Classifier
-from quorum.inference.description import ClassifierDescription, SegmenterDescription
+from quorum.inference.description import (
+    ClassifierDescription,
+    PointSegmenterDescription,
+    SegmenterDescription,
+)
 from quorum.inference.networks import Networks
 from quorum.inference.predictor import Predictor
 from quorum.inference.segmenting import Segmenter
@@ -46,8 +50,8 @@ FORMAT_VERSION = 1
 # Protocol Buffers' own limit.
 _MAX_FILE_BYTES = 1 << 31
 _MAX_MESSAGE_LENGTH = 200
-_EXPECTED = "an <experiment>_ensemble.onnx of a model for whole images"
-_EXPORT_AGAIN = "copy the file again, or write it with quorum export onnx"
+_EXPECTED = "an <experiment>_ensemble.onnx of a segmenter, or of a classifier of whole images"
+_EXPORT_AGAIN = "copy or export the file again, or pass the study's results as the model"
 
 # The numbers of the fields in onnx.proto.
 _MODEL_GRAPH, _MODEL_METADATA, _MODEL_FUNCTIONS = 7, 14, 25
@@ -64,7 +68,9 @@ class ModelMetadata(Settings):
     version: int
     """The `FORMAT_VERSION` that it was written in."""
     segmenter: SegmenterDescription | None
-    """What it does, if it segments."""
+    """What it does, if it segments whole images."""
+    point_segmenter: PointSegmenterDescription | None = None
+    """What it does, if it segments at a point."""
     classifier: ClassifierDescription | None
     """What it does, if it classifies."""
     card: ModelCard
@@ -73,28 +79,30 @@ class ModelMetadata(Settings):
     @property
     def model(self) -> SegmenterDescription | ClassifierDescription:
         """The one description that it has."""
-        model = self.segmenter or self.classifier
+        model = self.segmenter or self.point_segmenter or self.classifier
         assert model is not None
         return model
 
     @model_validator(mode="after")
     def _require_one_task(self) -> Self:
-        if (self.segmenter is None) == (self.classifier is None):
+        if sum(map(bool, (self.segmenter, self.point_segmenter, self.classifier))) != 1:
             raise ValueError("a file either segments or classifies")
         return self
 
 
-def load_onnx_predictor(paths: Sequence[Path], threads: int) -> Predictor:
+def onnx_predictor(files: Sequence["OnnxNetworks"]) -> Predictor:
     """Return the predictor of a segmenter's file, a classifier's, or one of each.
 
-    Args:
-        paths: The files. They may come from anyone.
-        threads: Number of threads on the CPU; 0 for one per core.
-
     Raises:
-        InputError: If a file is damaged, unsafe or of another kind, or two have the same task.
+        InputError: If one isn't for whole images, or two have the same task.
     """
-    files = [OnnxNetworks(path, threads) for path in paths]
+    for file in files:
+        if file.metadata.point_segmenter:
+            raise InputError(
+                f"the model {file.path} segments lesions at given points",
+                "one that segments or classifies whole images",
+                "apply this file alone, with quorum predict --points",
+            )
     segmenters = [
         Segmenter(file.metadata.segmenter, file) for file in files if file.metadata.segmenter
     ]
@@ -103,11 +111,11 @@ def load_onnx_predictor(paths: Sequence[Path], threads: int) -> Predictor:
     ]
     if len(segmenters) > 1 or len(classifiers) > 1:
         raise InputError(
-            f"the models are {', '.join(path.name for path in paths)}",
+            f"the models are {', '.join(file.path.name for file in files)}",
             "at most one that segments, and one that classifies",
             "name the files that you want",
         )
-    files.sort(key=lambda file: file.metadata.segmenter is None)
+    files = sorted(files, key=lambda file: file.metadata.segmenter is None)
     return Predictor(
         next(iter(segmenters), None),
         next(iter(classifiers), None),
@@ -128,10 +136,14 @@ def checksum(graph: bytes, metadata: bytes) -> str:
 
 
 class OnnxNetworks(Networks):
-    """An exported file in ONNX Runtime. The arguments and errors are `load_onnx_predictor`'s."""
+    """An exported file in ONNX Runtime, with so many threads; 0 for one per core.
+
+    Raises:
+        InputError: If the file is damaged, unsafe or of another kind.
+    """
 
     def __init__(self, path: Path, threads: int) -> None:
-        self._path = path
+        self.path = path
         with reading(f"the model {path}", _EXPECTED, _EXPORT_AGAIN, Exception):
             if not path.is_file() or path.stat().st_size > _MAX_FILE_BYTES:
                 raise ValueError("there is no such file of at most 2 GB")
@@ -156,7 +168,7 @@ class OnnxNetworks(Networks):
             shape = (1, model.num_outputs, *model.crop_vox)
         else:
             shape = (1, len(model.classes))
-        with reading(f"the model {self._path}", _EXPECTED, _EXPORT_AGAIN, Exception):
+        with reading(f"the model {self.path}", _EXPECTED, _EXPORT_AGAIN, Exception):
             outputs: list[FloatArray] = self._session.run(
                 run_outputs(model.num_runs), {"image": crops}
             )
@@ -166,7 +178,7 @@ class OnnxNetworks(Networks):
 
     def heat_map(self, crop: FloatArray, output: int) -> FloatArray:
         """Return the runs' mean class activation map."""
-        with reading(f"the model {self._path}", _EXPECTED, _EXPORT_AGAIN, Exception):
+        with reading(f"the model {self.path}", _EXPECTED, _EXPORT_AGAIN, Exception):
             (maps,) = self._session.run([CLASS_MAPS_OUTPUT], {"image": crop[None]})
             class_map: FloatArray = maps[0, output, :, :, :]
         return class_map
@@ -198,7 +210,7 @@ def _read_checked_metadata(content: bytes) -> ModelMetadata:
     }
     text = entries.get(METADATA_KEY.encode())
     if text is None:
-        raise ValueError("it doesn't say how to prepare a whole image")
+        raise ValueError("it doesn't say how to prepare an image")
     # Of a message that is given twice, the fields are joined.
     graph = b"".join(file.values(_MODEL_GRAPH))
     if entries.get(CHECKSUM_KEY.encode()) != checksum(graph, text).encode():

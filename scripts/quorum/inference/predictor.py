@@ -23,8 +23,8 @@ from quorum.folders.voxels.reading import to_case_image
 from quorum.images.geometry import Geometry
 from quorum.inference.card import ModelCard
 from quorum.inference.classes import HOT_REGION, ClassifiedImage, Classifier, Threshold
-from quorum.inference.clinical import clinical_columns, clinical_constants
-from quorum.inference.description import ModelDescription
+from quorum.inference.clinical import clinical_columns
+from quorum.inference.description import ModelDescription, clinical_constants
 from quorum.inference.in_memory import (
     Axes,
     InMemoryImage,

@@ -3,16 +3,15 @@
 import numpy as np
 import pytest
 import torch
-from model_factory import made_store, tiny_run_spec, tiny_settings
+from model_factory import made_store, tiny_run_spec
 
 from quorum.agreement.consensus import leave_one_out_mask
+from quorum.inference.point_postprocessing import postprocess_probability
 from quorum.learning.tasks.segmentation.calibration import TEMPERATURES, calibrate_nodules
 from quorum.learning.tasks.segmentation.nodules import (
-    crop_probability,
     flip_sets,
     predict_center_crops,
 )
-from quorum.learning.tasks.segmentation.postprocessing import postprocess_probability
 
 CUBE = (20, 40, 40)
 
@@ -43,28 +42,6 @@ def test_flip_sets_are_all_combinations_of_the_axes():
         [False, True, False],
         [False, True, True],
     ]
-
-
-def test_flips_are_undone():
-    """The network returns its input, so averaging over flips must change nothing."""
-    flips = flip_sets(["y", "x"])
-    hu = np.random.default_rng(0).integers(-900, 300, (1, *CUBE))
-    store = made_store(np.zeros_like(hu), hu)
-    echo = torch.nn.Identity()
-    options = {"starts": [[1, 2, 3], [4, 8, 8]], "settings": tiny_settings()}
-
-    no_flip = flips[:1]
-    plain, image = crop_probability(echo, store, flips=no_flip, **options)
-    averaged, same_image = crop_probability(echo, store, flips=flips, **options)
-    assert torch.allclose(plain, averaged, atol=1e-6)
-    assert torch.equal(image, same_image)
-    assert torch.allclose(torch.sigmoid(image), plain, atol=1e-6)
-    # A temperature divides the logits of every flip.
-    softer, _ = crop_probability(echo, store, flips=flips, temperature=2.0, **options)
-    assert torch.allclose(softer, torch.sigmoid(image / 2), atol=1e-6)
-    # The first crop is (16, 32, 32) from (1, 2, 3). Its window of -1000 to 400 HU becomes -1 to 1.
-    first_crop = torch.from_numpy((hu[0, 1:17, 2:34, 3:35] + 1000) / 700 - 1).float()
-    assert torch.allclose(plain[0], torch.sigmoid(first_crop), atol=1e-6)
 
 
 @pytest.mark.parametrize("wanted", ["none", "component", "holes", "component+holes"])

@@ -6,10 +6,11 @@ import pytest
 import torch
 from model_factory import QUICK, tiny_experiment, tiny_settings
 
+from quorum.chest.positions import sample_positions
 from quorum.core.errors import InputError
 from quorum.core.tables import write_table
 from quorum.data.samples.shards import open_shards
-from quorum.learning.training.added_inputs import add_positions, crop_positions, sample_positions
+from quorum.learning.training.added_inputs import add_positions, crop_positions
 from quorum.learning.training.batches import fixed_spec
 from quorum.learning.training.crops import crop_batch
 from quorum.learning.training.store import load_store

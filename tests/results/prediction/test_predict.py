@@ -5,23 +5,23 @@ import pytest
 from model_factory import tiny_run_spec
 
 from quorum.core.errors import InputError
-from quorum.learning.tasks.segmentation.calibration import OperatingPoint
+from quorum.inference.point_postprocessing import PointRule, joint_rule
 from quorum.learning.training.model_files import TrainedModel
-from quorum.results.prediction.predict import joint_operating_point, num_sampled_masks
+from quorum.results.prediction.predict import num_sampled_masks
 from quorum.results.prediction.prediction_files import PredictionsWriter, open_predictions
 
 
 def test_an_ensemble_takes_the_mean_threshold_and_the_postprocessing_of_the_majority():
     """Each step is voted on alone: two of the three have "component", but only one "holes"."""
     points = [
-        OperatingPoint(threshold=0.4, postprocess="component+holes"),
-        OperatingPoint(threshold=0.5, postprocess="component"),
-        OperatingPoint(threshold=0.6, postprocess="none"),
+        PointRule(threshold=0.4, postprocess="component+holes"),
+        PointRule(threshold=0.5, postprocess="component"),
+        PointRule(threshold=0.6, postprocess="none"),
     ]
-    joint = joint_operating_point(points)
+    joint = joint_rule(points)
     assert joint.threshold == pytest.approx(0.5)
     assert joint.postprocess == "component"
-    assert joint_operating_point(points[1:]).postprocess == "none", "half is no majority"
+    assert joint_rule(points[1:]).postprocess == "none", "half is no majority"
 
 
 def test_only_a_probabilistic_network_samples_masks():

@@ -10,10 +10,11 @@ from needs import ROOT
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.data.samples.shards import open_shards
+from quorum.inference.point_segmenting import dice_between_runs
 from quorum.learning.training.model_files import load_model
 from quorum.results.evaluation.analysis_plan import read_frozen_plan
+from quorum.results.prediction.ensembles import group_runs
 from quorum.results.prediction.prediction_files import Predictions, open_predictions
-from quorum.results.prediction.quality import dice_between_runs
 from quorum.steps.evaluate.freeze_plan import freeze_plan
 
 PATIENTS_OF_FOLD_0 = ["TEST-0000", "TEST-0005"]
@@ -99,6 +100,17 @@ def test_the_ball_baseline_predicts_the_same_binary_masks_each_time(cohort, tmp_
             assert file.attrs["method"] == "ball"
     assert np.array_equal(*probabilities)
     assert set(np.unique(probabilities[0])) == {0, 1}
+
+
+@pytest.mark.parametrize("flips", [True, False])
+def test_new_images_get_flips_only_if_the_study_allowed_them(cohort, tmp_path, flips):
+    folder = tmp_path / "predict_samples/tiny"
+    predict(cohort, "tiny", folder, offsets=(0,), flips=flips).rename(folder / "fold0_seed0.h5")
+    path = tmp_path / "train_model/tiny/fold0_seed0/model.pt"
+    model = load_model(model_of(cohort, "tiny"))
+    calibration = model.calibration.replace(flipped=model.calibration.plain)
+    (ensemble,) = group_runs([(path, dataclasses.replace(model, calibration=calibration))])
+    assert bool(ensemble.models[0].calibration.flipped) == flips
 
 
 def test_a_model_of_another_experiment_is_refused(cohort, tmp_path):

@@ -1,40 +1,26 @@
 """What a network sees besides the image: the crop's position in the chest, and clinical data.
 
-The position has three channels:
-
-    z   -1 at the lowest slice of the full series, 1 at its highest
-    y   LPS y / 200 mm, positive towards the back
-    x   LPS x / 200 mm, positive towards the left
-
 Clinical data are channels with constant values. The first is a has-image flag: 1, unless the image
 is left out. A number has two channels (whether it is known, and its z-score over the training
 samples), a text has one for each value in the training samples. Zeros mean unknown or left out.
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
-import pandas as pd
 import torch
-from numpy.typing import ArrayLike
 from torch import Tensor
 
+from quorum.chest.positions import sample_positions
 from quorum.config.training import TrainingConfig
 from quorum.core.arrays import Array, FloatArray
 from quorum.core.errors import InputError, check_name
 from quorum.core.tables import read_table
 from quorum.data.samples.shards import SampleSet
-from quorum.images.geometry import Geometry
 from quorum.learning.training.batches import BatchSpec
 from quorum.learning.training.run_spec import CategoricalColumn, ClinicalColumn, NumericColumn
-from quorum.learning.training.store import MemoryStore, Store
-
-# ASSUME: the patient is centred in the scanner, so LPS x and y are measured from the centre of the
-# chest, about 200 mm from the skin (choice; the cubes come without lung masks). A chest CT covers
-# the lung from top to bottom, so z is a fraction of the series.
-HALF_WIDTH_MM = 200.0
+from quorum.learning.training.store import Store
 
 
 def add_positions(samples: SampleSet, settings: TrainingConfig, slices: Path | None) -> None:
@@ -62,53 +48,6 @@ def add_positions(samples: SampleSet, settings: TrainingConfig, slices: Path | N
         slices=read_table(slices, "slices"),
         spacing_mm=samples.spacing_mm,
     )
-
-
-def sample_positions(
-    centers_lps_mm: ArrayLike,
-    series_uids: Sequence[str],
-    *,
-    slices: pd.DataFrame,
-    spacing_mm: float,
-) -> FloatArray:
-    """Return each sample's position in the chest, and its change per voxel: float32 (n, 2, 3).
-
-    `[:, 0]` is the position of the sample's centre, from about -1 to 1 across the chest, and
-    `[:, 1]` is the change per voxel. The last axis is (z, y, x).
-
-    Args:
-        centers_lps_mm: The samples' centres: (n, 3), as x, y, z.
-        series_uids: The series of each sample.
-        slices: Table `slices`, which says where each series begins and ends.
-        spacing_mm: The edge length of a sample's voxel.
-
-    Raises:
-        InputError: If the table `slices` lacks a series.
-    """
-    ends_mm = slices.groupby("series_uid")["z_mm"].agg(["min", "max"])
-    if missing := sorted(set(series_uids) - set(ends_mm.index)):
-        raise InputError(
-            f"the series {missing[0]} ({len(missing)} in all) has no slices in the table",
-            "slices.parquet of the same cohort",
-            "recreate it with list_series",
-        )
-    bottom_mm, top_mm = ends_mm.loc[list(series_uids)].to_numpy().T
-    half_height_mm = np.maximum((top_mm - bottom_mm) / 2, spacing_mm)
-    half_width_mm = np.full_like(half_height_mm, HALF_WIDTH_MM)
-    half_size_mm = np.stack([half_height_mm, half_width_mm, half_width_mm], 1)
-
-    x_mm, y_mm, z_mm = np.asarray(centers_lps_mm, float).reshape(-1, 3).T
-    offset_mm = np.stack([z_mm - (top_mm + bottom_mm) / 2, y_mm, x_mm], 1)
-    return np.stack([offset_mm / half_size_mm, spacing_mm / half_size_mm], 1).astype(np.float32)
-
-
-def position_in_scan(cube: Geometry, scan: Geometry) -> FloatArray:
-    """Return the row (2, 3) of `sample_positions` for a cube in a new scan."""
-    center_lps_mm = cube.index_to_lps((np.array(cube.shape) - 1) / 2)
-    ends_mm = [scan.index_to_lps((index, 0, 0))[2] for index in (0, scan.shape[0] - 1)]
-    slices = pd.DataFrame({"series_uid": "new", "z_mm": ends_mm})
-    rows = sample_positions(center_lps_mm, ["new"], slices=slices, spacing_mm=cube.spacing_mm[0])
-    return rows.squeeze(0)
 
 
 def crop_positions(
@@ -162,16 +101,6 @@ def encode_clinical(
     encoded = [_encode_column(columns[name], encoding) for name, encoding in clinical.items()]
     has_image = np.ones((len(encoded[0]), 1))
     return np.concatenate([has_image, *encoded], 1).astype(np.float32)
-
-
-def with_clinical(
-    store: MemoryStore, columns: Mapping[str, Array], clinical: Mapping[str, ClinicalColumn]
-) -> MemoryStore:
-    """Return a store with its samples' `columns` in one run's encoding; folds differ in theirs."""
-    if not clinical:
-        return store
-    channels = torch.from_numpy(encode_clinical(columns, clinical))
-    return replace(store, columns=store.columns | {"clinical": channels})
 
 
 def clinical_widths(clinical: Mapping[str, ClinicalColumn]) -> dict[str, int]:

@@ -11,6 +11,8 @@ from quorum.agreement.presence import PRESENCE_MEASURES
 from quorum.core.provenance import installed_versions
 from quorum.core.tables import read_table, read_tables
 from quorum.core.yaml_files import load_yaml
+from quorum.data.datasets.folder import FolderSource
+from quorum.data.samples.description import read_description
 from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
 from quorum.inference.card import HeldOutScore, ModelCard
 from quorum.inference.diagnostic_measures import with_own_counts
@@ -18,7 +20,11 @@ from quorum.learning.tasks.classification import ClassificationConfig
 from quorum.learning.training.records import load_record
 from quorum.learning.training.run_spec import RunSpec
 from quorum.results.evaluation.ranking import describe_ranking
-from quorum.results.prediction.ensembles import Ensemble, is_outdated
+from quorum.results.prediction.ensembles import (
+    Ensemble,
+    is_for_own_cubes,
+    is_outdated,
+)
 from quorum.results.prediction.quality import ensemble_digest
 
 _ALL = "all"
@@ -33,6 +39,7 @@ def make_card(ensemble: Ensemble) -> ModelCard:
         network=run.settings.network.name,
         title=run.settings.network.display_name(),
         consensus=run.consensus,
+        min_readers=_min_readers(ensemble),
         data_kind=run.data_kind,
         channels=tuple(f"{channel.name} [{channel.unit}]" for channel in run.legend.channels),
         num_training_patients=_num_training_patients(files),
@@ -47,6 +54,15 @@ def make_card(ensemble: Ensemble) -> ModelCard:
 def _describe_run(run: RunSpec) -> str:
     held_out = f"fold {run.fold} of {run.num_folds}" if run.fold < run.num_folds else "no fold"
     return f"{held_out} held out, seed {run.seed}"
+
+
+def _min_readers(ensemble: Ensemble) -> int | None:
+    results = ensemble.results_folder
+    if results and is_for_own_cubes(ensemble.models[0]):
+        source = read_description(results / "list_samples" / "description.json").source
+        if isinstance(source, FolderSource) and source.cubes:
+            return source.cubes.min_readers
+    return None
 
 
 def _num_training_patients(files: Sequence[Path]) -> int | None:

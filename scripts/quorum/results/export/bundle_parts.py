@@ -22,7 +22,7 @@ from torch import Tensor, nn
 from quorum.config.network import NETWORKS
 from quorum.core.data_kinds import label_of, prefix_in
 from quorum.core.errors import InputError
-from quorum.learning.tasks.segmentation.postprocessing import postprocess_probability
+from quorum.inference.point_postprocessing import postprocess_probability
 
 _Data: TypeAlias = Mapping[Hashable, Any]
 """What MONAI passes from one transform to the next."""
@@ -126,7 +126,7 @@ class Postprocessd(MapTransform):  # type: ignore[misc]
         keys: Those of the probabilities (1, z, y, x).
         image_key: That of the network's input for the same crop.
         point_key: That of the click, in LPS [mm].
-        choice: The steps, as in `quorum.learning.tasks.segmentation.postprocessing`.
+        choice: The steps, as in `quorum.inference.point_postprocessing`.
         threshold: The lowest probability of a voxel in the mask.
     """
 

@@ -24,11 +24,23 @@ from quorum.results.export.screening_models import (
 )
 from quorum.results.prediction.describing import (
     describe_classifier,
+    describe_point_segmenter,
     describe_runs,
     describe_segmenter,
 )
-from quorum.results.prediction.ensembles import Ensemble, is_for_nodules, kind_of, needs_crf
-from quorum.results.prediction.networks import ClassifierGraph, RunGraph, SegmenterGraph
+from quorum.results.prediction.ensembles import (
+    Ensemble,
+    is_for_nodules,
+    is_for_own_cubes,
+    kind_of,
+    segments_cubes,
+)
+from quorum.results.prediction.networks import (
+    ClassifierGraph,
+    PointGraph,
+    RunGraph,
+    SegmenterGraph,
+)
 
 # Rounding changes a probability by far less; a trace that has frozen a branch, by more.
 _MAX_ERROR = 1e-3
@@ -37,12 +49,12 @@ _MAX_ERROR = 1e-3
 def export_ensemble(ensemble: Ensemble, folder: Path) -> Path:
     """Write `<experiment>_ensemble.onnx` in a folder, checked against PyTorch; return its path.
 
-    For whole images, the file is the whole model: `quorum.inference.onnx_file` describes it.
+    For whole images, and for a segmenter of cubes, the file is the whole model:
+    `quorum.inference.onnx_file` describes it.
 
-    For nodules, it holds only the networks, whose input and first output are of the same kind.
-    If the position is an input, its three channels come before the clinical ones. Networks of the
-    CT reader keep their outputs, and a rating model's mask comes last. `runs` has the metadata of
-    each, with `needs_crf`: like all post-processing of masks, a CRF is no part of the graph.
+    For other models of nodules, it holds only the networks, with the same kind of input. If the
+    position is an input, its three channels come before the clinical ones. Networks of the CT
+    reader keep their outputs, and a rating model's mask comes last. `runs` has their metadata.
 
     Raises:
         InputError: If the network can't be expressed in ONNX.
@@ -75,7 +87,7 @@ def export_ensemble(ensemble: Ensemble, folder: Path) -> Path:
 
 def is_for_ct_reader(model: TrainedModel) -> bool:
     """Return whether a model is for nodules, and has a role in `quorum.screening`."""
-    return is_for_nodules(model) and kind_of(model) != "classes"
+    return is_for_nodules(model) and kind_of(model) != "classes" and not is_for_own_cubes(model)
 
 
 class _EnsembleGraph(nn.Module):
@@ -84,16 +96,21 @@ class _EnsembleGraph(nn.Module):
     def __init__(self, ensemble: Ensemble) -> None:
         super().__init__()
         first = ensemble.models[0]
-        graph_class: type[_ChestGraph | ClassifierGraph | SegmenterGraph] = SegmenterGraph
-        if is_for_ct_reader(first):
+        graph_class: type[_ChestGraph | ClassifierGraph | PointGraph | SegmenterGraph]
+        if segments_cubes(first):
+            graph_class = PointGraph
+        elif is_for_ct_reader(first):
             graph_class = _ChestGraph
         elif ensemble.kind == "classes":
             graph_class = ClassifierGraph
+        else:
+            graph_class = SegmenterGraph
         members = [graph_class(model, _describe(ensemble)) for model in ensemble.models]
         self.members = nn.ModuleList(members)
 
         self.output_names = [onnx_file.MEAN_OUTPUT]
-        self._has_each_run = len(members) > 1 and not is_for_nodules(first)
+        is_whole_model = ensemble.kind == "masks" or not is_for_nodules(first)
+        self._has_each_run = len(members) > 1 and is_whole_model
         if self._has_each_run:
             self.output_names += onnx_file.run_outputs(len(members))
         is_classifier = ensemble.kind == "classes" and not is_for_nodules(first)
@@ -157,16 +174,17 @@ def _describe(ensemble: Ensemble) -> ModelDescription:
 
 def _metadata(ensemble: Ensemble, graph: bytes) -> dict[str, str]:
     models = ensemble.models
-    if is_for_ct_reader(models[0]):
-        runs = [
-            model_metadata(model).to_dict() | {"needs_crf": needs_crf(model)} for model in models
-        ]
+    is_at_point = segments_cubes(models[0])
+    if is_for_ct_reader(models[0]) and not is_at_point:
+        runs = [model_metadata(model).to_dict() for model in models]
         return {"runs": json.dumps(runs), "clinical": json.dumps(_describe(ensemble).clinical)}
-    if is_for_nodules(models[0]):
+    if is_for_nodules(models[0]) and not is_at_point:
         return {"classifier": describe_classifier(models).model_dump_json()}
+    is_on_whole_images = ensemble.kind == "masks" and not is_at_point
     text = onnx_file.ModelMetadata(
         version=onnx_file.FORMAT_VERSION,
-        segmenter=describe_segmenter(models) if ensemble.kind == "masks" else None,
+        segmenter=describe_segmenter(models) if is_on_whole_images else None,
+        point_segmenter=describe_point_segmenter(models) if is_at_point else None,
         classifier=describe_classifier(models) if ensemble.kind == "classes" else None,
         card=make_card(ensemble),
     ).model_dump_json()

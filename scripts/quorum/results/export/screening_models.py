@@ -15,13 +15,13 @@ from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_file
 from quorum.images.orientation import plane_name
+from quorum.inference.point_postprocessing import steps_of
 from quorum.learning.networks.local_detector import LocalDetectorConfig
 from quorum.learning.tasks.detection.calibration import DetectionCalibration
 from quorum.learning.tasks.masses.segmentation import predict_masses, side_divisor
 from quorum.learning.tasks.rating.calibration import RatingCalibration
 from quorum.learning.tasks.segmentation.calibration import NoduleCalibration
 from quorum.learning.tasks.segmentation.nodules import flip_sets, to_probability
-from quorum.learning.tasks.segmentation.postprocessing import steps_of
 from quorum.learning.training.augmentation import normalize
 from quorum.learning.training.model_files import PRETRAINED_TASKS, TrainedModel
 from quorum.results.export.onnx import trace_onnx

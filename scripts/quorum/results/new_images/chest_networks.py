@@ -9,25 +9,28 @@ import numpy as np
 import torch
 from torch import nn
 
-from quorum.core.arrays import Array, FloatArray, paste
+from quorum.chest.positions import position_in_scan
+from quorum.core.arrays import Array, FloatArray
 from quorum.core.errors import InputError
-from quorum.folders.voxels.grids import from_canonical
 from quorum.images.geometry import Geometry
-from quorum.images.mask import Mask
-from quorum.images.series_masks import to_series
-from quorum.images.whole_series import axial_geometry
-from quorum.learning.tasks.segmentation.crf import crf_probability
-from quorum.learning.training.added_inputs import encode_clinical, position_in_scan
+from quorum.inference.crf import crf_probability
+from quorum.inference.point_postprocessing import joint_rule, steps_of
+from quorum.inference.point_segmenting import dice_between_runs
+from quorum.learning.training.added_inputs import encode_clinical
 from quorum.learning.training.augmentation import normalize
 from quorum.learning.training.devices import choose_device
 from quorum.learning.training.model_files import TrainedModel
 from quorum.results.export.screening_models import ScreeningGraph, model_metadata
-from quorum.results.prediction.ensembles import Kind, needs_crf
-from quorum.results.prediction.quality import dice_between_runs, f1_between_runs
+from quorum.results.prediction.describing import describe_point_segmenter
+from quorum.results.prediction.ensembles import (
+    Kind,
+    segments_cubes,
+)
+from quorum.results.prediction.quality import f1_between_runs
 from quorum.screening.candidates.masses import find_masses
 from quorum.screening.candidates.nodules import find_nodules
 from quorum.screening.findings import Finding
-from quorum.screening.masks.segmenter import NoduleMask, RegionSegmenter
+from quorum.screening.masks.segmenter import RegionSegmenter
 from quorum.screening.models.loading import Models
 from quorum.screening.models.metadata import (
     DetectionMetadata,
@@ -60,7 +63,7 @@ class ChestRun(NamedTuple):
 class EnsembleNetwork(Network[_Metadata]):
     """The runs' mean output, at their mean threshold, computed by PyTorch.
 
-    A CRF follows if most runs need it. Flips and other post-processing are the first's.
+    Each run has its own flips, and segmenters are post-processed by their `joint_rule`.
 
     Args:
         runs: Those of one experiment.
@@ -77,12 +80,18 @@ class EnsembleNetwork(Network[_Metadata]):
         self._settings = runs[0].model.settings
         self._position_zyx: FloatArray | None = None
         fields = [run.metadata.to_dict() for run in runs]
-        thresholds = {
+        joint: dict[str, object] = {
             name: float(np.mean([run_fields[name] for run_fields in fields]))
             for name in ("threshold", "min_probability")
             if name in fields[0]
         }
-        self.metadata = kind.parse(fields[0] | thresholds, origin=str(self.path))
+        self._steps: list[str] = []
+        if segments_cubes(runs[0].model):
+            rules = describe_point_segmenter([run.model for run in runs]).rules
+            self._steps = steps_of(joint_rule(rules).postprocess)
+            joint["keeps_nearest_component"] = "component" in self._steps
+            joint["fills_holes"] = "holes" in self._steps
+        self.metadata = kind.parse(fields[0] | joint, origin=str(self.path))
 
     def at(self, crop: Geometry, scan: Geometry) -> Self:
         """Return the network with a crop's position, if that is one of its inputs."""
@@ -91,14 +100,22 @@ class EnsembleNetwork(Network[_Metadata]):
             placed._position_zyx = position_in_scan(crop, scan)[0]
         return placed
 
+    def single_runs(self) -> list[Self]:
+        """Return each run as a network of its own, at the same position."""
+        singles = [type(self)([run], type(self.metadata), self.clinical) for run in self.runs]
+        for single in singles:
+            single._position_zyx = self._position_zyx
+        return singles
+
     def run(self, image: Array) -> FloatArray:
         """Return the mean of the runs' outputs for one image (channel, z, y, x)."""
         return self._run_flipped(image, ())
 
     def predict(self, image: Array) -> FloatArray:
         """Return the mean over runs and flips, after the CRF if there is one."""
-        output = super().predict(image)
-        if sum(needs_crf(run.model) for run in self.runs) <= len(self.runs) / 2:
+        by_run = [Network.predict(run, image) for run in self.single_runs()]
+        output: FloatArray = np.mean(by_run, axis=0)
+        if "crf" not in self._steps:
             return output
         inputs = normalize(
             torch.from_numpy(image[0].astype(np.float32)), self._settings.intensity_window
@@ -160,8 +177,7 @@ def chest_models(
 def several_runs(network: Network[_Metadata] | None) -> Sequence[Network[_Metadata]]:
     """Return the runs of an ensemble; none if there aren't two to compare."""
     if isinstance(network, EnsembleNetwork) and len(network.runs) > 1:
-        kind = type(network.metadata)
-        return [EnsembleNetwork([run], kind, network.clinical) for run in network.runs]
+        return network.single_runs()
     return ()
 
 
@@ -175,13 +191,6 @@ def mask_agreement(reading: ScanReading, finding: Finding) -> float | None:
     return dice_between_runs(
         [segmenter.predict(reading.scan, region, reading.lungs).mask for segmenter in segmenters]
     )
-
-
-def mask_on_grid(nodule: NoduleMask, grid: Geometry) -> Mask:
-    """Return a crop's mask on the grid of its scan's files, whatever the order of their axes."""
-    upright = axial_geometry(grid).canonical()
-    placed = to_series(nodule.mask, nodule.geometry, upright)
-    return Mask.of(from_canonical(paste(placed.mask, placed.start, upright.shape), grid))
 
 
 def detection_agreements(reading: ScanReading) -> list[float]:

@@ -25,16 +25,19 @@ from quorum.inference.external_test.merged_classes import with_merged_classes
 from quorum.inference.external_test.scoring import Scorer, length_unit
 from quorum.inference.external_test.summary import TestedModels
 from quorum.inference.listing import fit_to_model
-from quorum.inference.onnx_file import load_onnx_predictor
 from quorum.inference.page import NO_DETECTION
 from quorum.inference.predictor import Outputs, Predictor
 from quorum.inference.records import current_recipe
 from quorum.inference.scale import Scale
+from quorum.results.new_images.lesions import LesionPredictor
 from quorum.results.new_images.many_images import for_whole_images, refuse_options
-from quorum.results.new_images.predictors import exported_files, ignore_pydicom_warnings
+from quorum.results.new_images.predictors import (
+    exported_files,
+    ignore_pydicom_warnings,
+    load_exported,
+)
 
 if TYPE_CHECKING:
-    from quorum.results.new_images.lesions import LesionPredictor
     from quorum.results.prediction.ensembles import Ensemble
 
 _OUTPUTS = Outputs(dicom="none", probabilities=False, heat_maps=False)
@@ -52,7 +55,7 @@ _SEARCH_LIMITS = (
 class Models(NamedTuple):
     """A predictor with its files and, unless these are exported, its runs."""
 
-    predictor: "Predictor | LesionPredictor"
+    predictor: Predictor | LesionPredictor
     files: Sequence[Path]
     ensembles: "Sequence[Ensemble]" = ()
 
@@ -78,21 +81,23 @@ def load_models(
     """
     ignore_pydicom_warnings()
     if files := exported_files(locations):
-        predictor = load_onnx_predictor(files, threads)
+        predictor = load_exported(files, threads, _OUTPUTS.dicom)
+        if isinstance(predictor, LesionPredictor):
+            refuse_options(keep_all=keep_all, scale=scale)
+            return Models(predictor, files)
         return Models(predictor.with_options(keep_all=keep_all, scale=scale), files)
     import torch
 
-    from quorum.results.new_images.lesions import LesionPredictor
-    from quorum.results.new_images.trained_predictor import to_predictor
-    from quorum.results.prediction.ensembles import is_for_nodules, load_ensembles
+    from quorum.results.new_images.trained_predictor import to_lesion_predictor, to_predictor
+    from quorum.results.prediction.ensembles import load_ensembles, segments_cubes
 
     torch.set_num_threads(threads)
     ensembles = load_ensembles(locations)
     files = [path for ensemble in ensembles for path in ensemble.files]
     first, *others = ensembles
-    if first.kind == "masks" and is_for_nodules(first.models[0]) and not others:
+    if segments_cubes(first.models[0]) and not others:
         refuse_options(keep_all=keep_all, scale=scale)
-        return Models(LesionPredictor(first, _OUTPUTS.dicom), files, ensembles)
+        return Models(to_lesion_predictor(first, _OUTPUTS.dicom), files, ensembles)
     predictor = to_predictor(ensembles)
     return Models(predictor.with_options(keep_all=keep_all, scale=scale), files, ensembles)
 
@@ -183,7 +188,7 @@ def prepare_test(
 
 
 def _prepare_test_at_points(
-    predictor: "LesionPredictor", models: Models, folder: FolderDescription, threads: int
+    predictor: LesionPredictor, models: Models, folder: FolderDescription, threads: int
 ) -> ExternalTest:
     from quorum.results.new_images.point_scoring import PointScorer
 
@@ -199,29 +204,17 @@ def _prepare_test_at_points(
         what = f"{joined([reference, *others])} are all matched with {model.structures[0]}"
         raise InputError(what, "one structure", f"join them in `structures` in {SETTINGS_FILE}")
     consensus = predictor.cards[0].consensus
-    scorer = PointScorer(predictor, reference, consensus, _min_readers(models.ensembles[0]))
+    scorer = PointScorer(predictor, reference, consensus, predictor.cards[0].min_readers)
     cases = _with_linked_patients(fit_to_model(folder, model), folder)
     cases, warnings = _without_training_cases(cases, folder, predictor, models.ensembles, threads)
     cases, counts = scorer.with_points(cases, folder.root)
     note = f"the reference is the folder's structure {reference}"
     if len(folder.legend.readers) > 1:
         note += f", by the consensus `{consensus}` of the readers who marked each lesion"
-    notes = [NO_DETECTION, *counts, note, _SEARCH_LIMITS]
+    notes = [NO_DETECTION, *counts, note, *([_SEARCH_LIMITS] if models.ensembles else [])]
     recipe = {**current_recipe([model], models.files), "other labels": ascii(reference)}
     batch = Batch(cases, folder.root, scorer.read_case, recipe)
     return ExternalTest(predictor, batch, warnings, notes)
-
-
-def _min_readers(ensemble: "Ensemble") -> int | None:
-    """Return how many readers its study asked of a lesion; None for all, or if that is unknown."""
-    from quorum.data.datasets.folder import FolderSource
-    from quorum.data.samples.description import read_description
-
-    if results := ensemble.results_folder:
-        source = read_description(results / "list_samples" / "description.json").source
-        if isinstance(source, FolderSource) and source.cubes:
-            return source.cubes.min_readers
-    return None
 
 
 def _with_references(predictor: Predictor, folder: FolderDescription) -> Predictor:

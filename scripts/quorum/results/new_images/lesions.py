@@ -10,19 +10,28 @@ import numpy as np
 from markupsafe import Markup
 
 from quorum.chest.nodule_masks import CLICK_RADIUS_VOX
+from quorum.chest.positions import position_in_scan
+from quorum.core.arrays import BoolArray, paste
 from quorum.core.errors import Dropped
 from quorum.core.logs import collecting_warnings
 from quorum.core.tables import Row
 from quorum.data.datasets.folder.lesions import to_scan
-from quorum.data.samples.shards import NODULE
 from quorum.folders.cases import Case
-from quorum.folders.voxels.reading import CaseImage
+from quorum.folders.voxels.grids import from_canonical
 from quorum.folders.voxels.writing import MaskWriter, NewMask
+from quorum.images.geometry import Geometry, cube_geometry
+from quorum.images.lesions import label_components
 from quorum.images.mask import Mask
 from quorum.images.points import Point
-from quorum.images.scans import Scan
+from quorum.images.scans import Scan, read_grid
+from quorum.images.series_masks import to_series
+from quorum.images.whole_series import axial_geometry
+from quorum.inference.card import ModelCard
 from quorum.inference.clinical import clinical_columns
-from quorum.inference.description import SegmenterDescription
+from quorum.inference.crops import NetworkImage
+from quorum.inference.description import (
+    clinical_constants,
+)
 from quorum.inference.masks import DicomFormat, MaskFiles, draw_objects, structure_legend
 from quorum.inference.objects import (
     OBJECTS_TABLE,
@@ -32,23 +41,12 @@ from quorum.inference.objects import (
     object_row,
 )
 from quorum.inference.page import NO_DETECTION, draw_contours
+from quorum.inference.point_postprocessing import joint_rule
+from quorum.inference.point_segmenting import PointSegmenter
 from quorum.inference.points import NO_POINTS
 from quorum.inference.postprocessing import SizeUnit
 from quorum.inference.preparation import CheckedImage, read_checked_image
 from quorum.inference.results import POINTS_TABLE, CasePredictions, Prediction, lowest
-from quorum.results.evaluation.ensemble_cards import make_card
-from quorum.results.new_images.chest_networks import (
-    ChestRun,
-    EnsembleNetwork,
-    mask_on_grid,
-    several_runs,
-)
-from quorum.results.prediction.describing import describe_runs
-from quorum.results.prediction.ensembles import Ensemble
-from quorum.results.prediction.quality import dice_between_runs
-from quorum.screening.masks.regions import point_region
-from quorum.screening.masks.segmenter import RegionSegmenter
-from quorum.screening.models.metadata import SegmentationMetadata
 
 _SEGMENTED = "segmented"
 _REPEATED = "same lesion as an earlier point"
@@ -76,25 +74,20 @@ class LesionPredictor:
     """Applies a segmenter of cubes. Unlike the CT reader, it needs no lungs, and rates nothing.
 
     Args:
-        ensemble: Of `load_ensembles`.
+        segmenter: The ensemble, in torch or ONNX Runtime.
+        card: Its data and scores.
         dicom: How the masks of DICOM series are written besides NIfTI.
     """
 
     classifier = None
 
-    def __init__(self, ensemble: Ensemble, dicom: DicomFormat) -> None:
-        names = [structure.name for structure in ensemble.run.legend.structures]
-        self._name = names[0] if names else NODULE
-        self.model = SegmenterDescription(
-            **dict(describe_runs([model.run for model in ensemble.models])),
-            structures=(self._name,),
-            thresholds=None,
-            largest_component=(),
-        )
+    def __init__(self, segmenter: PointSegmenter, card: ModelCard, dicom: DicomFormat) -> None:
+        self._segmenter = segmenter
+        self.model = segmenter.model
+        (self._name,) = self.model.structures
         self.models = [self.model]
-        self.cards = (make_card(ensemble),)
+        self.cards = (card,)
         self.contour_names = [self._name]
-        self._runs = list(map(ChestRun.of, ensemble.files, ensemble.models))
         self._dicom = dicom
 
     def read_case(self, case: Case, root: Path) -> Callable[[Path], CasePredictions]:
@@ -124,10 +117,9 @@ class LesionPredictor:
             points = ", ".join(str(list(point)) for point in case.points_lps_mm)
             detail = f"it reaches from {extent} in LPS mm, but its points are {points}"
             raise Dropped("points outside the scan", detail)
-        clinical = clinical_columns(case, self.model)
-        network = EnsembleNetwork(self._runs, SegmentationMetadata, clinical)
+        clinical = clinical_constants(clinical_columns(case, self.model), self.model)
         scan = to_scan(case, original)
-        return [self._segment_at(point, network, scan, original) for point in case.points_lps_mm]
+        return [self._segment_at(point, clinical, scan, geometry) for point in case.points_lps_mm]
 
     def write(
         self,
@@ -171,37 +163,47 @@ class LesionPredictor:
         return CasePredictions(predictions, draw, warnings, draw_close_ups=close_ups)
 
     def _segment_at(
-        self,
-        point_lps_mm: Point,
-        network: EnsembleNetwork[SegmentationMetadata],
-        scan: Scan,
-        original: CaseImage,
+        self, point_lps_mm: Point, clinical: Sequence[float], scan: Scan, grid: Geometry
     ) -> PointResult:
-        if not original.geometry.contains(point_lps_mm):
+        if not grid.contains(point_lps_mm):
             return PointResult(_OUTSIDE, warnings=[_OUTSIDE])
-        region = point_region(scan, point_lps_mm, network.metadata, name="point")
-        prediction = RegionSegmenter(network).predict(scan, region)
-        by_run = [RegionSegmenter(run).predict(scan, region).mask for run in several_runs(network)]
-        agreement = dice_between_runs(by_run)
-        components = prediction.nodules()
-        if not components:
-            return PointResult(_EMPTY, agreement=agreement, warnings=[_EMPTY])
+        model = self.model
+        spacing_mm = model.spacing_zyx_mm[0]
+        # As in the study, the point is on this voxel: the centre of the next cube with odd sides.
+        point = np.array(model.crop_vox) // 2
+        odd_vox = (2 * point + 1).tolist()
+        cube = cube_geometry(scan.geometry, point_lps_mm, shape=odd_vox, spacing_mm=spacing_mm)
+        cube = cube.continued((0, 0, 0), model.crop_vox)
+        image_hu, coverage = read_grid(scan, cube)
+        image = NetworkImage(image_hu[None], coverage > 0)
+        position = position_in_scan(cube, scan.geometry)[0] if model.takes_position else []
+        crop = image.crop((0, 0, 0), model.crop_vox, [*position, *clinical])
+        probability, agreement = next(self._segmenter.segment(crop[None], point[None]))
 
-        (nearest,) = components
-        mask = mask_on_grid(nearest, original.geometry)
-        corner = np.rint(region.geometry.lps_to_index(nearest.geometry.origin_lps_mm)).astype(int)
-        voxels = corner + np.argwhere(nearest.mask)
-        peak = round(float(prediction.probability[*voxels.T].max()), 6)
-        distance_vox = np.linalg.norm(voxels - region.point_zyx_vox, axis=1).min()
-        distance_mm = distance_vox * nearest.voxel_mm
+        inside = (probability >= joint_rule(model.rules).threshold) & image.coverage
+        mask = mask_on_grid(inside, cube, grid)
+        if not mask.num_voxels:
+            return PointResult(_EMPTY, agreement=agreement, warnings=[_EMPTY])
+        distance_vox = np.linalg.norm(np.argwhere(inside) - point, axis=1).min()
+        distance_mm = distance_vox * spacing_mm
         warnings = []
         if distance_vox > CLICK_RADIUS_VOX:
             warnings.append(f"the nearest mask begins {distance_mm:.0f} mm away")
         if distance_mm > _MAX_DISTANCE_MM:
             return PointResult(_EMPTY, agreement=agreement, warnings=[_EMPTY, *warnings])
-        if nearest.is_truncated:
+        if inside[1:-1, 1:-1, 1:-1].sum() < inside.sum():
             warnings.append("the mask reaches the edge of the model's crop, so it may be too small")
+        if label_components(inside).max() > 1:
+            warnings.append("the mask has several components, which are measured as one lesion")
+        peak = round(float(probability[inside].max()), 6)
         return PointResult(_SEGMENTED, PredictedObject(mask, self._name, peak), agreement, warnings)
+
+
+def mask_on_grid(mask: BoolArray, crop: Geometry, grid: Geometry) -> Mask:
+    """Return a crop's mask (z, y, x) on the grid of its scan's files, whatever their axes."""
+    upright = axial_geometry(grid).canonical()
+    placed = to_series(mask, crop, upright)
+    return Mask.of(from_canonical(paste(placed.mask, placed.start, upright.shape), grid))
 
 
 def _without_repeats(

@@ -11,13 +11,17 @@ from quorum.folders.cases import Case
 from quorum.inference.batch import Batch, ReadCase
 from quorum.inference.classes import HOT_REGION, Threshold
 from quorum.inference.description import ModelDescription, SegmenterDescription
-from quorum.inference.onnx_file import load_onnx_predictor
 from quorum.inference.page import ReviewPage, ShownEnsemble
 from quorum.inference.predictor import Outputs, Predictor
 from quorum.inference.records import current_recipe
 from quorum.inference.results import CaseResult
 from quorum.inference.scale import Scale
-from quorum.results.new_images.predictors import exported_files, ignore_pydicom_warnings
+from quorum.results.new_images.lesions import LesionPredictor
+from quorum.results.new_images.predictors import (
+    exported_files,
+    ignore_pydicom_warnings,
+    load_exported,
+)
 
 
 class LoadedModels(NamedTuple):
@@ -86,9 +90,11 @@ def load_for_many_images(
     """
     ignore_pydicom_warnings()
     if files := exported_files(locations):
-        predictor = load_onnx_predictor(files, threads).with_options(
-            keep_all=keep_all, scale=scale, threshold=threshold
-        )
+        predictor = load_exported(files, threads, outputs.dicom)
+        if isinstance(predictor, LesionPredictor):
+            refuse_options(keep_all=keep_all, scale=scale, threshold=threshold)
+            return _for_points(predictor, files, outputs)
+        predictor = predictor.with_options(keep_all=keep_all, scale=scale, threshold=threshold)
         return for_whole_images(predictor, files, outputs)
     return _load_with_torch(
         locations, outputs, threads, keep_all=keep_all, scale=scale, threshold=threshold
@@ -157,7 +163,7 @@ def _load_with_torch(
     import torch
 
     from quorum.results.evaluation.ensemble_cards import make_card
-    from quorum.results.new_images.trained_predictor import to_predictor
+    from quorum.results.new_images.trained_predictor import to_lesion_predictor, to_predictor
     from quorum.results.prediction.ensembles import is_for_nodules, is_for_own_cubes, load_ensembles
 
     torch.set_num_threads(threads)
@@ -169,18 +175,14 @@ def _load_with_torch(
         )
         return for_whole_images(adjusted, files, outputs)
     refuse_options(keep_all=keep_all, scale=scale, threshold=threshold)
+    if is_for_own_cubes(ensembles[0].models[0]):
+        return _for_points(to_lesion_predictor(ensembles[0], outputs.dicom), files, outputs)
 
-    from quorum.results.new_images.lesions import LesionPredictor
     from quorum.results.new_images.nodules import NodulePredictor
 
     has_classifier = any(ensemble.kind == "classes" for ensemble in ensembles)
     _require_models_for(outputs, has_segmenter=False, has_classifier=has_classifier)
-    needs_points = is_for_own_cubes(ensembles[0].models[0])
-    predictor: LesionPredictor | NodulePredictor
-    if needs_points:
-        predictor = LesionPredictor(ensembles[0], outputs.dicom)
-    else:
-        predictor = NodulePredictor(ensembles, outputs, threads)
+    predictor = NodulePredictor(ensembles, outputs, threads)
     shown = [
         ShownEnsemble(
             ensemble.name,
@@ -188,14 +190,24 @@ def _load_with_torch(
             ensemble.kind,
             len(ensemble.models),
             make_card(ensemble).ranking,
-            is_for_nodules=not needs_points,
-            needs_points=needs_points,
+            is_for_nodules=True,
         )
         for ensemble in ensembles
     ]
     return LoadedModels(
         predictor.read_case, predictor.models, shown, predictor.contour_names, files
     )
+
+
+def _for_points(
+    predictor: LesionPredictor, files: Sequence[Path], outputs: Outputs
+) -> LoadedModels:
+    _require_models_for(outputs, has_segmenter=False, has_classifier=False)
+    model, card = predictor.model, predictor.cards[0]
+    shown = ShownEnsemble(
+        model.name, card.title, "masks", model.num_runs, card.ranking, needs_points=True
+    )
+    return LoadedModels(predictor.read_case, [model], [shown], predictor.contour_names, files)
 
 
 def _require_models_for(outputs: Outputs, has_segmenter: bool, has_classifier: bool) -> None:

@@ -9,6 +9,7 @@ from pathlib import Path
 import numpy as np
 from markupsafe import Markup
 
+from quorum.chest.positions import position_in_scan
 from quorum.core.arrays import Array
 from quorum.core.errors import Dropped, InputError
 from quorum.core.tables import Row
@@ -22,21 +23,21 @@ from quorum.images.legend import HU, Channel, Legend, Structure
 from quorum.images.mask import Mask
 from quorum.images.scans import Scan, read_grid
 from quorum.inference.classes import ClassifiedImage, Classifier
-from quorum.inference.clinical import clinical_columns, clinical_constants
+from quorum.inference.clinical import clinical_columns
+from quorum.inference.description import clinical_constants
 from quorum.inference.masks import MaskFiles
 from quorum.inference.page import draw_contours
 from quorum.inference.predictor import Outputs
 from quorum.inference.preparation import prepare_image
 from quorum.inference.results import CasePredictions, Prediction, lowest
-from quorum.learning.training.added_inputs import position_in_scan
 from quorum.results.new_images.chest_networks import (
     ChestRun,
     chest_models,
     detection_agreements,
     mask_agreement,
-    mask_on_grid,
     several_runs,
 )
+from quorum.results.new_images.lesions import mask_on_grid
 from quorum.results.prediction.describing import describe_runs
 from quorum.results.prediction.ensembles import Ensemble, Kind
 from quorum.results.prediction.networks import load_classifier
@@ -149,9 +150,10 @@ class NodulePredictor:
             grid = grid.with_nifti(None)
         masks = []
         for finding in findings:
-            if finding.segmentation:
+            if nodule := finding.segmentation:
                 structure = Structure(f"finding {finding.rank}", (finding.rank,), finding.rank)
-                masks.append(NewMask.of(structure, mask_on_grid(finding.segmentation, grid)))
+                mask = mask_on_grid(nodule.mask, nodule.geometry, grid)
+                masks.append(NewMask.of(structure, mask))
         scan = scans[0] if scans else None
         files = MaskFiles(case.name, grid, ".nii.gz", scan, self._outputs.dicom)
         files.write(folder, Legend(structures=tuple(mask.structure for mask in masks)), masks)
@@ -234,7 +236,7 @@ def _draw(case: Case, scan: Scan, finding: Finding) -> Markup:
     image = _cut_out(scan, finding, _PICTURE_VOX, _PICTURE_SPACING_MM)
     contours = {}
     if nodule := finding.segmentation:
-        contours[_CONTOUR] = partial(mask_on_grid, nodule, image.geometry)
+        contours[_CONTOUR] = partial(mask_on_grid, nodule.mask, nodule.geometry, image.geometry)
     case = replace(case, name=f"{case.name}, finding {finding.rank}")
     return draw_contours(case, image, contours, [_CONTOUR], LUNG)[0]
 

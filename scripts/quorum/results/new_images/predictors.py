@@ -7,8 +7,11 @@ from pathlib import Path
 
 from quorum.core.errors import InputError
 from quorum.core.logs import collecting_warnings
-from quorum.inference.onnx_file import ENSEMBLE_SUFFIX, load_onnx_predictor
+from quorum.inference.masks import DicomFormat
+from quorum.inference.onnx_file import ENSEMBLE_SUFFIX, OnnxNetworks, onnx_predictor
+from quorum.inference.point_segmenting import PointSegmenter
 from quorum.inference.predictor import Predictor
+from quorum.results.new_images.lesions import LesionPredictor
 
 
 def load_predictor(*models: str | os.PathLike[str], threads: int = 0) -> Predictor:
@@ -30,7 +33,7 @@ def load_predictor(*models: str | os.PathLike[str], threads: int = 0) -> Predict
     """
     locations = list(map(Path, models))
     if files := exported_files(locations):
-        return load_onnx_predictor(files, threads)
+        return onnx_predictor([OnnxNetworks(path, threads) for path in files])
     try:
         from quorum.results.new_images.trained_predictor import to_predictor
         from quorum.results.prediction.ensembles import load_ensembles
@@ -43,6 +46,20 @@ def load_predictor(*models: str | os.PathLike[str], threads: int = 0) -> Predict
     # A study's baselines are skipped silently: the cards say which models were taken.
     with collecting_warnings():
         return to_predictor(load_ensembles(locations))
+
+
+def load_exported(
+    paths: Sequence[Path], threads: int, dicom: DicomFormat
+) -> Predictor | LesionPredictor:
+    """Open exported files: those for whole images, or one that segments at points.
+
+    Raises:
+        InputError: If a file is damaged or unsafe, or the files don't go together.
+    """
+    first, *others = (OnnxNetworks(path, threads) for path in paths)
+    if (model := first.metadata.point_segmenter) and not others:
+        return LesionPredictor(PointSegmenter(model, first), first.metadata.card, dicom)
+    return onnx_predictor([first, *others])
 
 
 def ignore_pydicom_warnings() -> None:

@@ -3,10 +3,16 @@
 from collections.abc import Sequence
 
 from quorum.core.errors import InputError
+from quorum.inference.masks import DicomFormat
 from quorum.inference.predictor import Predictor
 from quorum.results.evaluation.ensemble_cards import make_card
+from quorum.results.new_images.lesions import LesionPredictor
 from quorum.results.prediction.ensembles import Ensemble, is_for_nodules
-from quorum.results.prediction.networks import load_classifier, load_segmenter
+from quorum.results.prediction.networks import (
+    load_classifier,
+    load_point_segmenter,
+    load_segmenter,
+)
 
 
 def to_predictor(ensembles: Sequence[Ensemble]) -> Predictor:
@@ -29,3 +35,8 @@ def to_predictor(ensembles: Sequence[Ensemble]) -> Predictor:
         classifier=load_classifier(classes.models) if classes else None,
         cards=tuple(make_card(ensemble) for ensemble in (masks, classes) if ensemble),
     )
+
+
+def to_lesion_predictor(ensemble: Ensemble, dicom: DicomFormat) -> LesionPredictor:
+    """Return the predictor of an ensemble that segments cubes, which runs it in torch."""
+    return LesionPredictor(load_point_segmenter(ensemble.models), make_card(ensemble), dicom)

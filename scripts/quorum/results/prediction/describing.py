@@ -3,15 +3,19 @@
 from collections.abc import Sequence
 from dataclasses import replace
 
+from quorum.data.samples.shards import NODULE
 from quorum.inference.description import (
     ClassifierDescription,
     ModelDescription,
+    PointSegmenterDescription,
     SegmenterDescription,
 )
 from quorum.inference.domain import TrainingDomain
+from quorum.inference.point_postprocessing import PointRule
 from quorum.learning.tasks.classification.calibration import ClassificationCalibration
 from quorum.learning.tasks.classification.task import ClassificationTask
 from quorum.learning.tasks.segmentation.calibration import (
+    NoduleCalibration,
     WholeImageCalibration,
     joint_core_rule,
     joint_largest_component,
@@ -56,6 +60,23 @@ def describe_segmenter(models: Sequence[TrainedModel]) -> SegmenterDescription:
             sorted(set.intersection(*(set(run.never_absent) for run in calibrations)))
         ),
         core_rule=joint_core_rule(calibrations),
+    )
+
+
+def describe_point_segmenter(models: Sequence[TrainedModel]) -> PointSegmenterDescription:
+    """Return the description of an ensemble that segments cubes."""
+    run = models[0].run
+    chosen = [model.calibration_as(NoduleCalibration).operating_point() for model in models]
+    return PointSegmenterDescription(
+        **dict(describe_runs([model.run for model in models])),
+        structures=tuple(structure.name for structure in run.legend.structures) or (NODULE,),
+        thresholds=None,
+        largest_component=(),
+        rules=tuple(
+            PointRule(threshold=each.threshold, postprocess=each.postprocess) for each in chosen
+        ),
+        intensity_window=run.settings.intensity_window,
+        takes_position=run.settings.inputs == "position",
     )
 
 

@@ -1,7 +1,8 @@
 """Find the runs of an experiment, to apply them together."""
 
+import json
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Literal, TypeAlias
 
@@ -10,12 +11,13 @@ from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.tables import read_columns
 from quorum.images.legend import HU
+from quorum.inference.point_postprocessing import steps_of
 from quorum.learning.tasks.classification.calibration import ClassificationCalibration
 from quorum.learning.tasks.segmentation.calibration import NoduleCalibration
-from quorum.learning.tasks.segmentation.postprocessing import steps_of
 from quorum.learning.training.model_files import TrainedModel, load_model
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.saved_models import find_model_files
+from quorum.results.prediction.prediction_files import Predictions
 
 Kind: TypeAlias = Literal["masks", "classes", "ratings", "boxes", "masses"]
 
@@ -120,9 +122,25 @@ def group_runs(models: Iterable[tuple[Path, TrainedModel]]) -> list[Ensemble]:
                     "the folds and seeds of one study, each once",
                     "pass the results folder of one study, or individual model.pt files",
                 )
-        ensemble.models.append(model)
+        ensemble.models.append(_as_scored(model, path))
         ensemble.files.append(path)
     return list(map(_final_probe_alone, ensembles.values()))
+
+
+def without_flips(model: TrainedModel) -> TrainedModel:
+    """Return a segmenter of cubes as it is applied if `predict_samples.flips` is false."""
+    return replace(model, calibration=model.calibration.replace(flipped=None))
+
+
+def _as_scored(model: TrainedModel, path: Path) -> TrainedModel:
+    """Return a model `without_flips` if the study that its file is in scored it so."""
+    experiment = path.resolve().parent.parent
+    folder = experiment.parent.parent / "predict_samples" / experiment.name
+    scored = min(folder.glob("fold*.h5"), default=None)
+    if not (scored and isinstance(model.calibration, NoduleCalibration)):
+        return model
+    flags = json.loads(Predictions(scored).attributes["made_by"]).get("flags", {})
+    return model if flags.get("flips", True) else without_flips(model)
 
 
 def _final_probe_alone(ensemble: Ensemble) -> Ensemble:
@@ -178,10 +196,14 @@ def is_for_nodules(model: TrainedModel) -> bool:
     return True
 
 
+def segments_cubes(model: TrainedModel) -> bool:
+    """Return whether a model segments a nodule or another lesion at a point."""
+    return kind_of(model) == "masks" and is_for_nodules(model)
+
+
 def is_for_own_cubes(model: TrainedModel) -> bool:
     """Return whether a model segments the cubes of a user's folder, which needn't show lungs."""
-    run = model.run
-    return kind_of(model) == "masks" and not run.structures and bool(run.legend.structures)
+    return segments_cubes(model) and bool(model.run.legend.structures)
 
 
 def is_same_experiment(run: RunSpec, other: RunSpec) -> bool:

@@ -1,6 +1,7 @@
 """Trained models as the networks of `quorum.inference`. Their export traces the same modules."""
 
 from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
 
 import numpy as np
 import torch
@@ -8,21 +9,31 @@ from torch import Tensor, nn
 
 from quorum.core.array_backend import ArrayBackend
 from quorum.core.arrays import FloatArray
-from quorum.inference.classes import Classifier
 from quorum.inference.description import ModelDescription
 from quorum.inference.networks import Networks
+from quorum.inference.point_segmenting import PointSegmenter
 from quorum.inference.segmenting import Segmenter
 from quorum.learning.networks import HasClassMap, count_inputs
 from quorum.learning.tasks.classification.calibration import ClassificationCalibration
 from quorum.learning.tasks.classification.task import ClassificationTask, pool_logits
+from quorum.learning.tasks.segmentation.calibration import NoduleCalibration
+from quorum.learning.tasks.segmentation.nodules import flip_sets, to_probability
 from quorum.learning.tasks.segmentation.whole_images import crops_per_batch, structure_probabilities
 from quorum.learning.training.augmentation import normalize
+from quorum.learning.training.crops import EVALUATION_BATCH_SIZE
 from quorum.learning.training.devices import CPU, choose_device
 from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.precision import choose_speed
 from quorum.learning.training.run_spec import CategoricalColumn, RunSpec
-from quorum.results.prediction.describing import describe_classifier, describe_segmenter
+from quorum.results.prediction.describing import (
+    describe_classifier,
+    describe_point_segmenter,
+    describe_segmenter,
+)
 from quorum.results.prediction.explanations.heat_maps import ClassMap, grad_cam
+
+if TYPE_CHECKING:
+    from quorum.inference.classes import Classifier
 
 
 def load_segmenter(models: Sequence[TrainedModel]) -> Segmenter:
@@ -33,8 +44,19 @@ def load_segmenter(models: Sequence[TrainedModel]) -> Segmenter:
     return Segmenter(description, TorchNetworks(graphs, batch_size))
 
 
-def load_classifier(models: Sequence[TrainedModel]) -> Classifier:
+def load_point_segmenter(models: Sequence[TrainedModel]) -> PointSegmenter:
+    """Return some runs of an experiment that segments cubes, on this machine's device."""
+    description = describe_point_segmenter(models)
+    graphs = [PointGraph(model, description, choose_device()) for model in models]
+    batch_size = EVALUATION_BATCH_SIZE // max(len(graph.flips) for graph in graphs)
+    return PointSegmenter(description, TorchNetworks(graphs, batch_size))
+
+
+def load_classifier(models: Sequence[TrainedModel]) -> "Classifier":
     """Return some runs of an experiment that classifies, on this machine's device."""
+    # It brings the readers of image files, which a study's segmenters don't need.
+    from quorum.inference.classes import Classifier
+
     description = describe_classifier(models)
     graphs = [ClassifierGraph(model, description, choose_device()) for model in models]
     return Classifier(description, TorchNetworks(graphs, batch_size=1))
@@ -103,6 +125,44 @@ class SegmenterGraph(RunGraph):
             return probabilities
         flipped = structure_probabilities(self.network(inputs.flip(axes)), self.run)
         return (probabilities + flipped.flip(axes)) / 2
+
+
+class PointGraph(RunGraph):
+    """A run that segments cubes, on a device.
+
+    Attributes:
+        flips: The axes, counted from the end, of each flip that its validation fold chose.
+    """
+
+    def __init__(
+        self, model: TrainedModel, ensemble: ModelDescription, device: torch.device = CPU
+    ) -> None:
+        super().__init__(model.run, ensemble)
+        calibration = model.calibration_as(NoduleCalibration)
+        axes = model.settings.flip_axes if calibration.operating_point().is_flipped else ()
+        self.flips = [[axis for axis in (-3, -2, -1) if flip[axis]] for flip in flip_sets(axes)]
+        self._temperature = calibration.temperature
+        self.network = model.load_network(device)
+
+    def forward(self, crops: Tensor) -> Tensor:
+        """Return the mean probability over the flips: (batch, 1, z, y, x)."""
+        inputs = self.network_inputs(crops)
+        logits = self.network(torch.cat([self._flipped(inputs, axes) for axes in self.flips]))
+        by_flip = to_probability(logits, self._temperature).chunk(len(self.flips))
+        pairs = zip(by_flip, self.flips, strict=True)
+        flipped_back = [values.flip(axes) if axes else values for values, axes in pairs]
+        return torch.stack(flipped_back, 1).mean(1, keepdim=True)
+
+    def _flipped(self, inputs: Tensor, axes: list[int]) -> Tensor:
+        """Return mirrored inputs, whose position is mirrored too."""
+        if not axes:
+            return inputs
+        channels = list(inputs.flip(axes).unbind(1))
+        if self.run.settings.inputs == "position":
+            after_position = count_inputs("position", self.run.num_channels)
+            for axis in axes:
+                channels[after_position + axis] = -channels[after_position + axis]
+        return torch.stack(channels, 1)
 
 
 class ClassifierGraph(RunGraph):

@@ -8,9 +8,8 @@ from typing import NamedTuple, cast
 import numpy as np
 import torch
 
-from quorum.chest.nodule_masks import threshold_mask
 from quorum.config.evaluation import PredictionConfig
-from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, paste
+from quorum.core.arrays import BoolArray, FloatArray, IntArray, paste
 from quorum.core.logs import LOG
 from quorum.data.samples.clicks import click_points, crop_starts, nodule_generator
 from quorum.data.samples.native_masks import NativeMasks
@@ -18,33 +17,33 @@ from quorum.data.samples.shards import SampleSet
 from quorum.images.label_map import LabelMap
 from quorum.images.resampling import grid_weights
 from quorum.inference.crops import NetworkImage
+from quorum.inference.description import (
+    ModelDescription,
+    clinical_constants,
+)
 from quorum.inference.objects import PredictedObject
+from quorum.inference.point_postprocessing import (
+    NONE,
+    PointRule,
+    joint_rule,
+)
+from quorum.inference.point_segmenting import combine_runs
 from quorum.inference.postprocessing import SizeUnit
 from quorum.inference.segmenting import MaskRule
 from quorum.inference.watershed import Foreground
 from quorum.learning.baselines.rules import apply_baseline, load_case
 from quorum.learning.networks import SamplesMasks
-from quorum.learning.tasks.segmentation.calibration import NoduleCalibration, OperatingPoint
-from quorum.learning.tasks.segmentation.nodules import crop_probability, flip_sets
-from quorum.learning.tasks.segmentation.postprocessing import (
-    NONE,
-    STEPS,
-    choice_of,
-    postprocess_mask,
-    postprocess_probability,
-    steps_of,
-)
-from quorum.learning.training.added_inputs import with_clinical
+from quorum.learning.training.added_inputs import add_clinical, crop_positions
 from quorum.learning.training.batches import fixed_spec
-from quorum.learning.training.crops import crop_batch
+from quorum.learning.training.crops import check_size, crop_batch
 from quorum.learning.training.devices import choose_device
 from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.store import load_store
-from quorum.results.prediction.loading import load_predictor_for
-from quorum.results.prediction.quality import dice_between_runs
+from quorum.results.prediction.ensembles import without_flips
+from quorum.results.prediction.networks import load_point_segmenter, load_segmenter
 
 # A baseline predicts 0 or 1.
-_BASELINE_OPERATING_POINT = OperatingPoint(threshold=0.5)
+_BASELINE_RULE = PointRule(threshold=0.5)
 
 
 class PredictedMask(NamedTuple):
@@ -55,7 +54,7 @@ class PredictedMask(NamedTuple):
     box: IntArray
     """What the models saw: z0 y0 x0 z1 y1 x1, half-open."""
     probability: FloatArray
-    """Inside that box, after post-processing: float32 (z, y, x)."""
+    """Inside that box, after post-processing: (z, y, x)."""
     dice_between_runs: float | None
     """None for a single run."""
 
@@ -91,13 +90,14 @@ class NoduleSegmenter:
     ) -> None:
         self._samples = samples
         self._config = config
-        self._members = [
-            _Baseline(model, samples)
-            if model.is_baseline
-            else _Network(model, samples, allow_flips=config.flips)
-            for model in models
-        ]
-        joint = joint_operating_point([member.operating_point for member in self._members])
+        self._models = models
+        self._segmenter = None
+        joint = _BASELINE_RULE
+        if not models[0].is_baseline:
+            check_size(models[0].settings, samples)
+            applied = models if config.flips else list(map(without_flips, models))
+            self._segmenter = load_point_segmenter(applied)
+            joint = joint_rule(self._segmenter.model.rules)
         self.threshold = joint.threshold
         self.postprocess = joint.postprocess
 
@@ -107,32 +107,42 @@ class NoduleSegmenter:
         yield from self.segment_at(index, clicks)
 
     def segment_at(self, index: int, clicks: FloatArray) -> Iterator[PredictedMask]:
-        """Yield a nodule's prediction for each click: fractional indices (z, y, x), (n, 3)."""
-        outputs = [member.predict(index, clicks) for member in self._members]
-        probabilities = np.stack([output.probabilities for output in outputs])
-        means = probabilities.mean(0, dtype=np.float64).astype(np.float32)
-        boxes, _, images = outputs[0]  # all members see the same crops
-        by_click = zip(clicks, boxes, means, images, probabilities.swapaxes(0, 1), strict=True)
-        for click, box, mean, image, by_run in by_click:
-            point = click - box[:3]  # counted from the crop's first voxel
-            probability = postprocess_probability(
-                mean,
-                image,
-                choice=self.postprocess,
-                threshold=self.threshold,
-                point=point,
-            )
-            yield PredictedMask(click, box, probability, self._agreement(by_run, point))
+        """Yield a nodule's prediction for each click: fractional indices (z, y, x), (n, 3).
 
-    def _agreement(self, probabilities: FloatArray, point: FloatArray) -> float | None:
-        """Return the Dice between the runs' own masks, from their probabilities (run, z, y, x)."""
-        if len(self._members) == 1:
-            return None
-        masks = []
-        for member, probability in zip(self._members, probabilities, strict=True):
-            mask = threshold_mask(probability, member.operating_point.threshold, point)
-            masks.append(postprocess_mask(mask, member.operating_point.postprocess, point))
-        return dice_between_runs(masks)
+        Networks see a crop around the click, kept inside the cube. Baselines see the whole cube.
+        """
+        if self._segmenter is None:
+            yield from self._apply_baselines(index, clicks)
+            return
+        samples, model = self._samples, self._segmenter.model
+        image = _read_image(samples, index, self._models[0])
+        clinical = _clinical_constants(samples, index, model)
+        starts = crop_starts(clicks, model.crop_vox, samples.shape_vox)
+        crops = []
+        for start in starts.tolist():
+            position = self._position(index, start, model.crop_vox) if model.takes_position else []
+            crops.append(image.crop(start, model.crop_vox, [*position, *clinical]))
+        masks = self._segmenter.segment(np.stack(crops), clicks - starts)
+        for click, start, mask in zip(clicks, starts, masks, strict=True):
+            yield PredictedMask(click, np.append(start, start + model.crop_vox), *mask)
+
+    def _position(self, index: int, start: list[int], crop_vox: Sequence[int]) -> list[float]:
+        of_cube = torch.from_numpy(self._samples.columns["position"][[index]])
+        spec = fixed_spec([0], [start])
+        return crop_positions(of_cube, self._samples.shape_vox, spec, crop_vox)[0].tolist()
+
+    def _apply_baselines(self, index: int, clicks: FloatArray) -> Iterator[PredictedMask]:
+        whole_box = np.array([0, 0, 0, *self._samples.shape_vox])
+        rules = [_BASELINE_RULE] * len(self._models)
+        for click in clicks:
+            case = load_case(self._samples, index, click)
+            # Only the baseline `ball_oracle` uses the true centre. To give it the same error as the
+            # other methods, the centre moves by this click's offset from the first click.
+            case = replace(case, center=case.center + (click - clicks[0]))
+            masks = [apply_baseline(run.settings.method, run.numbers, case) for run in self._models]
+            by_run = np.array(masks, np.float32)
+            blank_image = np.zeros_like(by_run[0])
+            yield PredictedMask(click, whole_box, *combine_runs(by_run, rules, blank_image, click))
 
 
 class WholeImageSegmenter:
@@ -150,9 +160,6 @@ class WholeImageSegmenter:
     postprocess = NONE
 
     def __init__(self, models: Sequence[TrainedModel], samples: SampleSet) -> None:
-        # Imported here, because it brings the readers of image files, which nodules don't need.
-        from quorum.results.prediction.networks import load_segmenter
-
         self._first_model = models[0]
         self._segmenter = load_segmenter(models)
         self._samples = samples
@@ -170,10 +177,8 @@ class WholeImageSegmenter:
             native: Its `native_masks`, to get the prediction on their grid and not on the sample's.
             keeps_probabilities: Whether to return these too.
         """
-        from quorum.inference.clinical import clinical_constants
-
         samples = self._samples
-        image = self._read(index)
+        image = _read_image(samples, index, self._first_model)
         geometry = samples.geometry(index)
         coverage = image.coverage
         weights = None
@@ -182,10 +187,9 @@ class WholeImageSegmenter:
             geometry = native.geometry
             coverage = native.coverage | samples.is_sparse[index]
 
-        clinical = _clinical_columns(samples, index, self._first_model)
         result = self._segmenter.segment(
             image,
-            clinical_constants(clinical, self._segmenter.model),
+            _clinical_constants(samples, index, self._segmenter.model),
             weights=weights,
             spacing_mm=geometry.spacing_mm,
             coverage=coverage,
@@ -211,17 +215,6 @@ class WholeImageSegmenter:
             result.foreground,
         )
 
-    def _read(self, index: int) -> NetworkImage:
-        coverage = self._samples.array("coverage", index) > 0
-        # Sparse masks leave most of the image uncovered, although it has data.
-        coverage |= self._samples.is_sparse[index]
-        corners = self._samples.columns["coverage_box"][index].tolist()
-        box = tuple(map(slice, corners[:3], corners[3:])) if any(corners) else None
-        settings = self._first_model.settings
-        if settings.inputs == "coverage":
-            return _CoverageImage(coverage[None], coverage, window=settings.intensity_window)
-        return NetworkImage(self._samples.array("image", index), coverage, box)
-
 
 class MaskSampler:
     """Samples several masks of each nodule from a probabilistic network.
@@ -233,6 +226,7 @@ class MaskSampler:
     """
 
     def __init__(self, model: TrainedModel, samples: SampleSet, seed: int) -> None:
+        add_clinical(samples, model.run.clinical)
         self._settings = model.settings
         self._samples = samples
         self._seed = seed
@@ -259,14 +253,6 @@ def num_sampled_masks(model: TrainedModel) -> int:
     return 0 if model.is_baseline else model.settings.network.num_sampled_masks
 
 
-def joint_operating_point(points: Sequence[OperatingPoint]) -> OperatingPoint:
-    """Return an ensemble's operating point: the mean threshold, the majority's postprocessing."""
-    chosen_steps = [step for point in points for step in steps_of(point.postprocess)]
-    majority_steps = [step for step in STEPS if chosen_steps.count(step) > len(points) / 2]
-    threshold = float(np.mean([point.threshold for point in points]))
-    return OperatingPoint(threshold=threshold, postprocess=choice_of(majority_steps))
-
-
 @dataclass(frozen=True, eq=False, kw_only=True)
 class _CoverageImage(NetworkImage):
     """What a negative control sees: the top of its window where the image has data."""
@@ -282,70 +268,17 @@ class _CoverageImage(NetworkImage):
         return crop
 
 
-class _ClickOutputs(NamedTuple):
-    """What one model predicts for each click on a nodule, before post-processing."""
-
-    boxes: IntArray
-    """What it saw of the cube: (click, 6), as z0 y0 x0 z1 y1 x1."""
-    probabilities: FloatArray
-    """Inside these boxes: (click, z, y, x)."""
-    images: FloatArray
-    """The network's inputs, in the same shape. The conditional random field needs them."""
-
-
-class _Network:
-    """A network in an ensemble. It sees a crop around each click, kept inside the stored cube."""
-
-    def __init__(self, model: TrainedModel, samples: SampleSet, *, allow_flips: bool) -> None:
-        self._model = model
-        self._settings = model.settings
-        self._samples = samples
-        self._network = load_predictor_for(model, samples)
-        self._calibration = model.calibration_as(NoduleCalibration)
-        self.operating_point = self._calibration.operating_point(allow_flips)
-
-    def predict(self, index: int, clicks: FloatArray) -> _ClickOutputs:
-        """Return the probabilities in the crop around each of a nodule's clicks (click, zyx)."""
-        crop_vox = self._settings.crop_vox
-        starts = crop_starts(clicks, crop_vox, self._samples.shape_vox)
-        store = load_store(self._samples, [index], device=self._network.device)
-        clinical = _clinical_columns(self._samples, index, self._model)
-        probabilities, images = crop_probability(
-            self._network.predict,
-            with_clinical(store, clinical, self._model.run.clinical),
-            starts=starts,
-            settings=self._settings,
-            flips=flip_sets(self._settings.flip_axes if self.operating_point.is_flipped else ()),
-            temperature=self._calibration.temperature,
-        )
-        boxes = np.concatenate([starts, starts + np.array(crop_vox)], axis=1)
-        return _ClickOutputs(boxes, probabilities.cpu().numpy(), images.cpu().numpy())
+def _read_image(samples: SampleSet, index: int, model: TrainedModel) -> NetworkImage:
+    coverage = samples.array("coverage", index) > 0
+    # Sparse masks leave most of the image uncovered, although it has data.
+    coverage |= samples.is_sparse[index]
+    corners = samples.columns["coverage_box"][index].tolist()
+    box = tuple(map(slice, corners[:3], corners[3:])) if any(corners) else None
+    if model.settings.inputs == "coverage":
+        return _CoverageImage(coverage[None], coverage, window=model.settings.intensity_window)
+    return NetworkImage(samples.array("image", index), coverage, box)
 
 
-class _Baseline:
-    """A baseline with the interface of `_Network`. It sees the whole cube, not a crop."""
-
-    operating_point = _BASELINE_OPERATING_POINT
-
-    def __init__(self, model: TrainedModel, samples: SampleSet) -> None:
-        self._model = model
-        self._samples = samples
-
-    def predict(self, index: int, clicks: FloatArray) -> _ClickOutputs:
-        """Return a mask of the whole cube, as 0 and 1, for each of the clicks (click, zyx)."""
-        masks = []
-        for click in clicks:
-            case = load_case(self._samples, index, click)
-            # Only the baseline `ball_oracle` uses the true centre. To give it the same error as the
-            # other methods, the centre moves by this click's offset from the first click.
-            case = replace(case, center=case.center + (click - clicks[0]))
-            masks.append(apply_baseline(self._model.settings.method, self._model.numbers, case))
-        probabilities = np.stack(masks).astype(np.float32)
-        whole_box = [0, 0, 0, *self._samples.shape_vox]
-        boxes = np.tile(whole_box, (len(clicks), 1))
-        blank_images = np.zeros_like(probabilities)
-        return _ClickOutputs(boxes, probabilities, images=blank_images)
-
-
-def _clinical_columns(samples: SampleSet, index: int, model: TrainedModel) -> dict[str, Array]:
-    return {name: samples.columns[name][[index]] for name in model.run.clinical}
+def _clinical_constants(samples: SampleSet, index: int, model: ModelDescription) -> list[float]:
+    columns = {name: samples.columns[name][[index]] for name in model.clinical}
+    return clinical_constants(columns, model)

@@ -97,7 +97,7 @@ class PredictionAttributes(TypedDict):
     None, and missing in the file, if each voxel goes to the most probable structure or background.
     """
     postprocess: NotRequired[str]
-    """The steps that have been applied, as in `tasks.segmentation.postprocessing`, or `none`."""
+    """The steps that have been applied, as in `inference.point_postprocessing`, or `none`."""
     num_members: NotRequired[int]
     """The number of runs in an ensemble."""
     seeds: NotRequired[IntArray]

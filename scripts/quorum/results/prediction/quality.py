@@ -11,22 +11,11 @@ import numpy as np
 import scipy  # loads its parts on first use
 
 from quorum.chest.rating_scales import SCALES
-from quorum.core.arrays import BoolArray
 from quorum.core.files import sha256_file, sha256_text
 from quorum.images.points import Point
-from quorum.metrics.overlap import dice
 
 # ASSUME: two runs mean the same lesion if their marks are within 1 cm, as two peaks do (choice).
 SAME_LESION_MM = 10
-
-
-def dice_between_runs(masks: Sequence[BoolArray]) -> float | None:
-    """Return the mean Dice of all pairs of masks; None for one. Two empty masks agree fully.
-
-    Source: Roy 2019, Bayesian QuickNAT (arXiv 1811.09800); Zenk 2025 (arXiv 2406.03323).
-    """
-    values = [dice(first, second, if_empty=1) for first, second in itertools.combinations(masks, 2)]
-    return round(float(np.mean(values)), 3) if values else None
 
 
 def rating_agreement(rating: str, means_by_run: Sequence[float]) -> float:

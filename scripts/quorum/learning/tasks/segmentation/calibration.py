@@ -11,9 +11,9 @@ from torch import Tensor
 
 from quorum.images.settings import MinLesionSize
 from quorum.inference.description import CoreRule
+from quorum.inference.point_postprocessing import NONE, all_choices, steps_of
 from quorum.learning.tasks.segmentation import nodules, whole_images
 from quorum.learning.tasks.segmentation.nodules import PredictedCrops
-from quorum.learning.tasks.segmentation.postprocessing import NONE, all_choices, steps_of
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.records import CalibrationSummary
 from quorum.learning.training.run_spec import RunSpec
@@ -55,9 +55,9 @@ class NoduleCalibration(Calibration):
     cross_entropy_by_temperature: dict[str, float] = Field(default_factory=dict)
     """The cross-entropy on the validation fold at each temperature that was tried."""
 
-    def operating_point(self, allow_flips: bool = True) -> OperatingPoint:
-        """Return the operating point with flips if allowed and better, or else the plain one."""
-        if not allow_flips or self.flipped is None:
+    def operating_point(self) -> OperatingPoint:
+        """Return the operating point with flips if it is better, or else the plain one."""
+        if self.flipped is None:
             return self.plain
         is_better = self.flipped.validation_dice > self.plain.validation_dice
         return self.flipped if is_better else self.plain

@@ -11,13 +11,10 @@ from torch import Tensor
 
 from quorum.agreement.consensus import consensus_mask, leave_one_out_mask
 from quorum.chest.nodule_masks import threshold_mask
-from quorum.config.training import TrainingConfig
 from quorum.config.types import Consensus
-from quorum.core.arrays import IntArray
-from quorum.learning.tasks.segmentation.crf import crf_probability
-from quorum.learning.tasks.segmentation.postprocessing import postprocess_by_choice
-from quorum.learning.training.batches import fixed_spec
-from quorum.learning.training.crops import EVALUATION_BATCH_SIZE, center_crops, crop_batch
+from quorum.inference.crf import crf_probability
+from quorum.inference.point_postprocessing import postprocess_by_choice
+from quorum.learning.training.crops import center_crops
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.store import Store
@@ -99,54 +96,6 @@ def flip_sets(axes: Collection[str]) -> Tensor:
     return torch.tensor(list(itertools.product(*options)))
 
 
-def crop_probability(
-    predict: Predict,
-    store: Store,
-    *,
-    starts: IntArray | Sequence[Sequence[int]],
-    settings: TrainingConfig,
-    flips: Tensor,
-    temperature: float = 1.0,
-) -> tuple[Tensor, Tensor]:
-    """Predict one nodule in several crops.
-
-    Args:
-        predict: The network.
-        store: Holds the nodule's cube as its first sample.
-        starts: The first voxel of each crop: (crops, 3).
-        settings: Those that the network was trained with.
-        flips: From `flip_sets`. The probability is the mean over them.
-        temperature: What the logits are divided by.
-
-    Returns:
-        The probabilities, and the images from -1 to 1: each float32 (crops, z, y, x).
-    """
-    crop_starts = torch.as_tensor(starts, dtype=torch.int64).reshape(-1, 3)
-    # Each crop comes once for each flip, the unflipped one first.
-    all_starts = crop_starts.repeat_interleave(len(flips), 0)
-    all_flips = flips.repeat(len(crop_starts), 1)
-    batches = zip(
-        all_starts.split(EVALUATION_BATCH_SIZE), all_flips.split(EVALUATION_BATCH_SIZE), strict=True
-    )
-    probabilities = []
-    images = []
-    with torch.inference_mode():
-        for batch_starts, batch_flips in batches:
-            samples = torch.zeros(len(batch_starts), dtype=torch.int64)
-            spec = fixed_spec(samples, batch_starts, batch_flips)
-            inputs = crop_batch(store, spec, settings.crop_vox, settings).inputs
-            images.append(inputs[:, 0])
-            probabilities.append(to_probability(predict(inputs), temperature))
-
-    flipped_back = [
-        probability.flip(_flipped_axes(flip, first_axis=0))
-        for probability, flip in zip(torch.cat(probabilities), all_flips.tolist(), strict=True)
-    ]
-    by_crop = torch.stack(flipped_back).reshape(len(crop_starts), len(flips), *settings.crop_vox)
-    unflipped_images = torch.cat(images)[:: len(flips)]
-    return by_crop.mean(1), unflipped_images
-
-
 def predict_center_crops(
     predict: Predict,
     store: Store,
@@ -194,7 +143,7 @@ def average_over_flips(
     """
     totals = [probabilities.clone() for probabilities in unflipped]
     for flip in flips[1:].tolist():
-        flipped_axes = _flipped_axes(flip, first_axis=2)
+        flipped_axes = [axis for axis, is_flipped in enumerate(flip, start=2) if is_flipped]
         for total, crops in zip(totals, center_crops(store, run.settings, flip=flip), strict=True):
             with torch.inference_mode():
                 logits = predict(crops.inputs).flip(flipped_axes).cpu()
@@ -271,11 +220,6 @@ def _is_covered(store: Store) -> Tensor:
 def _center_window(shape_vox: Sequence[int], crop_vox: Sequence[int]) -> tuple[slice, ...]:
     starts = [(side - crop) // 2 for side, crop in zip(shape_vox, crop_vox, strict=True)]
     return tuple(slice(start, start + crop) for start, crop in zip(starts, crop_vox, strict=True))
-
-
-def _flipped_axes(flip: Sequence[bool], first_axis: int) -> list[int]:
-    """Return a tensor's axes for flips along (z, y, x), if z is its axis `first_axis`."""
-    return [axis for axis, is_flipped in enumerate(flip, start=first_axis) if is_flipped]
 
 
 def _count_voxels(masks: Tensor) -> Tensor:

@@ -5,8 +5,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from quorum.chest.nodule_masks import nearest_component
-from quorum.learning.tasks.segmentation.crf import crf_probability
-from quorum.learning.tasks.segmentation.postprocessing import (
+from quorum.inference.crf import crf_probability
+from quorum.inference.point_postprocessing import (
     all_choices,
     postprocess_mask,
     postprocess_probability,

@@ -12,7 +12,9 @@ A *choice* is written as its steps joined by `+`, or as `none`.
 from collections.abc import Collection, Sequence
 from itertools import combinations
 
+import numpy as np
 from numpy.typing import ArrayLike
+from pydantic import Field
 
 from quorum.chest.nodule_masks import (
     clean_mask,
@@ -20,10 +22,28 @@ from quorum.chest.nodule_masks import (
     threshold_mask,
 )
 from quorum.core.arrays import BoolArray, FloatArray
-from quorum.learning.tasks.segmentation.crf import crf_probability
+from quorum.core.settings import Settings
+from quorum.inference.crf import crf_probability
 
 STEPS = ("crf", "component", "holes")
 NONE = "none"
+
+
+class PointRule(Settings):
+    """How the probability around a click becomes a mask."""
+
+    threshold: float = Field(ge=0, le=1)
+    """The lowest probability inside the mask."""
+    postprocess: str = NONE
+    """The choice of steps."""
+
+
+def joint_rule(rules: Sequence[PointRule]) -> PointRule:
+    """Return an ensemble's rule: the mean threshold, and each step that most of its runs chose."""
+    chosen_steps = [step for rule in rules for step in steps_of(rule.postprocess)]
+    majority_steps = [step for step in STEPS if chosen_steps.count(step) > len(rules) / 2]
+    threshold = float(np.mean([rule.threshold for rule in rules]))
+    return PointRule(threshold=threshold, postprocess=choice_of(majority_steps))
 
 
 def postprocess_probability(

@@ -1,0 +1,99 @@
+"""Segment a lesion at a point with an ensemble: in a study's cubes, and in new scans."""
+
+import itertools
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+import numpy as np
+
+from quorum.chest.nodule_masks import threshold_mask
+from quorum.core.arrays import BoolArray, FloatArray
+from quorum.core.errors import InputError
+from quorum.inference.description import PointSegmenterDescription
+from quorum.inference.networks import Networks
+from quorum.inference.point_postprocessing import (
+    PointRule,
+    joint_rule,
+    postprocess_mask,
+    postprocess_probability,
+)
+from quorum.metrics.overlap import dice
+
+
+class PointMask(NamedTuple):
+    """An ensemble's result in the crop around one point."""
+
+    probability: FloatArray
+    """After post-processing: (z, y, x). It reaches the joint threshold in the mask."""
+    dice_between_runs: float | None
+    """None for a single run."""
+
+
+class PointSegmenter(NamedTuple):
+    """An ensemble that learned from cubes. Each of its networks averages over its own flips."""
+
+    model: PointSegmenterDescription
+    networks: Networks
+
+    def segment(self, crops: FloatArray, points: FloatArray) -> Iterator[PointMask]:
+        """Yield the result in each crop.
+
+        Args:
+            crops: Of `NetworkImage.crop`, (n, channel, z, y, x).
+            points: Fractional indices (z, y, x) in them, (n, 3).
+
+        Raises:
+            InputError: If a network's output isn't a probability.
+        """
+        networks = self.networks
+        for first in range(0, len(crops), networks.batch_size):
+            outputs = networks.predict(crops[first : first + networks.batch_size])
+            by_crop = np.concatenate(list(map(networks.backend.to_numpy, outputs)), axis=1)
+            for row, by_run in enumerate(by_crop, start=first):
+                image = np.interp(crops[row, 0], self.model.intensity_window, (-1, 1))
+                yield combine_runs(by_run, self.model.rules, image, points[row])
+
+
+def combine_runs(
+    by_run: FloatArray, rules: Sequence[PointRule], image: FloatArray, point: FloatArray
+) -> PointMask:
+    """Return the runs' mean probability, post-processed by their `joint_rule`.
+
+    Args:
+        by_run: Their probabilities in a crop, (run, z, y, x).
+        rules: Each run's own.
+        image: The crop (z, y, x), from -1 to 1.
+        point: Fractional indices (z, y, x) in it.
+
+    Raises:
+        InputError: If a probability is nan.
+    """
+    if not np.isfinite(by_run).all():
+        raise InputError(
+            "the model's output is not a probability (nan)",
+            "numbers from 0 to 1 in every voxel",
+            "train and predict the run again; its history.csv shows whether it diverged",
+        )
+    joint = joint_rule(rules)
+    mean = by_run.mean(0, dtype=np.float64).astype(np.float32)
+    probability = postprocess_probability(
+        mean, image, choice=joint.postprocess, threshold=joint.threshold, point=point
+    )
+    # A study scores what it has stored in 16 bits, so a new scan is rounded alike.
+    probability = probability.astype(np.float16).astype(np.float64)
+    if len(rules) == 1:
+        return PointMask(probability, None)
+    masks = [
+        postprocess_mask(threshold_mask(values, rule.threshold, point), rule.postprocess, point)
+        for values, rule in zip(by_run, rules, strict=True)
+    ]
+    return PointMask(probability, dice_between_runs(masks))
+
+
+def dice_between_runs(masks: Sequence[BoolArray]) -> float | None:
+    """Return the mean Dice of all pairs of masks; None for one. Two empty masks agree fully.
+
+    Source: Roy 2019, Bayesian QuickNAT (arXiv 1811.09800); Zenk 2025 (arXiv 2406.03323).
+    """
+    values = [dice(first, second, if_empty=1) for first, second in itertools.combinations(masks, 2)]
+    return round(float(np.mean(values)), 3) if values else None
