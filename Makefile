@@ -22,6 +22,8 @@ DATA ?=
 SCAN ?=
 OUT ?=
 MODELS ?=
+SETS ?= data/sets
+RUNS ?=
 # pip's arguments for another build of torch; see docs/install.md. The environment remembers them.
 SAVED_TORCH := $(shell cat $(VENV)/torch-build.txt 2> /dev/null)
 TORCH := $(SAVED_TORCH)
@@ -33,7 +35,7 @@ OWN = $(if $(DATA),--data $(call quoted,$(DATA)))
 # each of a run's jobs compiles the library anew.
 unexport MAKEFLAGS MFLAGS ARGS TORCH PYTHONDONTWRITEBYTECODE
 
-.PHONY: env env-nnunet env-radiomics run read doctor plan status test test-integration test-side-topics test-data test-full release-check coverage check-gpu rehearsal lint lint-style lint-types lint-workflow lint-js viewer docs pictures clean help test-env env-export env-extensions system-packages FORCE
+.PHONY: env env-nnunet env-radiomics run read doctor plan status test test-integration test-side-topics test-data test-full release-check coverage check-gpu benchmark rehearsal lint lint-style lint-types lint-workflow lint-js viewer docs pictures clean help test-env env-export env-extensions system-packages FORCE
 .DEFAULT_GOAL := help
 
 # An extension that needs an environment of its own adds its target to EXTENSION_ENVS.
@@ -76,6 +78,11 @@ check-gpu: test-env  ## run each task and network, and a tiny study, on this mac
 
 rehearsal: test-env  ## run config/studies/lidc.yaml on a simulated cluster; ARGS="--patients 12" is short
 	@$(REHEARSE) $(ARGS)
+
+benchmark: env-extensions  ## train and score on the public sets in SETS=folder, into results/published; RUNS="..." for some
+	@PATH="$(CURDIR)/$(BIN):$$PATH" snakemake \
+	  --snakefile workflow/benchmark/Snakefile --directory build/benchmark --workflow-profile none \
+	  --config sets=$(call quoted,$(SETS)) "runs=$(RUNS)" --cores 1 --scheduler greedy --keep-going --rerun-incomplete $(ARGS)
 
 read: env  ## find nodules in a chest CT: SCAN=folder, zip or volume; OUT=folder, MODELS=folder of `quorum export onnx`
 	@$(QUORUM) read --image $(call quoted,$(SCAN)) \

@@ -78,7 +78,7 @@ class Estimate:
 
     Attributes:
         study: The study.
-        jobs: Its jobs, without the targets `all` and `samples`.
+        jobs: Its jobs, without the targets `all`, `samples` and `folds`.
         sizes: Its downloads and disk space.
         notes: Lines on each training's time and on what isn't known yet, and the run's warnings.
     """

@@ -1,0 +1,220 @@
+"""Copy a public set into the folders `training` and `held_out`, as a user would have them.
+
+Sets without a published split hold out fold 2 of nnU-Net's; the planner was developed on fold 0.
+"""
+
+import argparse
+import json
+import shutil
+from collections.abc import Iterable, Mapping, Sequence
+from pathlib import Path
+from xml.etree import ElementTree
+
+import nibabel
+import numpy as np
+import pandas as pd
+from metastases import lay_out_metastases
+from PIL import Image
+from skimage.draw import polygon
+from sklearn.model_selection import KFold
+
+from quorum.core.arrays import Array
+from quorum.folders.voxels.duplicates import find_duplicates, perceptual_hash
+
+NUM_FOLDS = 5
+HELD_OUT_FOLD = 2
+TRANSUNET_TEST_CASES = (0, 1, 2, 3, 7, 11, 14, 18, 21, 24, 25, 27)
+BTCV_ORGANS = (
+    "spleen right_kidney left_kidney gallbladder oesophagus liver stomach aorta vena_cava "
+    "portal_vein pancreas right_adrenal left_adrenal"
+)
+
+
+def main() -> None:
+    """Lay out the set that the command line names."""
+    layouts = {
+        "acdc": _acdc,
+        "bccd": _bccd,
+        "breast": _breast,
+        "btcv": _btcv,
+        "busi": _busi,
+        "hippocampus": _hippocampus,
+        "kvasir": _kvasir,
+        "lgg": _lgg,
+        "metastases": lay_out_metastases,
+        "monuseg": _monuseg,
+    }
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("name", choices=layouts)
+    parser.add_argument("sources", type=Path, help="the folder that sets.yaml describes")
+    parser.add_argument("out", type=Path)
+    options = parser.parse_args()
+    layouts[options.name](options.sources, options.out)
+
+
+def _hippocampus(sources: Path, out: Path) -> None:
+    masks = _find(sources, "hippocampus/labelsTr/[!.]*.nii.gz")
+    held_out = _nnunet_fold([mask.name for mask in masks])
+    for mask in masks:
+        image = nibabel.load(sources / "hippocampus/imagesTr" / mask.name)
+        case = mask.name.removesuffix(".nii.gz")
+        _write_volumes(out, case, [image], nibabel.load(mask), is_held_out=mask.name in held_out)
+    _write_dataset_json(out, ["MRI"], ["anterior", "posterior"])
+
+
+def _acdc(sources: Path, out: Path) -> None:
+    patients = np.random.RandomState(1234).permutation(np.arange(1, 101))  # as in nnU-Net
+    for mask in _find(sources, "acdc/Train/*/*_seg.nii"):
+        image = nibabel.load(mask.with_name(mask.name.replace("_seg", "")))
+        case = f"patient{mask.name.removesuffix('_seg.nii')}"
+        is_held_out = int(mask.parent.name) in patients[HELD_OUT_FOLD::NUM_FOLDS]
+        _write_volumes(out, case, [image], nibabel.load(mask), is_held_out=is_held_out)
+    _write_dataset_json(out, ["MRI"], ["right_ventricle", "myocardium", "left_ventricle"])
+
+
+def _btcv(sources: Path, out: Path) -> None:
+    """Stack the copy's slices, whose grey values stand for -125 to 275 HU."""
+    for number in range(30):
+        labels = nibabel.load(sources / f"btcv/SABS/sabs_CT_normalized/label_{number}.nii.gz")
+        pattern = f"btcv/SABS_CHAOS_Merged/processed/img/image_SABS_{number}_slice*.png"
+        slices = [np.array(Image.open(path)) for path in _find(sources, pattern)[:-1]]
+        image_hu = np.stack(slices, axis=-1) * np.float32(400 / 255) - 125
+        affine = np.diag([*labels.header.get_zooms(), 1]) * [-1, 1, 1, 1]
+        image = nibabel.Nifti1Image(image_hu.round().astype(np.int16), affine)
+        mask = nibabel.Nifti1Image(labels.dataobj[..., :-1].astype(np.uint8), affine)
+        is_held_out = number in TRANSUNET_TEST_CASES
+        _write_volumes(out, f"ct{number:02}", [image], mask, is_held_out=is_held_out)
+    _write_dataset_json(out, ["CT"], BTCV_ORGANS.split())
+
+
+def _lgg(sources: Path, out: Path) -> None:
+    """Stack each patient's slices. They state no spacing, so it is estimated."""
+    for folder in _find(sources, "lgg/TCGA*"):
+        num_slices = len(_find(folder, "*_mask.tif"))
+        stems = [folder / f"{folder.name}_{number + 1}" for number in range(num_slices)]
+        sequences = np.stack([np.array(Image.open(f"{stem}.tif")) for stem in stems]).T
+        tumour = np.stack([np.array(Image.open(f"{stem}_mask.tif")) for stem in stems]).T > 0
+        affine = np.diag([-0.9, -0.9, 150 / num_slices, 1])
+        channels = [nibabel.Nifti1Image(sequence, affine) for sequence in sequences]
+        mask = nibabel.Nifti1Image(tumour.astype(np.uint8), affine)
+        _, hospital, patient, _ = folder.name.split("_")
+        is_held_out = hospital in ("CS", "FG")
+        _write_volumes(out, hospital + patient, channels, mask, is_held_out=is_held_out)
+    _write_dataset_json(out, ["T1", "FLAIR", "T1c"], ["tumour"])
+
+
+def _kvasir(sources: Path, out: Path) -> None:
+    images = _find(sources, "kvasir/images/*.jpg")
+    _split_2d(out, {image: [sources / "kvasir/masks" / image.name] for image in images})
+
+
+def _busi(sources: Path, out: Path) -> None:
+    images = _find(sources, "busi/*/*).png")
+    _split_2d(out, {image: _find(image.parent, f"{image.stem}_mask*") for image in images})
+
+
+def _breast(sources: Path, out: Path) -> None:
+    """Benign and malignant lesions: BUSI's from Egypt to train on, and BrEaST's from Poland."""
+    for image in _find(sources, "busi/[bm]*/*).png"):
+        shutil.copy(image, _folder(out, "training", image.parent.name))
+    table = pd.read_excel(_find(sources, "breast_usg/*.xlsx")[0])
+    lesions = table[table["Classification"] != "normal"]
+    for name in lesions["Image_filename"]:
+        shutil.copy(_find(sources, f"breast_usg/*/{name}")[0], _folder(out, "held_out/images"))
+    cases = lesions["Image_filename"].str.removesuffix(".png")
+    classes = pd.DataFrame({"case": cases, "class": lesions["Classification"]})
+    classes.to_csv(out / "held_out/classes.csv", index=False)
+
+
+def _bccd(sources: Path, out: Path) -> None:
+    root = sources / "bccd"
+    for split, part in (("trainval", "training"), ("test", "held_out")):
+        for name in _find(root, f"ImageSets/Main/{split}.txt")[0].read_text().split():
+            shutil.copy(root / f"JPEGImages/{name}.jpg", _folder(out, part, "images"))
+            shutil.copy(root / f"Annotations/{name}.xml", _folder(out, part, "annotations"))
+
+
+def _monuseg(sources: Path, out: Path) -> None:
+    for image in _find(sources, "monuseg_instances/train/*/images/*.png"):
+        masks = (np.array(Image.open(path)) > 0 for path in _find(image.parents[1], "masks/*"))
+        _write_instances(out / "training", image, masks)
+    for image in _find(sources, "monuseg_xml/MoNuSegTestData/*.tif"):
+        regions = ElementTree.parse(image.with_suffix(".xml")).iter("Region")
+        _write_instances(out / "held_out", image, map(_fill_region, regions))
+
+
+def _fill_region(region: ElementTree.Element) -> tuple[Array, ...]:
+    """Return the indices of a nucleus' pixels. MoNuSeg's coordinates count from 1."""
+    rows = [float(vertex.attrib["Y"]) - 1 for vertex in region.iter("Vertex")]
+    columns = [float(vertex.attrib["X"]) - 1 for vertex in region.iter("Vertex")]
+    return tuple(polygon(rows, columns, (1000, 1000)))
+
+
+def _write_instances(part: Path, path: Path, regions: Iterable[Array | tuple[Array, ...]]) -> None:
+    """Number the regions, each an index into the image. Where they overlap, the later one wins."""
+    image = Image.open(path).convert("RGB")
+    numbers = np.zeros(image.size[::-1], np.uint16)
+    for number, region in enumerate(regions, 1):
+        numbers[region] = number
+    image.save(_folder(part, "images") / f"{path.stem}.png", compress_level=1)
+    Image.fromarray(numbers).save(_folder(part, "masks") / f"{path.stem}.png")
+
+
+def _split_2d(out: Path, masks_of: Mapping[Path, Sequence[Path]]) -> None:
+    """Write images with the union of their masks. An image's duplicates go into the same part."""
+    hashes = {}
+    for image in masks_of:
+        pixels = np.moveaxis(np.array(Image.open(image).convert("RGB")), -1, 0)[:, None]
+        hashes[image.stem] = perceptual_hash(pixels, whole=pixels[0])
+    first_of = {name: group[0] for group in find_duplicates(hashes) for name in group}
+    held_out = _nnunet_fold(list(hashes))
+    for image, masks in masks_of.items():
+        part = "held_out" if first_of.get(image.stem, image.stem) in held_out else "training"
+        case = "".join(filter(str.isalnum, image.stem))
+        shutil.copy(image, _folder(out, part, "images") / f"{case}{image.suffix}")
+        union = np.any([np.array(Image.open(mask).convert("L")) > 127 for mask in masks], axis=0)
+        Image.fromarray(np.uint8(255) * union).save(_folder(out, part, "masks") / f"{case}.png")
+
+
+def _write_volumes(
+    out: Path,
+    case: str,
+    channels: Sequence[nibabel.Nifti1Image],
+    mask: nibabel.Nifti1Image,
+    *,
+    is_held_out: bool,
+) -> None:
+    images = _folder(out, "held_out/images" if is_held_out else "training/imagesTr")
+    masks = _folder(out, "held_out/masks" if is_held_out else "training/labelsTr")
+    for number, channel in enumerate(channels):
+        ending = "" if is_held_out and len(channels) == 1 else f"_{number:04}"
+        nibabel.save(channel, images / f"{case}{ending}.nii.gz")
+    nibabel.save(mask, masks / f"{case}.nii.gz")
+
+
+def _write_dataset_json(out: Path, channels: Sequence[str], structures: Sequence[str]) -> None:
+    labels = {name: value for value, name in enumerate(["background", *structures])}
+    description = {"channel_names": dict(enumerate(channels)), "labels": labels}
+    (out / "training/dataset.json").write_text(json.dumps(description))
+
+
+def _nnunet_fold(names: Sequence[str]) -> set[str]:
+    folds = list(KFold(NUM_FOLDS, shuffle=True, random_state=12345).split(names))
+    _, held_out = folds[HELD_OUT_FOLD]
+    return {names[index] for index in held_out}
+
+
+def _find(root: Path, pattern: str) -> list[Path]:
+    if paths := sorted(root.glob(pattern)):
+        return paths
+    raise SystemExit(f"{root} has no {pattern}; workflow/benchmark/sets.yaml names their source")
+
+
+def _folder(*parts: str | Path) -> Path:
+    folder = Path(*parts)
+    folder.mkdir(parents=True, exist_ok=True)
+    return folder
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,97 @@
+# The data sets of `make benchmark SETS=folder`.
+#   sources    the folders that SETS must have, and where their files are published
+#   budgets    one run each; 1 is a first run
+#   config     what `quorum train` is told. With `run_folds=[]`, it holds out no further cases
+#   published  a figure from a GPU, mostly on another split
+breast:
+  title: BrEaST, cancer in ultrasound, at an unseen hospital
+  measure: AUROC
+  budgets: [1]
+  config: []
+  published: ""
+  sources:
+    busi: &busi benign, malignant and normal of https://scholar.cu.edu.eg/?q=afahmy/pages/dataset
+    breast_usg: the images' folder and the workbook of https://www.cancerimagingarchive.net/collection/breast-lesions-usg
+btcv:
+  title: BTCV, 13 organs in CT
+  measure: Dice
+  budgets: [1]
+  config: []
+  published: nnU-Net 0.83
+  sources:
+    btcv: the folder data of https://github.com/QYAOYang/VLAlignSeg-, a reduced copy of https://www.synapse.org/Synapse:syn3193805
+lgg:
+  title: LGG, gliomas in MR, at two unseen hospitals
+  measure: Dice
+  budgets: [1]
+  config: []
+  published: 0.84, without that split
+  sources:
+    lgg: the folder kaggle_3m of https://www.kaggle.com/datasets/mateuszbuda/lgg-mri-segmentation
+kvasir:
+  title: Kvasir-SEG, polyps
+  measure: Dice
+  budgets: [1]
+  config: ["run_folds=[]"]
+  published: PraNet 0.90
+  sources:
+    kvasir: images and masks of https://datasets.simula.no/kvasir-seg
+busi:
+  title: BUSI, lesions in ultrasound
+  measure: Dice
+  budgets: [1, 6]
+  config: ["run_folds=[]"]
+  published: U-Net 0.77
+  sources:
+    busi: *busi
+bccd:
+  title: BCCD, blood cells
+  measure: AP50
+  budgets: [1, 6]
+  config: ["run_folds=[]"]
+  published: YOLOv7 0.90
+  sources:
+    bccd: the folder BCCD of https://github.com/Shenggan/BCCD_Dataset
+monuseg:
+  title: MoNuSeg, nuclei
+  measure: AJI
+  budgets: [1, 6]
+  config: ["source={instances: true}"]
+  published: best entry 0.69
+  sources:
+    monuseg_instances: the folder dataset of https://github.com/bruceyang2012/Miccai_challenge_MONUSEG
+    monuseg_xml: MoNuSegTestData of https://monuseg.grand-challenge.org/Data
+hippocampus:
+  title: Hippocampus in MR
+  measure: Dice
+  budgets: [1]
+  config: ["run_folds=[]"]
+  published: nnU-Net 0.89
+  sources:
+    hippocampus: imagesTr and labelsTr of Task04 at http://medicaldecathlon.com
+acdc:
+  title: ACDC, the heart in MR
+  measure: Dice
+  budgets: [1]
+  config: ["run_folds=[]"]
+  published: nnU-Net 0.92
+  sources:
+    acdc: the folder Dataset of https://github.com/PedroMarim/Cardiac-Pathology-Prediction, a copy of https://www.creatis.insa-lyon.fr/Challenge/acdc
+metastases:
+  title: Lung nodules, pasted into chest CTs
+  measure: Dice
+  budgets: [1]
+  config: []
+  published: ""
+  sources:
+    lidc: a folder of DICOM files, such as LIDC-IDRI-0001, for each patient in metastases.py, from https://doi.org/10.7937/k9/tcia.2015.lo9ql9sx
+    lidc-vois: the folder of that name that `make test-data` downloads
+nodules:
+  title: LIDC-IDRI's nodules, in five folds
+  measure: Dice
+  # The study has a fixed recipe, and no budget to raise.
+  budgets: [1]
+  config: ["run_folds=all"]
+  published: ""
+  sources:
+    node21: the folder nodule_patches of https://github.com/node21challenge/node21_generation_baseline
