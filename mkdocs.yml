@@ -103,6 +103,7 @@ nav:
       - explanations/evaluation.md
       - explanations/shards.md
       - explanations/planner.md
+      - explanations/trials.md
       - explanations/classifiers.md
       - explanations/output-folders.md
       - explanations/nifti-geometry.md

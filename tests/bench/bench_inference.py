@@ -2,8 +2,8 @@
 
     python tests/bench/bench_inference.py RESULTS IMAGES --before CLONE
 
-RESULTS is the results folder of a study on a user's folder, such as one of bench_public_sets.py's
-with --work. IMAGES is a folder of new images, such as the folder held_out that it leaves there.
+RESULTS is the results folder of a study on a user's folder, such as one of `make benchmark`.
+IMAGES is a folder of new images, such as the folder held_out that it leaves there.
 CLONE is a clone of version 1.0.0, which gets the same weights.
 
 For each ensemble of the study, it prints:
@@ -18,7 +18,9 @@ For each ensemble of the study, it prints:
 import argparse
 import json
 import os
+import resource
 import shutil
+import subprocess
 import sys
 import tempfile
 from collections.abc import Sequence
@@ -28,9 +30,9 @@ from unittest import mock
 import numpy as np
 import pandas as pd
 import torch
-from bench_public_sets import ROOT, cpu_seconds
 
 import quorum
+from quorum.core.paths import PROJECT
 from quorum.data.samples.listing import read_listing
 from quorum.data.samples.shards import open_shards
 from quorum.images.resampling import grid_weights
@@ -83,6 +85,14 @@ def save_for_version_1(path: Path, out: Path) -> None:
     torch.save(content, out)
 
 
+def cpu_seconds(command: list[object], folder: Path, **variables: str) -> float:
+    """Run a command in a folder, and return the CPU time of all its processes [s]."""
+    before = resource.getrusage(resource.RUSAGE_CHILDREN)
+    subprocess.run(list(map(str, command)), cwd=folder, env=os.environ | variables, check=True)
+    after = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+
+
 def command_s(clone: Path, images: Path, models: Sequence[Path], threads: int, work: Path) -> float:
     """Return the CPU time of a clone's `quorum predict`, with its default outputs [s]."""
     shutil.rmtree(work / "out", ignore_errors=True)
@@ -117,7 +127,7 @@ def measure_speed(
     images.mkdir()
     for file in files:
         shutil.copy(file, images)
-    row = {"images": len(files), "file": command_s(ROOT, images, [exported], threads, work)}
+    row = {"images": len(files), "file": command_s(PROJECT, images, [exported], threads, work)}
     num_crops = count_crops(quorum.load_predictor(exported), files)
     alone = [sys.executable, "-c", NETWORK_ALONE, exported, num_crops]
     row["network alone"] = round(cpu_seconds(alone, work), 1)

@@ -6,7 +6,7 @@
 
 A budget is counted in work and memory (`costs`), never in time, so every machine gets the same
 plan. The constants of the rules were tuned on fold 0 of the public data sets in
-tests/bench/bench_public_sets.py, unless they name another source.
+docs/explanations/benchmarks.md, unless they name another source.
 
 Source: Isensee 2021, doi 10.1038/s41592-020-01008-z.
 """
