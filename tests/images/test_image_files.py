@@ -50,7 +50,7 @@ def test_photographs_are_one_slice(tmp_path, mode, name, expected):
 def test_a_header_tells_the_size_of_the_image(tmp_path, name):
     first = Image.fromarray(COLOUR)
     second = Image.fromarray(255 - COLOUR)
-    first.save(tmp_path / name, save_all=True, append_images=[second])
+    first.save(tmp_path / name, save_all=True, append_images=[second] if name == "a.tif" else [])
     num_channels, geometry = read_header(tmp_path / name)
     array, _ = read_image(tmp_path / name)
     assert (num_channels, *geometry.shape) == array.shape

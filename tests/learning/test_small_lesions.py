@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 import torch
-from labelled_folders import describe, save_pairs
+from labelled_folders import box, describe, save_pairs
 from loss_values import total_loss
 from model_factory import tiny_run_spec
 from sample_steps import make_single_shard, shard_outputs
@@ -75,6 +75,31 @@ def test_the_plan_never_keeps_only_the_largest_lesion(fingerprint, num_cases):
     settings, _ = make_plan(TrainingConfig.parse({"budget": 1}, "a study"), data)
     assert settings.largest_component == settings.try_largest_component == ()
     assert settings.lesion_crop_share > 0
+
+
+@pytest.mark.parametrize(("line", "reduced"), [("", ()), ("lesions: []", ("PCa",))])
+def test_a_guess_never_reduces_the_only_structure_to_one_component(tmp_path, line, reduced):
+    data = tmp_path / "data"
+    save_pairs(data, [box(*np.s_[2:6, 10:20, 10:20])] * 10)
+    (data / "quorum.yaml").write_text(f"structures: {{PCa: 1}}\n{line}")
+    description = describe(data)
+    assert not description.legend.lesions
+    assert ("\nlesions:" in to_yaml(description)) == bool(line), "a guess becomes no statement"
+    samples = make_single_shard(tmp_path, kind="folder", root=data, spacing_mm=(1, 1, 1))
+    fingerprint = extract_fingerprint(samples, range(10), window=(-900, 100))
+    settings, _ = make_plan(TrainingConfig.parse({"budget": 1}, "a study"), fingerprint)
+    assert (settings.largest_component, settings.try_largest_component) == (reduced, ())
+
+
+def test_the_summary_names_the_organs_and_a_line_that_changes_it(tmp_path):
+    labels = box(*np.s_[2:6, 10:20, 10:20]) + 2 * box(*np.s_[2:6, 22:28, 10:20])
+    save_pairs(tmp_path, [np.uint8(labels)] * 2)
+    settings = tmp_path / "quorum.yaml"
+    settings.write_text("structures: {prostate: 1, PCa: 2}\n")
+    (line,) = (line for line in summarize(describe(tmp_path)) if line.startswith("organs:"))
+    assert line.startswith("organs: prostate, PCa")
+    settings.write_text(settings.read_text() + line.split("`")[1])
+    assert describe(tmp_path).legend.lesions == ("PCa",)
 
 
 def test_the_voxels_stay_small_enough_for_the_small_lesions(fingerprint):

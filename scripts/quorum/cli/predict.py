@@ -14,6 +14,7 @@ from quorum.core.output_folders import check_output_folder
 from quorum.core.provenance import command
 from quorum.core.terminal import say
 from quorum.core.user_code import allow_classes
+from quorum.folders.facts import joined
 from quorum.images.points import Point
 from quorum.inference.batch import count_reasons
 from quorum.inference.classes import parse_thresholds
@@ -26,7 +27,7 @@ from quorum.inference.points import with_points
 from quorum.inference.predictor import Outputs
 from quorum.inference.results import POINTS_TABLE, CaseResult
 from quorum.inference.scale import Scale
-from quorum.pages.formatting import Record
+from quorum.pages.formatting import Record, format_count
 from quorum.results.new_images.many_images import load_for_many_images
 
 _MAX_NAMED = 3
@@ -174,6 +175,9 @@ def _count_results(results: Sequence[CaseResult], *, has_objects: bool) -> Itera
         )
         fates = f"{kept:,} kept, {dropped_lesions:,} dropped"
         yield f"objects: {fates}" if has_objects else f"lesions: {fates}; specks: {specks:,}"
+    removals = [row for row in rows_of("segmented_images") if row.get("num_removed_components")]
+    if removals and not has_objects:
+        yield _describe_removals(removals)
     classes = Counter(row["class"] for row in rows_of("classified_images") if row["is_called"])
     empty = Counter(
         row["structure"]
@@ -193,3 +197,13 @@ def _count_results(results: Sequence[CaseResult], *, has_objects: bool) -> Itera
         listed = [f"{name} in {count}" for name, count in counts.most_common(_MAX_COUNTED)]
         if listed:
             yield f"{label}: {', '.join(listed)}{', ...' if len(counts) > len(listed) else ''}"
+
+
+def _describe_removals(rows: Sequence[Record]) -> str:
+    components = format_count(sum(row["num_removed_components"] for row in rows), "component")
+    structures = joined(dict.fromkeys(row["structure"] for row in rows))
+    images = format_count(len({row["image"] for row in rows}), "image")
+    return (
+        f"removed: {components} of {structures}, in {images} "
+        "(structures.csv has the sizes; --keep-all keeps them)"
+    )

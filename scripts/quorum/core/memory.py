@@ -1,4 +1,4 @@
-"""How a process gets its memory."""
+"""How a process gets its memory, and how it notices a lack of it."""
 
 import ctypes
 import platform
@@ -7,6 +7,23 @@ import platform
 _M_TRIM_THRESHOLD = -1
 _M_MMAP_MAX = -4
 _NEVER = -1
+
+# What the errors of torch, oneDNN, ONNX Runtime and ITK say.
+_OUT_OF_MEMORY_PHRASES = (
+    "allocate memory",
+    "not enough memory",
+    "out of memory",
+    "could not create a memory",
+    "bad_alloc",
+)
+
+
+def is_out_of_memory(error: BaseException) -> bool:
+    """Return whether an error, or its cause, means that a GPU's or CPU's memory ran out."""
+    message = str(error).lower()
+    if isinstance(error, MemoryError) or any(text in message for text in _OUT_OF_MEMORY_PHRASES):
+        return True
+    return error.__cause__ is not None and is_out_of_memory(error.__cause__)
 
 
 def reuse_freed_memory() -> None:

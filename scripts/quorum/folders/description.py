@@ -584,7 +584,8 @@ class _Draft:
             replace(structure, is_lesion=structure.name in lesions)
             for structure in self.legend.structures
         )
-        self.legend = replace(self.legend, structures=decided)
+        is_organ = len(names) == 1 and not lesions and self.settings.lesions is not None
+        self.legend = replace(self.legend, structures=decided, is_stated_organ=is_organ)
 
     def finish(self, warnings: Sequence[str]) -> FolderDescription:
         named: list[Channel | Structure] = [*self.legend.channels, *self.legend.structures]

@@ -23,6 +23,7 @@ from quorum.folders.parsers.findings import split_findings
 from quorum.folders.settings import SETTINGS_FILE, FolderSettings, pattern_lines
 from quorum.folders.tables.class_names import class_order, find_disease, positive_last
 from quorum.images.legend import UNNAMED_STRUCTURE, Structure, format_label
+from quorum.images.lesions import is_lesion_by_name
 from quorum.images.orientation import plane_name, slice_axis
 
 # The labels of objects only number them, so these stay as the user gave them.
@@ -165,7 +166,8 @@ def to_yaml(description: FolderDescription) -> str:
             rule = (settings.structures or {}).get(structure.name)
             text = _quoted(rule) if isinstance(rule, str) else _labels(structure.values)
             lines.append(f"  {_quoted(structure.name)}: {text}")
-        lines.append(f"lesions: {_quoted(legend.lesions)}")
+        if legend.lesions or len(legend.structures) > 1 or legend.is_stated_organ:
+            lines.append(f"lesions: {_quoted(legend.lesions)}")
         lines.append(f"background: {_labels(legend.background)}")
         lines.append(f"ignore: {_labels(legend.ignored)}")
         lines.append(f"missing: {'absent' if description.is_missing_absent else 'not_drawn'}")
@@ -288,6 +290,13 @@ def _mask_facts(description: FolderDescription) -> list[Fact]:
         facts.append(
             Fact("lesions", joined(description.legend.lesions) or "none", origins["lesions"])
         )
+        organs = [structure.name for structure in structures if not structure.is_lesion]
+        if organs and len(structures) > 1 and description.settings.lesions is None:
+            doubtful = [name for name in organs if is_lesion_by_name(name) is None] or organs
+            line = f"lesions: {_quoted([*description.legend.lesions, doubtful[0]])}"
+            remedy = f"if {doubtful[0]} is a lesion, add `{line}` to {SETTINGS_FILE}"
+            effect = "a guess: a model may keep only their largest component"
+            facts.append(Fact("organs", ", ".join(organs), f"{effect}; {remedy}"))
     if repeats:
         names = sorted({repeat for _, repeat in repeats.values()})
         facts.insert(1, Fact("repeats", joined(names), origins["readers"]))

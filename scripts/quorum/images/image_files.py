@@ -178,7 +178,9 @@ def _open_raster_image(path: Path) -> Iterator[tuple[ImageFile.ImageFile, Geomet
         open(path, "rb") as stream,
         Image.open(stream, formats=_RASTER_FORMATS) as image,
     ):
-        # The frames of other formats are an animation.
+        if image.format in ("GIF", "PNG") and getattr(image, "is_animated", False):
+            raise BadFile("several time points", "it is an animation; split it into its frames")
+        # A JPEG's further frames are previews.
         num_pages = getattr(image, "n_frames", 1) if image.format == "TIFF" else 1
         shape = (num_pages, image.height, image.width)
         volume_files.check_size((*shape, len(image.getbands())))

@@ -51,6 +51,8 @@ class Channel:
     """Whether the images have the negative values of air in CT; None if only some do."""
     has_fat: bool = True
     """For HU: whether all images have values as low as fat's. A CT of only the brain doesn't."""
+    name_in_file: str = ""
+    """What the files call it, if they hold several channels, and that isn't its `name`."""
 
     @property
     def is_physical(self) -> bool:
@@ -117,6 +119,8 @@ class Legend:
     """The labels that take the place of a class: 1 with a finding, 0 without, nan if unknown."""
     object_kind: ObjectKind | None = None
     """If readers marked objects one by one. The structures are then their classes, and lesions."""
+    is_stated_organ: bool = False
+    """Whether there is only one structure, and the user stated that it is no lesion."""
 
     @property
     def has_disjoint_labels(self) -> bool:

@@ -1,5 +1,6 @@
 """TIFF files from science: their axes and pixel sizes, as ImageJ, OME and nnU-Net write them."""
 
+import html
 import json
 import math
 import re
@@ -22,6 +23,10 @@ _MM_PER_UNIT = {"nm": 1e-6, "mm": 1.0, "cm": 10.0} | dict.fromkeys(
 )
 _PLAIN_COLOURS = (tifffile.PHOTOMETRIC.MINISBLACK, tifffile.PHOTOMETRIC.RGB)
 _CHANNEL_AXES = "CS"
+# tifffile calls an axis Q or I if the file doesn't say what it is.
+_SPATIAL_AXES = "ZYXQI"
+# ImageJ's label of a plane may also be its file, or its place as in `c:1/2 z:1/9`.
+_CHANNEL_NAME = re.compile(r"(?!c:\d|.*\.[a-z]{2})\S.{0,39}", re.IGNORECASE)
 # The pixels that Pillow returns unchanged: type, bits per sample, and samples.
 _PILLOW_LAYOUTS = {
     ("bool", 1, 1),
@@ -39,11 +44,12 @@ def is_array(path: Path) -> bool:
     """Return whether a file is a TIFF that holds a plain array, not a picture to be displayed.
 
     Raises:
-        BadFile: If it is damaged.
+        BadFile: If it is damaged, or holds several images, such as time points or scenes.
     """
     if not path.name.lower().endswith(SUFFIXES):
         return False
     with unreadable(), tifffile.TiffFile(path) as file:
+        _require_one_image(file)
         page = file.pages.first
         is_upright = page.tags.valueof("Orientation", 1) == 1
         has_alpha = tifffile.EXTRASAMPLE.UNASSALPHA in page.extrasamples and page.dtype == np.uint8
@@ -56,6 +62,24 @@ def has_grey_channels(path: Path) -> bool:
         return False
     with unreadable(), tifffile.TiffFile(path) as file:
         return file.pages.first.photometric != tifffile.PHOTOMETRIC.RGB
+
+
+def channel_names(path: Path) -> tuple[str, ...]:
+    """Return what ImageJ or OME call a readable file's channels, if each has a name of its own."""
+    if not path.name.lower().endswith(SUFFIXES):
+        return ()
+    with unreadable(), tifffile.TiffFile(path) as file:
+        num_channels = file.series[0].sizes.get("channel", 1)
+        if file.ome_metadata:
+            escaped = re.findall(r'<(?:\w+:)?Channel\b[^<>]*\sName="([^"]*)"', file.ome_metadata)
+            labels = list(map(html.unescape, escaped))
+        else:
+            labels = (file.imagej_metadata or {}).get("Labels", [])
+    if num_channels == 1 or not isinstance(labels, list):
+        return ()
+    first_lines = (label.partition("\n")[0].strip() for label in labels[:num_channels])
+    names = tuple(filter(_CHANNEL_NAME.fullmatch, first_lines))
+    return names if len(set(map(str.casefold, names))) == num_channels else ()
 
 
 def read_header(path: Path) -> ImageHeader:
@@ -95,6 +119,20 @@ def side_files(path: Path) -> list[Path]:
         return []
     stems = (path.stem, re.sub(r"_\d{4}$", "", path.stem))
     return [file for stem in stems if (file := path.with_name(f"{stem}.json")).is_file()][:1]
+
+
+def _require_one_image(file: tifffile.TiffFile) -> None:
+    remedy = "split it into a file for each"
+    if file.is_ome and len(file.series) > 1:
+        raise BadFile("several scenes", f"it holds {len(file.series)} scenes; {remedy}")
+    for axis, length in zip(file.series[0].axes, file.series[0].shape, strict=True):
+        if length == 1 or axis in _SPATIAL_AXES + _CHANNEL_AXES:
+            continue
+        if axis == "T":
+            remedy += " or, if they are slices, say so in ImageJ's Image > Properties"
+            raise BadFile("several time points", f"it holds {length} time points; {remedy}")
+        name = tifffile.TIFF.AXES_NAMES.get(axis, axis)
+        raise BadFile("several scenes", f"its axis `{name}` holds {length} images; {remedy}")
 
 
 def _stacked_series(file: tifffile.TiffFile) -> list[tifffile.TiffPageSeries]:

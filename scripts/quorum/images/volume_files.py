@@ -308,6 +308,11 @@ def _copy_with_kinds(path: Path, destination: Path) -> None:
 
 
 def _describe(reader: sitk.ImageFileReader, path: Path) -> ImageHeader:
+    for axis, length in enumerate(reader.GetSize()[:3]):
+        key = f"NRRD_kinds[{axis}]"
+        if length > 1 and reader.HasMetaDataKey(key) and reader.GetMetaData(key) == "time":
+            detail = f"it holds {length} time points; split it into a file for each"
+            raise BadFile("several time points", detail)
     num_channels, geometry = describe_itk(reader, reader.GetNumberOfComponents())
     if is_nifti(path):
         geometry = nifti_geometry(read_nifti_header(path), geometry.shape)

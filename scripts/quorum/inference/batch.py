@@ -4,6 +4,8 @@ Each finished image is a checkpoint in the output folder, named by a digest of a
 depends on. The outputs appear only when all images are done.
 """
 
+import contextlib
+import math
 import os
 import shutil
 from collections import Counter
@@ -17,11 +19,14 @@ from typing import TypeAlias
 from quorum.core.errors import DiskError, Dropped, DropReason, InputError
 from quorum.core.files import remove, sha256_text
 from quorum.core.logs import LOG, progress
+from quorum.core.memory import is_out_of_memory
 from quorum.core.output_folders import OutputFolder, file_digests, open_output
 from quorum.core.provenance import current_provenance
 from quorum.core.tables import Row, write_table
 from quorum.folders.cases import Case
 from quorum.folders.names import natural_order
+from quorum.images.image_files import read_header
+from quorum.images.suffixes import RASTER_SUFFIXES
 from quorum.inference.coco import COCO_FILE, write_coco
 from quorum.inference.page import ReviewPage
 from quorum.inference.points import NO_POINTS
@@ -159,9 +164,12 @@ class Batch:
                 record = self._predict_case(case, read, folder, page)
             except DiskError:
                 raise
-            except (Dropped, InputError, MemoryError) as error:
+            except Exception as error:
+                reason = _reason_for(error)
+                if reason is None:
+                    raise
                 remove(folder)
-                record = CaseRecord(case.images, "", {}, excluded=_reason_for(error))
+                record = CaseRecord(case.images, "", {}, excluded=reason)
             yield case, record, folder
 
     def _predict_case(
@@ -201,7 +209,14 @@ class Batch:
         return [path.stat() for path in files if path.exists()]
 
     def _num_bytes(self, case: Case) -> int:
-        return sum(state.st_size for state in self._file_states(case))
+        """Return its size on disk or, for a well compressed 2D image, a byte per value."""
+        num_bytes = sum(state.st_size for state in self._file_states(case))
+        if not case.dropped and case.images[0].lower().endswith(RASTER_SUFFIXES):
+            # Reading it reports what is wrong.
+            with contextlib.suppress(InputError):
+                num_channels, geometry = read_header(case.images[0])
+                return max(num_bytes, num_channels * math.prod(geometry.shape))
+        return num_bytes
 
     def _digest(self, case: Case) -> str:
         states = [(state.st_size, state.st_mtime_ns) for state in self._file_states(case)]
@@ -233,12 +248,16 @@ def count_reasons(excluded: Mapping[str, DropReason]) -> list[str]:
     ]
 
 
-def _reason_for(error: Dropped | InputError | MemoryError) -> DropReason:
+def _reason_for(error: Exception) -> DropReason | None:
+    """Return why an image is excluded; None for an error that isn't the image's fault."""
+    if is_out_of_memory(error):
+        remedy = "split it into smaller images, or predict it with more memory"
+        return DropReason("too large", f"this machine's memory ran out; {remedy}")
     if isinstance(error, Dropped):
         return DropReason(error.reason, error.detail)
     if isinstance(error, InputError):
         return DropReason("failed", error.what)
-    return DropReason("too large", "this machine's memory ran out")
+    return None
 
 
 def _exclusions(records: Mapping[str, CaseRecord]) -> dict[str, DropReason]:

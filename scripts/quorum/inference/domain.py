@@ -177,7 +177,7 @@ def _extent_warnings(
     for axis, length, shortest, longest in sides:
         if not shortest / max_ratio < length < longest * max_ratio:
             yield (
-                f"it measures {length:.0f} {unit} {axis}, but {trained} "
+                f"it measures {_format_number(length)} {unit} {axis}, but {trained} "
                 f"{_format_range(shortest, longest)}{remark}"
             )
 
@@ -225,7 +225,11 @@ def _extent_mm(grid: Geometry) -> Array:
 
 
 def _format_range(low: float, high: float) -> str:
-    return " to ".join(dict.fromkeys([f"{low:.0f}", f"{high:.0f}"]))
+    return " to ".join(dict.fromkeys(map(_format_number, (low, high))))
+
+
+def _format_number(value: float) -> str:
+    return f"{value:.0f}" if abs(value) >= 10 else f"{value:.2g}"
 
 
 def _range(values: Sequence[tuple[float, float]] | Array) -> tuple[float, float]:

@@ -141,7 +141,9 @@ def channel_sources(case: Case, root: Path, model: ModelDescription) -> str:
     if case.is_series:
         files = [f"the series of {slices[0]}" for slices in case.series_files]
     if len(files) != len(names):
-        return f"{', '.join(names)} = the channels of {files[0]}, in this order"
+        return (
+            f"{', '.join(names)} = the channels of {files[0]}, by their names or else their order"
+        )
     return ", ".join(f"{name} = {file}" for name, file in zip(names, files, strict=True))
 
 

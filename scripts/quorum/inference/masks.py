@@ -271,9 +271,18 @@ class SegmentedImage:
             "volume_ml": unit.volume_ml(size_vox),
             "dice_between_runs": self._agreements[number],
             "confidence": self._confidences[number],
+            "num_removed_components": self._count_removed(number),
             "removed_voxels": removed_vox,
             "removed_ml": unit.volume_ml(removed_vox),
         }
+
+    def _count_removed(self, number: int) -> int:
+        model = self._model
+        name = model.structures[number]
+        if not model.is_lesion(number):
+            return sum(each.num_components for each in self.removals if each.structure == name)
+        num_specks = 0 if name in model.keeps_specks else self._num_specks.get(name, 0)
+        return len(self._dropped_confidences(number)) + num_specks
 
     def _shown_row(self, number: int, row: Record) -> StructureRow:
         unit = self._size_unit

@@ -13,6 +13,7 @@ from task_runs import trainer_on
 
 from quorum.config.training import SpeedConfig
 from quorum.core.errors import InputError
+from quorum.core.memory import is_out_of_memory
 from quorum.data.samples.shards import open_shards
 from quorum.learning.training import memory, precision, trial_steps
 from quorum.learning.training.precision import choose_speed
@@ -198,7 +199,7 @@ def test_the_search_stops_where_memory_runs_out_and_raises_other_errors(cohort):
 def test_bounded_memory_runs_out():
     with memory.bounded_memory(limit_mb=50), pytest.raises(RuntimeError) as caught:
         torch.empty(400 * 2**20, dtype=torch.uint8)
-    assert memory.is_out_of_memory(caught.value)
+    assert is_out_of_memory(caught.value)
 
 
 def test_bounding_memory_is_refused_outside_of_linux(monkeypatch):
@@ -309,8 +310,8 @@ def test_running_out_of_memory_before_the_first_step_suggests_streaming(
 
 
 def test_only_a_failed_allocation_counts_as_out_of_memory():
-    assert memory.is_out_of_memory(torch.OutOfMemoryError("CUDA out of memory."))
-    assert not memory.is_out_of_memory(RuntimeError("shape mismatch"))
+    assert is_out_of_memory(torch.OutOfMemoryError("CUDA out of memory."))
+    assert not is_out_of_memory(RuntimeError("shape mismatch"))
 
 
 def test_the_host_has_free_memory_but_less_than_its_total():

@@ -12,6 +12,7 @@ columns:
   - {name: num_specks, dtype: integer, unit: null, nullable: true, meaning: "number of components that are too small to be lesions; they are usually removed"}
   - {name: dice_between_runs, dtype: number, unit: null, nullable: true, meaning: "mean Dice of all pairs of runs, with 1 for two empty masks; missing for one run"}
   - {name: confidence, dtype: number, unit: null, nullable: true, meaning: "soft Dice confidence before post-processing, from 0 to 1, and 0 for an empty mask; it ranks results, and doesn't estimate their Dice"}
+  - {name: num_removed_components, dtype: integer, unit: null, nullable: true, meaning: "number of connected components that post-processing removed, unless an organ was dropped as a whole"}
   - {name: removed_voxels, dtype: integer, unit: null, nullable: true, meaning: "number of predicted voxels or pixels that post-processing removed"}
   - {name: removed_ml, dtype: number, unit: ml, nullable: true, meaning: "their volume; missing where volume_ml is"}
   - {name: is_dropped, dtype: boolean, unit: null, nullable: false, meaning: "whether all of it was removed because its confidence is below the model's threshold"}

@@ -14,6 +14,7 @@ from quorum.folders.cases import Case
 from quorum.folders.masks.label_names import match_names
 from quorum.folders.settings import SETTINGS_FILE, OpenQuestionError
 from quorum.folders.voxels.survey import FAT_HU, CaseSurvey, ChannelValues
+from quorum.images.channel_names import are_same_names, common_names
 from quorum.images.identical_channels import group_identical
 from quorum.images.legend import ABSOLUTE, COLOURS, EIGHT_BIT, HU, RELATIVE, Channel
 from quorum.images.suffixes import RASTER_SUFFIXES
@@ -45,7 +46,8 @@ def describe_channels(
         InputError: If the images differ in their unit or modality.
     """
     num_channels = count_channels(cases, surveys)[0]
-    names = list(declared or _channel_names(cases, surveys, num_channels))
+    stated = common_names((case.images for case in cases), num_channels)
+    names = list(declared or _channel_names(cases, surveys, num_channels, stated))
     if len(names) != num_channels:
         raise InputError(
             f"`channels` names {len(names)} channels, but the images have {num_channels}",
@@ -67,7 +69,10 @@ def describe_channels(
             origin = "DICOM's Modality"
         else:
             unit, origin = _find_unit(name, values, names)
-        channels[_channel(name, unit, list(values.values()))] = origin
+        channel = _channel(name, unit, list(values.values()))
+        if stated and not are_same_names(stated, names):
+            channel = replace(channel, name_in_file=stated[index])
+        channels[channel] = origin
     return channels
 
 
@@ -151,7 +156,10 @@ def _are_2d_images(cases: Sequence[Case], surveys: Mapping[str, CaseSurvey]) -> 
 
 
 def _channel_names(
-    cases: Sequence[Case], surveys: Mapping[str, CaseSurvey], num_channels: int
+    cases: Sequence[Case],
+    surveys: Mapping[str, CaseSurvey],
+    num_channels: int,
+    stated: Sequence[str],
 ) -> list[str]:
     modalities = sorted({case.channel_names[0] for case in cases if case.is_series})
     if len(modalities) > 1:
@@ -165,7 +173,7 @@ def _channel_names(
     if num_channels == len(COLOURS) and _are_2d_images(cases, surveys):
         return list(COLOURS)
     if len(names) != num_channels or not all(names):
-        names = ["image"] * num_channels
+        names = list(stated) or ["image"] * num_channels
     return [f"{name} {k}" if names.count(name) > 1 else name for k, name in enumerate(names)]
 
 

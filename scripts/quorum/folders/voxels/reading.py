@@ -27,6 +27,7 @@ from quorum.folders.voxels.grids import (
     labels_on_grid,
 )
 from quorum.folders.voxels.label_files import LabelFile, read_labels
+from quorum.images.channel_names import in_order_of
 from quorum.images.dicom_masks.reading import read_segments
 from quorum.images.geometry import Geometry
 from quorum.images.instances import Instance
@@ -212,6 +213,8 @@ def read_channels(case: Case, root: Path, scans: Sequence[Scan] = ()) -> CaseIma
     values = np.concatenate(channels) if len(channels) > 1 else channels[0]
     if series:
         return CaseImage(_in_colour_if_expected(values, case.legend), series[0].coverage, grid)
+    if len(files) == 1:
+        values = in_order_of(case.legend.channels, values, Path(grid_path))
     return to_case_image(values, _with_spacing(grid, grid_path, case), case.legend)
 
 

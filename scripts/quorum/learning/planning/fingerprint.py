@@ -158,6 +158,8 @@ class Fingerprint(Settings):
     left_right_pair: tuple[str, str] | None = None
     """Two structures of similar size on either side of the patient, such as the kidneys."""
     num_structures: int = 1
+    may_be_lesion: bool = False
+    """Whether whole images have only one structure, and nobody stated that it is an organ."""
     has_exclusive_labels: bool = True
     """Whether no reader put a voxel into two structures."""
     structures: tuple[StructureFingerprint, ...] = ()
@@ -218,6 +220,7 @@ def extract_fingerprint(
     units = {channel.unit for channel in samples.legend.channels}
     planes = samples.legend.planes or (AXIAL,)
     object_kind = samples.legend.object_kind
+    has_one_structure = samples.is_whole and len(samples.structures) == 1
     common_lesion_vox = largest_lesion_vox = None
     if not samples.is_whole and samples.legend.lesions:
         lesions_vox = [
@@ -243,6 +246,7 @@ def extract_fingerprint(
         left_right_axes=tuple(sorted({_left_right_axis(plane) for plane in planes})),
         left_right_pair=_find_left_right_pair(samples, segmented),
         num_structures=max(len(samples.structures), 1),
+        may_be_lesion=has_one_structure and not samples.legend.is_stated_organ,
         has_exclusive_labels=samples.has_exclusive_labels,
         structures=measure_structures(
             masks, samples.structures, samples.legend.lesions, object_kind

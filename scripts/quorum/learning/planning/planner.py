@@ -293,6 +293,12 @@ def _choose_postprocessing(draft: Draft) -> None:
     if not draft.is_open("largest_component"):
         draft.choose({"try_largest_component": []}, "largest_component was given")
         return
+    if draft.data.may_be_lesion:
+        draft.choose(
+            {"largest_component": [], "try_largest_component": []},
+            "the only structure keeps all its components, unless it is stated to be an organ",
+        )
+        return
     structures = draft.data.structures
     if draft.data.has_sparse_masks:
         names = [structure.name for structure in structures if not structure.lesions]

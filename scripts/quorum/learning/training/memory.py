@@ -9,17 +9,10 @@ import psutil
 import torch
 
 from quorum.core.errors import InputError
+from quorum.core.memory import is_out_of_memory
 from quorum.learning.training.processes import one_line
 
 MEGABYTE = 2**20
-
-# torch reports a lack of the host's memory as a plain RuntimeError.
-_OUT_OF_MEMORY_PHRASES = (
-    "can't allocate memory",
-    "not enough memory",
-    "out of memory",
-    "could not create a memory",
-)
 
 
 class DeviceMemory(NamedTuple):
@@ -45,15 +38,6 @@ def device_memory(device: str) -> DeviceMemory:
 def used_mb() -> int:
     """Return the memory used by this process [MiB]."""
     return int(psutil.Process().memory_info().rss) // MEGABYTE
-
-
-def is_out_of_memory(error: BaseException) -> bool:
-    """Return whether an error means that memory ran out, on a GPU or a CPU."""
-    if isinstance(error, MemoryError | torch.OutOfMemoryError):
-        return True
-    message = str(error).lower()
-    has_phrase = any(phrase in message for phrase in _OUT_OF_MEMORY_PHRASES)
-    return isinstance(error, RuntimeError) and has_phrase
 
 
 @contextlib.contextmanager

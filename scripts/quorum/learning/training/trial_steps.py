@@ -12,6 +12,7 @@ from typing import NamedTuple
 import torch
 
 from quorum.core.logs import LOG
+from quorum.core.memory import is_out_of_memory
 from quorum.learning.training import memory
 from quorum.learning.training.loop import Trainer
 from quorum.learning.training.processes import ProcessGroup
@@ -136,7 +137,7 @@ def _step_fits(trainer: Trainer, batch_size: int) -> bool:
         trainer.training_step(*steps[0])
         trainer.training_step(*steps[1])
     except (MemoryError, RuntimeError) as error:
-        if not memory.is_out_of_memory(error):
+        if not is_out_of_memory(error):
             raise
         fits = False
     trainer.zero_grad()
