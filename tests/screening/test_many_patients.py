@@ -25,10 +25,10 @@ def scans(tmp_path):
 
 
 @pytest.mark.slow
-def test_each_patient_gets_a_folder_and_a_failed_one_is_named(scans, tmp_path, capsys):
+def test_each_patient_gets_a_folder_and_a_failed_one_is_named(scans, capsys):
     write_chest_series(scans / "mr", patient_id="P0", series_uid="2.25.4", Modality="MR")
     (scans / "cut.zip").write_bytes(b"PK\x03\x04")
-    out = tmp_path / "out"
+    out = scans / "out"
     read_scan(image=scans, out_folder=out, config=ReadingConfig(), threads=1)
 
     assert "Not read: P0, cut.zip." in capsys.readouterr().out
@@ -40,6 +40,7 @@ def test_each_patient_gets_a_folder_and_a_failed_one_is_named(scans, tmp_path, c
         details = read_table(out / patients["folder"][patient] / "details.csv", "scan_findings")
         assert set(details["series_uid"]) == {newest}
         assert (findings["patient_id"] == patient).sum() == len(details)
+    assert set(split_by_patient(survey(scans))) == set(patients.index), "outputs are no patients"
 
 
 def test_what_belongs_to_one_patient_is_refused_also_for_an_archive(scans, tmp_path):

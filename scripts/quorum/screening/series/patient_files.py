@@ -52,7 +52,8 @@ def split_by_patient(surveyed: Survey) -> dict[str, Survey]:
     labels = patient_labels([series.info for series in surveyed.series])
     for series, label in zip(surveyed.series, labels, strict=True):
         if is_volume(series.paths[0]):
-            patients[series.paths[0]].series.append(series)
+            if not _is_in_a_reading(series.source, series.paths[0]):
+                patients[series.paths[0]].series.append(series)
             continue
         patient = label or series.info.study_uid or series.info.series_uid
         patients[patient].series.append(series)
@@ -65,6 +66,13 @@ def split_by_patient(surveyed: Survey) -> dict[str, Survey]:
             for patient in patients_by_folder.get(place, [place or file.path]):
                 patients[patient].unused.append(file)
     return dict(patients)
+
+
+def _is_in_a_reading(source: Path, name: str) -> bool:
+    """Return whether a volume is a mask or a crop that an earlier `quorum read` wrote."""
+    return any(
+        (source / folder / "regions" / "regions.csv").is_file() for folder in Path(name).parents
+    )
 
 
 def _may_be_ct(volume: Path) -> bool:
