@@ -69,8 +69,8 @@
 
 - name: The majority of four readers needs three of them instead of two
   file: scripts/quorum/agreement/consensus.py
-  old: return count_readers(readers) >= math.ceil(level * num_readers - _ROUNDING)
-  new: return count_readers(readers) > level * num_readers
+  old: return math.ceil(level * num_readers - _ROUNDING)
+  new: return math.floor(level * num_readers) + 1
   tests: [tests/agreement/test_consensus.py::test_known_levels_of_four_readers]
 
 - name: A reader is compared with a majority that includes that same reader
@@ -203,9 +203,9 @@
 
 - name: A model that finds nothing gets a better mean distance
   file: scripts/quorum/agreement/measures.py
-  old: return penalty_mm
+  old: return worst
   new: return np.nan
-  tests: [tests/results/evaluation/test_scores.py::test_an_empty_mask_costs_the_cubes_diagonal]
+  tests: [tests/agreement/test_scoring.py::test_an_empty_mask_costs_the_cubes_diagonal]
 
 - name: Confidence intervals are too narrow, nodules are resampled instead of patients
   file: scripts/quorum/metrics/bootstrap.py

@@ -301,7 +301,7 @@ def test_failures_on_cases_with_one_reader_count_and_each_mean_says_what_it_omit
     row = pd.read_csv(tmp_path / "out/fifth_reader.csv").iloc[0]
     assert (row["name"], row["verdict"], row["num_failed_cases"]) == ("net", "inconclusive", 3)
     model = pd.read_csv(tmp_path / "out/readers.csv").iloc[-1]
-    assert model["num_cases_without_distance"] == 3
+    assert model["num_penalized"] == 3
     printed = capsys.readouterr().out
     assert printed.strip().startswith("Inconclusive")
     assert "12 of 15 cases" in printed

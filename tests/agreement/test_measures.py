@@ -7,12 +7,12 @@ import torch
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from quorum.agreement.measures import COMMON_MEASURES, MEASURES, Measure
+from quorum.agreement.measures import COMMON_MEASURES, MEASURES, EmptyMasks, Measure
+from quorum.agreement.scoring import all_measures
 from quorum.core.paths import SCHEMAS
 from quorum.core.table_schemas import column_names
 from quorum.core.yaml_files import load_yaml
 from quorum.metrics.masks import GridMask, MaskPair, added_path_length_mm, surface_dice
-from quorum.results.evaluation.scores import score_structure
 
 SPACING_MM = (2.5, 0.7, 0.8)
 
@@ -63,9 +63,13 @@ def test_a_measure_has_the_values_that_it_declares(measure):
             MaskPair(cube, nothing, readers_distance_mm=0.5),
             MaskPair(nothing, cube, readers_distance_mm=0.5),
         ):
-            assert measure.value(pair, penalty_mm=99) == (99 if measure.is_distance else 0)
+            assert measure.value(pair, EmptyMasks(penalty_mm=99)) == (
+                99 if measure.is_distance else 0
+            )
         assert np.isnan(
-            measure.value(MaskPair(nothing, nothing, readers_distance_mm=0.5), penalty_mm=99)
+            measure.value(
+                MaskPair(nothing, nothing, readers_distance_mm=0.5), EmptyMasks(penalty_mm=99)
+            )
         )
 
 
@@ -87,9 +91,8 @@ def test_a_new_measure_needs_nothing_but_its_declaration(monkeypatch):
     test_a_measure_has_the_values_that_it_declares(measure)
     cube = block((12, 12, 12), ((3, 9), (3, 9), (3, 9)))
     # The cube's side is 6, so a shift by 3 leaves half of it in common.
-    references = {"consensus": np.roll(cube, 3, axis=2)}
-    rows = score_structure({0: cube}, references, coverage=np.ones_like(cube), spacing_mm=(1, 1, 1))
-    assert rows[0]["recall"] == 0.5
+    pair = MaskPair(GridMask(cube, (1, 1, 1)), GridMask(np.roll(cube, 3, axis=2), (1, 1, 1)))
+    assert all_measures(pair, EmptyMasks())["recall"] == 0.5
 
 
 def test_every_measure_has_its_column():

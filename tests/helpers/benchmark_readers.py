@@ -5,6 +5,9 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 
+from quorum.agreement.rules import ScoringRules
+from quorum.agreement.scoring import ALL_SCORES, MODEL, score_case
+from quorum.agreement.structure import StructureMasks
 from quorum.config.samples import SamplesConfig
 from quorum.core.tables import Row, read_table
 from quorum.data.datasets.lidc.nodules import Nodule
@@ -12,10 +15,10 @@ from quorum.data.samples.cubes import Cube, cut_cube
 from quorum.data.samples.listing import read_listing
 from quorum.data.samples.reader_masks import rasterize_readers
 from quorum.images.geometry import Axis, Geometry
+from quorum.images.mask import Mask
 from quorum.images.scans import Raster, Scan
 from quorum.results.evaluation.benchmark import LIDC_BENCHMARK, Benchmark
 from quorum.results.evaluation.entries import summarize_scores
-from quorum.results.evaluation.scores import CONSENSUS, reference_masks, score_structure
 
 _SLICE_SIDE_PX = 512
 _NUM_READERS = 4
@@ -36,7 +39,7 @@ def readers_table(results: Path) -> pd.DataFrame:
             slice_z_mm = slices.get_group(nodule.series_uid)["z_mm"]
             scan = blank_scan(slice_z_mm, series.loc[nodule.series_uid, "pixel_spacing_mm"])
             rows += _score_readers(nodule, blank_cube(nodule, scan))
-    scores = pd.DataFrame(rows).assign(fold=0, seed=0, structure="nodule")
+    scores = pd.DataFrame(rows).assign(structure="nodule", offset_mm=0, diameter_mm=np.nan)
     summary = pd.DataFrame(summarize_scores(scores, benchmark.plan.bootstrap))
     return summary.loc[summary["side"] == "reader", _COLUMNS].round(4).reset_index(drop=True)
 
@@ -61,14 +64,11 @@ def blank_cube(nodule: Nodule, scan: Scan) -> Cube:
 
 
 def _score_readers(nodule: Nodule, cube: Cube) -> list[Row]:
-    """Return a nodule's rows of the table `scores`, with the consensus in place of a model."""
-    references = reference_masks(cube.readers, _NUM_READERS)
-    # Predicted masks are keyed by the click's offset from the centre [mm].
-    rows = score_structure(
-        {0.0: references[CONSENSUS]},
-        references,
-        coverage=cube.coverage > 0,
-        spacing_mm=cube.geometry.spacing_mm,
+    """Return a nodule's rows of the table `scores`, with a reader in place of a model."""
+    readers = {str(k): Mask.of((cube.readers >> k & 1) > 0) for k in range(_NUM_READERS)}
+    masks = StructureMasks(
+        readers, {MODEL: readers["0"]}, cube.geometry, coverage=cube.coverage > 0
     )
+    rows = score_case(masks, ScoringRules(), ALL_SCORES).rows()
     names = {"sample_id": nodule.sample_id, "patient_id": nodule.patient_id}
     return [row | names | {"is_truncated": cube.labels["is_truncated"]} for row in rows]

@@ -10,10 +10,11 @@ from image_tables import write_filled
 
 from quorum.core.errors import InputError
 from quorum.core.files import write_text
+from quorum.core.paths import find_config_file
 from quorum.core.yaml_files import load_yaml
 from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.console import outcome_lines
-from quorum.jobs.study import ANALYSIS_PLAN, find_config_file
+from quorum.jobs.study import ANALYSIS_PLAN
 from quorum.results.report import ASSETS, RESULT_LINES
 
 CROSS_VALIDATION_ROW = {

@@ -220,8 +220,7 @@ rule score_segmentations:
         shards=SHARD_FILES,
         splits=SCORED_SPLITS,
         agreement=COHORT_TABLES.get("agreement", []),
-        analysis_plan=config_file("config/analysis_plan.yaml"),
-        frozen_plan=RUNS.frozen_plan,
+        frozen_plan="<results>/freeze_plan/plan.json",
     output:
         scores="<results>/score_segmentations/{experiment}/{run}.csv",
         distributions="<results>/score_segmentations/{experiment}/{run}.distributions.csv",
@@ -245,14 +244,14 @@ rule score_segmentations:
     params:
         script=script("score_segmentations"),
         code=step_code("score_segmentations"),
-        optional=optional_inputs("splits", "agreement", "frozen_plan"),
+        optional=optional_inputs("splits", "agreement"),
         flags=as_flags(consensus=CONFIG.consensus, access_log=ACCESS_LOG),
         decision=RUNS.test_set_decision,
     shell:
         "python {params.script:q}"
         " --predictions {input.predictions:q}"
         " --shards {input.shards:q}"
-        " --analysis-plan {input.analysis_plan:q}"
+        " --frozen-plan {input.frozen_plan:q}"
         " {params.optional}"
         " --out-scores {output.scores:q}"
         " --out-distributions {output.distributions:q}"

@@ -62,10 +62,10 @@ surface_dice: {dtype: number, nullable: true, meaning: "share of both surfaces' 
 added_path_length_mm: {dtype: number, unit: mm, nullable: true, meaning: "contour to draw, slice by slice, to turn the first mask into the second"}
 dice_others: {dtype: number, nullable: true, meaning: "Dice with the majority of the other readers; the mean of both rules for ties"}
 dice_within: {dtype: number, nullable: true, meaning: "Dice between the readings of one reader; missing without repeats"}
-num_cases_without_distance: {dtype: integer, meaning: "cases in which one of two masks is empty; the means of distances leave these pairs out"}
+num_penalized: {dtype: integer, meaning: "cases in which one of two masks is empty, so that their distance is the image's diagonal"}
 conformity_index: {dtype: number, nullable: true, meaning: "the pairs' summed intersections over their summed unions"}
 volume_bias: {dtype: number, nullable: true, meaning: "volume over the mean of the case's readers, minus 1"}
-num_empty_masks: {dtype: integer, meaning: "masks without a voxel; they have no distances"}
+num_empty_masks: {dtype: integer, meaning: "masks without a voxel"}
 num_lesions_found: {dtype: number, nullable: true, meaning: "lesions that it finds, of those that at least half of the readers marked; a reader's own mask isn't part of the reference"}
 num_lesions_missed: {dtype: number, nullable: true, meaning: "the rest of those lesions"}
 num_lesions_extra: {dtype: number, nullable: true, meaning: "its false positives: its lesions where no other reader marked one"}

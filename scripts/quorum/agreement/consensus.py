@@ -7,7 +7,7 @@ from typing import SupportsInt
 import numpy as np
 from numpy.typing import NDArray
 
-from quorum.agreement.settings import Ties
+from quorum.agreement.settings import BOTH_TIES, Ties
 from quorum.agreement.staple import PADDING_VOX, estimate_staple, staple_of_patterns
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, ReaderBits
 from quorum.core.errors import InputError
@@ -37,12 +37,18 @@ def majority_of_votes(votes: IntArray, num_readers: int, ties: Ties = "inside") 
     return votes >= half if ties == "inside" else votes > half
 
 
-def majorities_of_others(masks: BoolArray, ties: Ties = "inside") -> BoolArray:
+def rules_for_ties(num_readers: int) -> tuple[Ties, ...]:
+    """Return the rules to average over with one reader left out; one if the rest can't tie."""
+    # ASSUME: if the other readers are evenly split, a score is the mean of those with these voxels
+    # inside and outside. Either rule alone would favour large or small masks (choice).
+    return BOTH_TIES if num_readers % 2 else ("inside",)
+
+
+def majorities_of_others(masks: BoolArray, ties: Ties) -> BoolArray:
     """Return for each of at least two readers the majority's mask of all the others.
 
     The masks and the result are (readers, ...), over voxels or over patterns of votes.
     """
-    # ASSUME: by default, half of the others are a majority: 2 of 3 (Dice 0.808 on LIDC-IDRI).
     votes = masks.sum(axis=0, dtype=np.int16)
     return majority_of_votes(votes - masks, len(masks) - 1, ties)
 
@@ -70,9 +76,33 @@ def level_mask(readers: ReaderBits, num_readers: int, level: float) -> BoolArray
     Raises:
         ValueError: If `level` isn't in (0, 1], or there is no reader.
     """
-    if not 0 < level <= 1 or num_readers < 1:
-        raise ValueError(f"level {level} of {num_readers} readers; expected (0, 1] and at least 1")
-    return count_readers(readers) >= math.ceil(level * num_readers - _ROUNDING)
+    return count_readers(readers) >= _votes_at_level(num_readers, level)
+
+
+def min_votes(num_readers: int, consensus: str | float) -> int:
+    """Return how many readers must segment a voxel, for `majority` or a share of the readers.
+
+    Raises:
+        InputError: If the consensus is neither.
+    """
+    try:
+        level = MAJORITY_LEVEL if consensus == "majority" else float(consensus)
+        return _votes_at_level(num_readers, level)
+    except ValueError:
+        raise InputError(
+            f"the consensus {consensus!r} is unknown",
+            "majority, staple, a level above 0 and up to 1, or reader1, reader2, ..",
+            "correct `consensus`",
+        ) from None
+
+
+def missing_reader_error(reader: int, num_readers: int) -> InputError:
+    """Return the error for a consensus that names a reader, counted from 0, whom a sample lacks."""
+    return InputError(
+        f"reader {reader + 1} was requested for a nodule with {num_readers} readers",
+        f"one of reader 1 to {num_readers}",
+        "choose another reader, or select nodules with enough readers",
+    )
 
 
 def reader_mask(readers: ReaderBits, num_readers: int, reader: int) -> BoolArray:
@@ -88,11 +118,7 @@ def reader_mask(readers: ReaderBits, num_readers: int, reader: int) -> BoolArray
     are_first_readers = used_bits >> num_readers == 0
     has_empty_mask = are_first_readers and 0 <= reader < num_readers
     if not (has_voxels or has_empty_mask):
-        raise InputError(
-            f"reader {reader + 1} was requested for a nodule with {num_readers} readers",
-            f"one of reader 1 to {num_readers}",
-            "choose another reader, or select nodules with enough readers",
-        )
+        raise missing_reader_error(reader, num_readers)
     return (np.asarray(readers) >> reader & 1).astype(bool)
 
 
@@ -113,22 +139,13 @@ def consensus_mask(
         ValueError: If the rule is `staple`, and STAPLE's probability is missing.
     """
     rule = str(consensus)
-    if rule == "majority":
-        return level_mask(readers, num_readers, MAJORITY_LEVEL)
     if rule == "staple":
         if staple is None:
             raise ValueError("the consensus staple needs STAPLE's probability")
         return np.asarray(staple, dtype=np.float32) >= STAPLE_THRESHOLD
     if (number := single_reader(rule)) is not None:
         return reader_mask(readers, num_readers, number - 1)
-    try:
-        return level_mask(readers, num_readers, float(rule))
-    except ValueError:
-        raise InputError(
-            f"the consensus {consensus!r} is unknown",
-            "majority, staple, a level above 0 and up to 1, or reader1, reader2, ..",
-            "correct `consensus` in the configuration",
-        ) from None
+    return count_readers(readers) >= min_votes(num_readers, consensus)
 
 
 def single_reader(consensus: str | float) -> int | None:
@@ -158,13 +175,15 @@ def consensus_table(
     return is_inside
 
 
-def leave_one_out_mask(readers: ReaderBits, num_readers: int, left_out: int) -> BoolArray:
+def leave_one_out_mask(
+    readers: ReaderBits, num_readers: int, left_out: int, ties: Ties = "inside"
+) -> BoolArray:
     """Return the majority's mask without one reader, in the shape of `readers`.
 
     `left_out` counts from 0. `num_readers` includes that reader, and must be at least 2.
     """
     other_readers = readers & ~readers.dtype.type(1 << left_out)
-    return majority_of_votes(count_readers(other_readers), num_readers - 1)
+    return majority_of_votes(count_readers(other_readers), num_readers - 1, ties)
 
 
 def staple_probability(readers: ReaderBits, num_readers: int) -> NDArray[np.float64]:
@@ -216,3 +235,9 @@ def staple_table(masks: LabelMap, labelled_by: ReaderBits, coverage: Array) -> F
             rows = np.isin(patterns, seen) & (patterns != 0)
             probabilities[rows, structure] = estimates[np.searchsorted(seen, patterns[rows])]
     return probabilities
+
+
+def _votes_at_level(num_readers: int, level: float) -> int:
+    if not 0 < level <= 1 or num_readers < 1:
+        raise ValueError(f"level {level} of {num_readers} readers; expected (0, 1] and at least 1")
+    return math.ceil(level * num_readers - _ROUNDING)

@@ -86,8 +86,7 @@ class ComparedFolder:
         for name, folder in models.items():
             description = add_reader(description, name, folder)
         facts = list_facts(description, checks_labels=False)
-        repeats = description.cases[0].legend.repeats
-        people = (repeats[name][0] if name in repeats else name for name in description.readers)
+        people = map(description.cases[0].legend.reader_of, description.readers)
         readers = [name for name in dict.fromkeys(people) if name not in models]
         if not readers or not any(map(_has_pair, description.cases)):
             relevant = [fact for fact in facts if fact.topic in ("readers", "structures")]
@@ -171,12 +170,13 @@ class ComparedFolder:
     def structure_masks(self, case: Case, masks: CaseMasks, structure: str) -> StructureMasks:
         """Return the readers' and models' masks of one structure."""
         by_reader = masks.by_structure[structure]
-        readings = self._readings(case, by_reader)
+        names = self._readings(case, {name: name for name in by_reader})
         return StructureMasks(
-            readers={name: first for name, (first, *_) in readings.items()},
-            repeats={name: later for name, (_, *later) in readings.items()},
+            readings={name: by_reader[name] for name in itertools.chain(*names.values())},
             models={name: by_reader[name] for name in self.models if name in by_reader},
             geometry=masks.geometry,
+            legend=case.legend,
+            aliases=self.letters,
             has_spacing=self.has_spacing,
             coverage=None if masks.ignored is None else ~masks.ignored,
         )
@@ -257,7 +257,7 @@ class ComparedFolder:
         """Return what each reader marked in each reading, under the name that outputs use."""
         readings = defaultdict(list)
         for name in sorted(by_reader.keys() - self.models, key=natural_order):
-            reader = case.legend.repeats[name][0] if name in case.legend.repeats else name
+            reader = case.legend.reader_of(name)
             readings[self.letters.get(reader, reader)].append(by_reader[name])
         return {name: readings[name] for name in sorted(readings, key=natural_order)}
 

@@ -6,12 +6,25 @@ in workflow/schemas/columns.yaml. The tables of scores, their pages and the test
 
 from collections.abc import Callable
 from dataclasses import dataclass
+from typing import NamedTuple
 
 import numpy as np
 
 from quorum.core.table_schemas import Column, load_schema
 from quorum.metrics import masks
 from quorum.metrics.masks import MaskPair
+
+
+class EmptyMasks(NamedTuple):
+    """How empty masks count; see `ScoringRules.empty_masks`."""
+
+    penalty_mm: float = np.nan
+    """The distance between an empty mask and any other."""
+    do_agree: bool = False
+    """Whether two empty masks agree perfectly. Otherwise, they have no overlap or distance."""
+
+
+_NO_PENALTY = EmptyMasks()
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -31,9 +44,9 @@ class Measure:
     larger_is_better: bool | None
     """None for a measure with a sign, whose mean is a bias."""
     is_overlap: bool = False
-    """Whether it is 0, its worst value, if one mask is empty, and missing if both are."""
+    """Whether it is 0, its worst value, if one mask is empty."""
     is_distance: bool = False
-    """Whether it is a penalty if one mask is empty, and missing if both are."""
+    """Whether it is a penalty if one mask is empty."""
     is_symmetric: bool = True
     """Whether subject and reference can be swapped."""
     is_of_surface: bool = False
@@ -58,30 +71,27 @@ class Measure:
         is_in_pixels = length_unit != "mm" and self.unit in ("mm", "mm³")
         return f"{self.label}, {length_unit if is_in_pixels else self.unit}"
 
-    def between_readers(self, pair: MaskPair) -> float:
+    def between_readers(self, pair: MaskPair, empty: EmptyMasks = _NO_PENALTY) -> float:
         """Return the `value` of two masks of which neither is the reference.
 
         For a measure that isn't symmetric, this is the mean of both directions.
         """
         if self.is_symmetric:
-            return self.value(pair)
-        return (self.value(pair) + self.value(pair.swapped)) / 2
+            return self.value(pair, empty)
+        return (self.value(pair, empty) + self.value(pair.swapped, empty)) / 2
 
-    def value(self, pair: MaskPair, penalty_mm: float = np.nan) -> float:
-        """Return the measure of a pair.
+    def value(self, pair: MaskPair, empty: EmptyMasks = _NO_PENALTY) -> float:
+        """Return the measure of a pair. If one mask is empty, an overlap is 0.
 
-        If one mask is empty, an overlap is 0 and a distance is `penalty_mm`; if both are, they are
-        nan. Otherwise, a measure of surfaces is nan unless both masks have a surface.
+        A mask that fills the image has no surface, so it counts as empty for measures of surfaces.
         """
-        if pair.num_empty == 2 and (self.is_overlap or self.is_distance):
-            return np.nan
-        if pair.num_empty == 1 and self.is_overlap:
-            return 0.0
-        if pair.num_empty == 1 and self.is_distance:
-            return penalty_mm
-        if self.is_of_surface and not pair.has_surfaces:
-            return np.nan
-        return float(self.function(pair))
+        is_undefined = pair.num_empty or (self.is_of_surface and not pair.has_surfaces)
+        if not (is_undefined and (self.is_overlap or self.is_distance)):
+            return float(self.function(pair))
+        best, worst = (1.0, 0.0) if self.is_overlap else (0.0, empty.penalty_mm)
+        if not np.array_equal(pair.subject.mask, pair.reference.mask):
+            return worst
+        return best if empty.do_agree else np.nan
 
     @property
     def _column(self) -> Column:
@@ -130,7 +140,7 @@ _COMMON_MEASURES = (
     HD95,
     ASSD,
 )
-# Only a study's scores have these. The tables of readers' agreement are clearer without them.
+# Only a model's scores have these. The tables of readers' agreement are clearer without them.
 _FURTHER_MEASURES = (
     Measure(
         name="hd95_pooled_mm",

@@ -1,17 +1,16 @@
 """Measure one structure of one case: the rows that it adds to the tables of a comparison."""
 
-from collections.abc import Mapping, Sequence
-from itertools import combinations
+from collections.abc import Iterable
+from functools import partial
 
 import numpy as np
-import pandas as pd
 
 from quorum.agreement.consensus import STAPLE_THRESHOLD
-from quorum.agreement.lesion_scores.scoring import LesionScorer
-from quorum.agreement.measures import COMMON_MEASURES
+from quorum.agreement.measures import COMMON_MEASURES, DICE, EmptyMasks, Measure
+from quorum.agreement.rules import ScoringRules
+from quorum.agreement.scoring import ALL_SCORES, CaseScores, Measurer, score_case
 from quorum.agreement.settings import MeasuringConfig
 from quorum.agreement.structure import StructureMasks
-from quorum.agreement.votes import Votes
 from quorum.core.arrays import BoolArray
 from quorum.core.tables import Row
 from quorum.images.lesions import match_readers, number_masks
@@ -34,32 +33,54 @@ def measure_structure(
     If the masks are unions of instances, their connected components don't count as lesions, and
     there are no votes for the fifth-reader test.
     """
-    readers, models = (
-        {name: grid_mask.mask for name, grid_mask in masks.items()}
-        for masks in (structure.readers, structure.models)
+    rules = ScoringRules(min_lesion=config.min_lesion)
+    measure = partial(_measure, tolerance_mm=config.tolerance_mm)
+    scored = score_case(
+        structure, rules, {"readers": measure, "repeats": measure, "others": only_dice}
     )
-    votes = Votes.count(
-        readers, models, structure.spacing_mm, config.min_lesion, structure.coverage
-    )
-    lesion_counts = {} if has_instances else _count_lesions(structure, config.min_lesion)
     rows = {
-        "pairs": _pair_rows(structure, config),
-        "repeats": _repeat_rows(structure, config),
-        "masks": _mask_rows(votes, lesion_counts),
+        "pairs": pair_rows(scored),
+        "repeats": _repeat_rows(scored),
+        "masks": _mask_rows(scored, has_lesions=not has_instances),
         "cases": [_case_row(structure, config)],
     }
+    if structure.models:
+        in_full = score_case(structure, rules, ALL_SCORES)
+        rows["scores"] = [
+            row | {"name": name} for name in structure.models for row in in_full.rows(name)
+        ]
     if has_instances:
         return rows
-    lesions = _Lesions(structure, config.min_lesion)
-    sides = _side_rows(structure, lesions)
-    return rows | {"votes": [votes.as_row()], "lesions": lesions.rows(), "sides": sides}
+    lesions = _Lesions(structure, rules.min_lesion)
+    sides = _side_rows(scored, lesions)
+    return rows | {"votes": [scored.votes().as_row()], "lesions": lesions.rows(), "sides": sides}
 
 
-def _pair_rows(structure: StructureMasks, config: MeasuringConfig) -> list[Row]:
+def pair_rows(scored: CaseScores) -> list[Row]:
+    """Return a row for each two readers, and then for each model and reader."""
     return [
-        {"reader_a": a, "reader_b": b, "is_model": a in structure.models, **_mean(pairs, config)}
-        for (a, b), pairs in structure.pairs.items()
+        {
+            "reader_a": each.subject,
+            "reader_b": each.reader,
+            "is_model": each.is_model,
+            **each.values,
+        }
+        for each in sorted(scored.against("readers"), key=lambda score: score.is_model)
     ]
+
+
+def measure_pair(
+    pair: MaskPair, empty: EmptyMasks, measures: Iterable[Measure]
+) -> dict[str, float]:
+    """Return some measures of two masks of which neither is the reference, and their volumes."""
+    values = {measure.name: measure.between_readers(pair, empty) for measure in measures}
+    return values | {
+        "volume_a_mm3": pair.subject.volume_mm3,
+        "volume_b_mm3": pair.reference.volume_mm3,
+    }
+
+
+only_dice: Measurer = partial(measure_pair, measures=[DICE])
 
 
 class _Lesions:
@@ -100,70 +121,39 @@ class _Lesions:
         return rows
 
 
-def _mean(pairs: Sequence[MaskPair], config: MeasuringConfig) -> Row:
-    """Return the mean measures of all pairs of readings."""
-    rows = [_measure(pair, config) for pair in pairs]
-    return rows[0] if len(rows) == 1 else dict(pd.DataFrame(rows).mean())
-
-
-def _measure(pair: MaskPair, config: MeasuringConfig) -> Row:
-    return {
-        **{name: measure.between_readers(pair) for name, measure in COMMON_MEASURES.items()},
-        "surface_dice": surface_dice(pair, config.tolerance_mm),
-        "added_path_length_mm": added_path_length_mm(pair, config.tolerance_mm),
-        "added_path_length_back_mm": added_path_length_mm(pair.swapped, config.tolerance_mm),
-        "volume_a_mm3": pair.subject.volume_mm3,
-        "volume_b_mm3": pair.reference.volume_mm3,
+def _measure(pair: MaskPair, empty: EmptyMasks, tolerance_mm: float) -> dict[str, float]:
+    return measure_pair(pair, empty, COMMON_MEASURES.values()) | {
+        "surface_dice": surface_dice(pair, tolerance_mm),
+        "added_path_length_mm": added_path_length_mm(pair, tolerance_mm),
+        "added_path_length_back_mm": added_path_length_mm(pair.swapped, tolerance_mm),
     }
 
 
-def _repeat_rows(structure: StructureMasks, config: MeasuringConfig) -> list[Row]:
+def _repeat_rows(scored: CaseScores) -> list[Row]:
+    readings = scored.masks.readings
     return [
-        {
-            "reader": name,
-            "num_readings": len(masks),
-            **_mean([MaskPair(*pair) for pair in combinations(masks, 2)], config),
-        }
-        for name, masks in structure.readings.items()
-        if len(masks) > 1
+        {"reader": each.reader, "num_readings": len(readings[each.reader]), **each.values}
+        for each in scored.against("repeats")
     ]
 
 
-def _count_lesions(structure: StructureMasks, min_lesion: MinLesionSize) -> dict[str, Row]:
-    """Return each model's counts against all readers, and each reader's against the others."""
-    masks = {name: Mask.of(first.mask) for name, (first, *_) in structure.readings.items()}
-    readers = {name: masks[name] for name in structure.readers}
-    box = list(zip(structure.start, structure.start + structure.votes.shape, strict=True))
-    scorer = LesionScorer(readers, structure.geometry.part(box), structure.coverage, min_lesion)
-    rows: dict[str, Row] = {}
-    for name, mask in masks.items():
-        if readers.keys() - {name}:
-            _, counts = scorer.score(mask, left_out=name)
-            rows[name] = {
-                "num_lesions_found": counts.num_found,
-                "num_lesions_missed": counts.num_lesions - counts.num_found,
-                "num_lesions_extra": counts.num_false_positives,
-            }
-    return rows
-
-
-def _mask_rows(votes: Votes, lesion_counts: Mapping[str, Row]) -> list[Row]:
-    """Return a row per reader and model."""
-    num_readers = len(votes.readers)
-    mean_size = votes.sizes[:num_readers].mean()
-    has_majority = num_readers > 1 and votes.sizes.any()
-    dice = votes.against_others()[0] if has_majority else None
+def _mask_rows(scored: CaseScores, *, has_lesions: bool) -> list[Row]:
+    """Return a row per reader and model. A reader is compared with the other readers."""
+    masks = scored.masks
+    mean_size = np.mean([reader.num_voxels for reader in masks.readers.values()])
+    whole = {**masks.whole_readers, **masks.whole_models}
     rows = []
-    for index, name in enumerate(votes.readers + votes.models):
-        is_model = index >= num_readers
-        size = votes.sizes[index]
-        row: Row = {"reader": name, "is_model": is_model, "volume_mm3": size * votes.voxel_mm3}
-        row |= lesion_counts.get(name, {})
-        if is_model or num_readers > 1:
-            row["volume_bias"] = size / mean_size - 1 if mean_size else np.nan
-        # What only a model segmented doesn't change the readers' results.
-        if dice is not None and (mean_size or (is_model and size)):
-            row["dice_others"] = dice[index].mean() if is_model else dice[index, index]
+    for name, mask in (masks.readers | masks.models).items():
+        row: Row = {"reader": name, "is_model": name in masks.models, "volume_mm3": mask.volume_mm3}
+        row["dice_others"] = scored.mean_dice("others", [name])
+        has_reference = masks.readers.keys() - {name}
+        if has_reference and mean_size:
+            row["volume_bias"] = mask.num_voxels / mean_size - 1
+        if has_reference and has_lesions:
+            _, counts = scored.lesion_scorer().score(whole[name], left_out=name)
+            row["num_lesions_found"] = counts.num_found
+            row["num_lesions_missed"] = counts.num_lesions - counts.num_found
+            row["num_lesions_extra"] = counts.num_false_positives
         rows.append(row)
     return rows
 
@@ -179,29 +169,29 @@ def _case_row(structure: StructureMasks, config: MeasuringConfig) -> Row:
         "num_readers": num_readers,
         "is_2d": structure.is_2d,
         "conformity_index": intersections / unions if unions else np.nan,
-        "volume_any_mm3": len(votes) * voxel_mm3,
-        "volume_majority_mm3": structure.majority(config.ties).sum() * voxel_mm3,
+        **structure.volumes(config.ties),
         "volume_staple_mm3": (structure.staple >= STAPLE_THRESHOLD).sum() * voxel_mm3,
-        "volume_all_mm3": (votes == num_readers).sum() * voxel_mm3,
     }
 
 
-def _side_rows(structure: StructureMasks, lesions: _Lesions) -> list[Row]:
+def _side_rows(scored: CaseScores, lesions: _Lesions) -> list[Row]:
     """Return the mean distance between readers' surfaces on each side of their lesions.
 
     A surface voxel belongs to the side towards which it is farthest from its lesion's centre.
     Only lesions that both readers of a pair marked count.
     """
+    structure = scored.masks
     is_anatomical = structure.has_spacing and not structure.is_2d
     direction = structure.geometry.direction if is_anatomical else np.eye(3)
     names = _PATIENT_SIDES if is_anatomical else _IMAGE_SIDES
     sums_mm = np.zeros(len(names))
     counts = np.zeros(len(names))
     numbers = number_masks([lesion.union for lesion in lesions.matched], structure.votes.shape)
-    for (a, b), (pair, *_) in structure.pairs.items():
-        if a in structure.models or not pair.has_surfaces:
+    for score in scored.against("readers"):
+        pair = score.pairs[0]
+        if score.is_model or not pair.has_surfaces:
             continue
-        is_shared = lesions.is_marked_by[a] & lesions.is_marked_by[b]
+        is_shared = lesions.is_marked_by[score.subject] & lesions.is_marked_by[score.reader]
         masks = (pair.subject, pair.reference)
         for mask, distances_mm in zip(masks, pair.distances_mm, strict=True):
             lesion = numbers[mask.surface] - 1

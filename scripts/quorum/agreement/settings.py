@@ -9,6 +9,7 @@ from quorum.folders.settings import FolderSettings
 from quorum.images.settings import MIN_LESION_MM, MinLesionSize
 
 Ties: TypeAlias = Literal["inside", "outside"]
+BOTH_TIES: tuple[Ties, ...] = ("inside", "outside")
 ReaderNames: TypeAlias = Literal["kept", "letters"]
 EndpointName: TypeAlias = Literal[
     "others", "readers", "volume", "missed", "invented", "hd95", "hausdorff"
@@ -22,7 +23,7 @@ class MeasuringConfig(Settings):
     """Where the written majority puts a voxel that exactly half of the readers drew.
 
     The majority of two readers is their union with `inside`, and their intersection with `outside`.
-    The fifth-reader test always takes the mean of both rules.
+    Scores against the other readers always take the mean of both rules.
     """
     tolerance_mm: NonNegativeFloat = 1.0
     """Tolerance of the surface Dice and the added path length [mm; pixels without a spacing]."""

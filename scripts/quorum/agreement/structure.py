@@ -1,16 +1,23 @@
 """All masks of one structure in one case, and their consensus."""
 
 import functools
-from collections.abc import Mapping, Sequence
-from itertools import chain, combinations, product
+from collections.abc import Iterable, Mapping, Sequence
+from itertools import chain
 
 import numpy as np
 
-from quorum.agreement.consensus import majority_of_votes
+from quorum.agreement.consensus import (
+    STAPLE_THRESHOLD,
+    majority_of_votes,
+    min_votes,
+    missing_reader_error,
+    single_reader,
+)
 from quorum.agreement.settings import Ties
 from quorum.agreement.staple import PADDING_VOX, estimate_staple
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.images.geometry import Geometry, tight_box
+from quorum.images.legend import Legend
 from quorum.images.mask import Mask
 from quorum.metrics.masks import GridMask, MaskPair
 
@@ -18,55 +25,79 @@ from quorum.metrics.masks import GridMask, MaskPair
 class StructureMasks:
     """The masks of readers and models, cropped to their common box. All arrays are (z, y, x).
 
+    Nothing is known beyond the image or its coverage, so a mask has no surface where these end.
+
     Args:
-        readers: By name, the mask of each reader who annotated the structure; at least one.
+        readings: By name, the mask of each reading of the structure; at least one.
         models: By name, each model's mask.
         geometry: The grid of all masks. One with a single slice is 2D.
+        legend: It numbers the readings, and knows the repeated ones. Without it, they are those of
+            different readers, in order.
+        aliases: What each reader is called instead, if they don't keep their names.
         has_spacing: False if that grid is in pixels.
         coverage: The voxels that count, if some are to be ignored.
-        repeats: By a reader's name, the masks of that reader's later readings.
+        stored: References that don't follow from the readings: a phantom's `latent` shape, and the
+            `staple` of a nodule, which may extend beyond its cube.
 
     Attributes:
-        readers: The readers' cropped masks.
-        models: Those of the models.
-        readings: By name, all masks of each reader or model, from the first on.
-        coverage: The box's voxels that count; None for all.
+        readings: By a reader's name, all of that reader's cropped masks.
+        readers: The first of each. Later readings aren't further opinions.
+        whole_readers: The same before they were cropped; likewise for the models and the coverage.
+        numbers: Their numbers in the legend, from 1.
+        models: The models' cropped masks.
+        coverage: The box's voxels that count.
         start: The index of the box's first voxel on the grid.
         votes: How many readers drew each voxel of the box.
     """
 
     def __init__(
         self,
-        readers: Mapping[str, Mask],
+        readings: Mapping[str, Mask],
         models: Mapping[str, Mask],
         geometry: Geometry,
         *,
+        legend: Legend | None = None,
+        aliases: Mapping[str, str] | None = None,
         has_spacing: bool = True,
         coverage: BoolArray | None = None,
-        repeats: Mapping[str, Sequence[Mask]] | None = None,
+        stored: Mapping[str, Mask] | None = None,
     ) -> None:
-        repeats = repeats or {}
+        stored = stored or {}
         self.geometry = geometry
         self.has_spacing = has_spacing
         self.is_2d = geometry.shape[0] == 1
-        union = Mask.merge(
-            geometry.shape, chain(readers.values(), models.values(), *repeats.values())
-        )
-        box = tuple(
+        self.whole_models = models
+        self.whole_coverage = coverage
+        all_masks = chain(readings.values(), models.values(), stored.values())
+        union = Mask.merge(geometry.shape, all_masks)
+        self._box = box = tuple(
             slice(max(side.start - PADDING_VOX, 0), min(side.stop + PADDING_VOX, length))
             for side, length in zip(union.box, geometry.shape, strict=True)
         )
         self.start = np.array([side.start for side in box])
-        self.coverage = None if coverage is None else coverage[box]
-        self.readers = {name: self.on_grid(mask.within(box)) for name, mask in readers.items()}
-        self.models = {name: self.on_grid(mask.within(box)) for name, mask in models.items()}
-        self.readings = {
-            name: [first, *(self.on_grid(mask.within(box)) for mask in repeats.get(name, ()))]
-            for name, first in (self.readers | self.models).items()
-        }
         self.votes = np.zeros([side.stop - side.start for side in box], np.int16)
-        for reader in self.readers.values():
-            self.votes += reader.mask
+        self.coverage = np.ones(self.votes.shape, bool) if coverage is None else coverage[box]
+        # Equal masks share their surfaces, and equal pairs their distances.
+        self._distinct: list[GridMask] = []
+        self.pair = functools.cache(MaskPair)
+        self.models = {name: self._on_grid(mask.within(box)) for name, mask in models.items()}
+        self.stored = {name: self._on_grid(mask.within(box)) for name, mask in stored.items()}
+
+        legend = legend or Legend(readers=tuple(readings))
+        self.readings: dict[str, list[GridMask]] = {}
+        self.whole_readers: dict[str, Mask] = {}
+        self.numbers: dict[str, int] = {}
+        self._by_number: dict[int, GridMask] = {}
+        for name, mask in readings.items():
+            reader = aliases[legend.reader_of(name)] if aliases else legend.reader_of(name)
+            number = legend.reader_number(name)
+            self._by_number[number] = self._on_grid(mask.within(box))
+            self.readings.setdefault(reader, []).append(self._by_number[number])
+            self.whole_readers.setdefault(reader, mask)
+            self.numbers.setdefault(reader, number)
+        self.readers = {reader: first for reader, (first, *_) in self.readings.items()}
+        for first in self.readers.values():
+            self.votes += first.mask
 
     @property
     def spacing_mm(self) -> FloatArray:
@@ -74,13 +105,59 @@ class StructureMasks:
         z_mm, y_mm, x_mm = self.geometry.spacing_mm
         return np.array([1.0 if self.is_2d else z_mm, y_mm, x_mm])
 
-    def on_grid(self, mask: BoolArray) -> GridMask:
-        """Return a mask of the box, ready to be measured."""
-        return GridMask(mask, self.spacing_mm, coverage=self.coverage, is_2d=self.is_2d)
+    @property
+    def is_absent(self) -> bool:
+        """Whether no reader marked the structure."""
+        return not any(reading.num_voxels for reading in self._by_number.values())
+
+    def uncropped(self, mask: GridMask) -> Mask:
+        """Return a mask of the box on the whole grid."""
+        return Mask(self.geometry.shape, self._box, mask.mask).tightened()
+
+    def consensus(self, rule: str | float) -> GridMask:
+        """Return the `consensus_mask` of all readings, which is also what a network learns from.
+
+        Raises:
+            InputError: If the rule is unknown, or names a reader who isn't one of several.
+        """
+        readings = list(self._by_number.values())
+        if rule == "staple" and rule in self.stored:
+            return self.stored["staple"]
+        if len(readings) == 1:
+            return readings[0]
+        if rule == "staple":
+            return self._on_grid(self._staple_of(readings) >= STAPLE_THRESHOLD)
+        if number := single_reader(rule):
+            if number not in self._by_number:
+                raise missing_reader_error(number - 1, len(readings))
+            return self._by_number[number]
+        votes = np.sum([reading.mask for reading in readings], axis=0, dtype=np.int16)
+        return self._on_grid(votes >= min_votes(len(readings), rule))
+
+    def others(self, ties: Sequence[Ties]) -> dict[str, list[GridMask]]:
+        """Return the majority without each reader, by each rule for ties; none for one reader."""
+        num_others = len(self.readers) - 1
+        return {
+            reader: [
+                self._on_grid(majority_of_votes(self.votes - left_out.mask, num_others, rule))
+                for rule in ties
+            ]
+            for reader, left_out in self.readers.items()
+            if num_others
+        }
 
     def majority(self, ties: Ties) -> BoolArray:
         """Return the mask of the readers' majority."""
         return majority_of_votes(self.votes, len(self.readers), ties)
+
+    def volumes(self, ties: Ties) -> dict[str, float]:
+        """Return the volume that any reader segmented, that most did, and that all did."""
+        voxel_mm3 = self.spacing_mm.prod()
+        return {
+            "volume_any_mm3": np.count_nonzero(self.votes) * voxel_mm3,
+            "volume_majority_mm3": np.count_nonzero(self.majority(ties)) * voxel_mm3,
+            "volume_all_mm3": np.count_nonzero(self.votes == len(self.readers)) * voxel_mm3,
+        }
 
     @property
     def soft(self) -> FloatArray:
@@ -90,25 +167,24 @@ class StructureMasks:
     @functools.cached_property
     def staple(self) -> FloatArray:
         """STAPLE's probability. Its box is the readers' own, so that models don't change it."""
-        is_counted = np.zeros(self.votes.shape, bool)
-        is_counted[tight_box(self.votes, margin=PADDING_VOX)] = True
-        if self.coverage is not None:
-            is_counted &= self.coverage
-        probability = np.zeros(self.votes.shape, np.float32)
-        if self.votes.any():
-            masks = [reader.mask[is_counted] for reader in self.readers.values()]
-            probability[is_counted] = estimate_staple(masks)
-        probability[self.votes == 0] = 0
+        return self._staple_of(self.readers.values())
+
+    def _staple_of(self, readings: Iterable[GridMask]) -> FloatArray:
+        masks = [reading.mask for reading in readings]
+        union = np.logical_or.reduce(masks)
+        is_counted = np.zeros(union.shape, bool)
+        is_counted[tight_box(union, margin=PADDING_VOX)] = True
+        is_counted &= self.coverage
+        probability = np.zeros(union.shape, np.float32)
+        if union.any():
+            probability[is_counted] = estimate_staple([mask[is_counted] for mask in masks])
+        probability[~union] = 0
         return probability
 
-    @functools.cached_property
-    def pairs(self) -> dict[tuple[str, str], list[MaskPair]]:
-        """By their names, each two readers, and each model with each reader.
-
-        There is a pair for every combination of their readings. That of the first ones is first.
-        """
-        names = [*combinations(self.readers, 2), *product(self.models, self.readers)]
-        return {
-            (a, b): [MaskPair(*masks) for masks in product(self.readings[a], self.readings[b])]
-            for a, b in names
-        }
+    def _on_grid(self, mask: BoolArray) -> GridMask:
+        new = GridMask(mask, self.spacing_mm, coverage=self.coverage, is_2d=self.is_2d)
+        for known in self._distinct:
+            if known.num_voxels == new.num_voxels and np.array_equal(known.mask, new.mask):
+                return known
+        self._distinct.append(new)
+        return new

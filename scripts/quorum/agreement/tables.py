@@ -1,7 +1,4 @@
-"""The tables of a comparison: those of its cases, and their summaries with intervals.
-
-Means are taken within a case first, so that every case counts once, however many readers it has.
-"""
+"""The tables of a comparison: those of its cases, and their summaries with intervals."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -10,7 +7,7 @@ from typing import NamedTuple
 
 import pandas as pd
 
-from quorum.agreement.fifth_reader.endpoints import CaseVotes, Criteria, readers_only
+from quorum.agreement.fifth_reader.endpoints import Criteria, read_cases, readers_only
 from quorum.agreement.fifth_reader.judging import judge
 from quorum.agreement.fifth_reader.power import estimate_power
 from quorum.agreement.fifth_reader.safeguards import false_positive_structures, for_structure
@@ -19,21 +16,25 @@ from quorum.agreement.objects import OBJECT_COUNTS, estimate_agreement
 from quorum.agreement.ratings import compare_ratings, icc_statistics
 from quorum.agreement.settings import ComparisonConfig
 from quorum.agreement.subgroups import list_subgroups
-from quorum.agreement.votes import Votes
+from quorum.agreement.summarizing import (
+    BOOTSTRAP,
+    estimate_mean,
+    estimate_means,
+    separate_absent_structures,
+    summarize_cases,
+)
 from quorum.core.errors import InputError, check_name
 from quorum.core.logs import LOG
 from quorum.core.tables import Row, make_table, write_table
 from quorum.folders.names import natural_order
 from quorum.images.legend import ObjectKind
 from quorum.metrics import reliability
-from quorum.metrics.bootstrap import Bootstrap, CohortEstimate, Estimate
-from quorum.pages.formatting import python_rows
+from quorum.metrics.bootstrap import Estimate
 
-_MASK_TABLES = ("pairs", "repeats", "votes", "masks", "lesions", "sides")
+_MASK_TABLES = ("pairs", "repeats", "scores", "votes", "masks", "lesions", "sides")
 CASE_TABLES = (*_MASK_TABLES, "object_pairs", "cases", "skipped")
 """The tables whose rows come from single cases."""
 
-BOOTSTRAP = Bootstrap(is_studentised=True)
 
 COVARIATE_PREFIX = "covariate_"
 """In the table `cases`, it precedes the names of what else is known of a case."""
@@ -42,6 +43,7 @@ _SUMMARY_TABLES = (
     "objects",
     "structures",
     "readers",
+    "summary",
     "subgroups",
     "fifth_reader",
     "sensitivity",
@@ -78,6 +80,7 @@ class Comparison:
         objects: Their F1, mean IoU and panoptic quality, with intervals over patients.
         skipped: What couldn't be compared, and why.
         readers: Means per structure and reader or model, with intervals over patients.
+        summary: Each model's means against the majority and beside a reader, as in a study.
         structures: Means per structure, and the ICC of volumes, likewise.
         subgroups: The readers' Dice in each subgroup of the cases.
         fifth_reader: Each model's test and its verdict.
@@ -98,6 +101,7 @@ class Comparison:
     objects: pd.DataFrame
     skipped: pd.DataFrame
     readers: pd.DataFrame
+    summary: pd.DataFrame
     structures: pd.DataFrame
     subgroups: pd.DataFrame
     fifth_reader: pd.DataFrame
@@ -178,26 +182,22 @@ def summarize(
         is_lesion = "all" in named or structure.key["structure"] in named
         rows["structures"].append(structure.summary() | {"is_lesion": is_lesion})
         rows["readers"] += map(structure.reader_summary, structure.names())
+        rows["summary"] += structure.model_summaries()
         rows["subgroups"] += structure.subgroup_summaries(subgroups)
         for table, row in structure.fifth_reader_test(objections, config, subgroups):
             rows[table].append(row | structure.key)
     if ratings is not None:
         patients = cases["patient_id"].to_dict()
         rows["ratings"] = compare_ratings(ratings, patients, BOOTSTRAP, config.scale, subgroups)
-    # The votes only serve the test.
-    shown = {name: table for name, table in tables.items() if name != "votes"}
+    # These only serve the summary and the test.
+    shown = {name: table for name, table in tables.items() if name not in ("scores", "votes")}
     return Comparison(**shown, **as_tables(rows), object_kind=lesions.object_kind)
 
 
-def mean_over_cases(rows: pd.DataFrame, column: str) -> CohortEstimate:
-    """Return the mean of the cases' means, with its interval over patients."""
-    return _means_over_cases(rows, [column])[column]
-
-
 def mean_columns(rows: pd.DataFrame, columns: Iterable[str]) -> Row:
-    """Return each column's `mean_over_cases`, as `<column>`, `<column>_low` and `_high`."""
+    """Return each column's `estimate_mean`, as `<column>`, `<column>_low` and `_high`."""
     means: Row = {}
-    for column, mean in _means_over_cases(rows, list(columns)).items():
+    for column, mean in estimate_means(rows, columns).items():
         means |= _columns(column, mean)
     return means
 
@@ -220,13 +220,17 @@ class _StructureTables:
         def rows_of(name: str) -> pd.DataFrame:
             return tables[name][tables[name]["structure"] == structure]
 
-        self.pairs = both_ways(rows_of("pairs"))
+        # As in a study, a case in which no reader marked it only counts for the specificity.
+        pairs = both_ways(rows_of("pairs"))
+        present = pairs.loc[pairs["volume_b_mm3"] > 0, "case"]
+        self.pairs = pairs[pairs["case"].isin(present)]
+        masks = rows_of("masks")
+        self.masks = masks.assign(
+            dice_others=masks["dice_others"].where(masks["case"].isin(present))
+        )
+        self.scores = rows_of("scores")
         self.repeats = rows_of("repeats")
-        self.votes = [
-            CaseVotes(row["case"], row["patient_id"], structure, Votes.from_row(row))
-            for row in python_rows(rows_of("votes"))
-        ]
-        self.masks = rows_of("masks")
+        self.votes = read_cases(rows_of("votes"), "case")
         self.lesions = rows_of("lesions")
         self.cases = rows_of("cases")
         kinds = self.cases.drop_duplicates("is_2d")
@@ -258,7 +262,7 @@ class _StructureTables:
             **_pair_means(_of_readers(self.pairs)),
             **mean_columns(self.cases, ["conformity_index"]),
             **mean_columns(masks, ["dice_others"]),
-            **_columns("dice_within", mean_over_cases(self.repeats, "dice")),
+            **_columns("dice_within", estimate_mean(self.repeats, "dice")),
         }
         for statistic in icc_statistics(volumes.to_numpy(float)):
             row |= _columns(f"volume_{statistic.name}", statistic.estimate(patients, BOOTSTRAP))
@@ -282,15 +286,21 @@ class _StructureTables:
             "num_empty_masks": (masks["volume_mm3"] == 0).sum(),
             **masks[_LESION_COUNTS].sum(min_count=1),
             **_pair_means(self.pairs[self.pairs["reader_a"] == name]),
-            **_columns("dice_within", mean_over_cases(repeats, "dice")),
+            **_columns("dice_within", estimate_mean(repeats, "dice")),
             **mean_columns(masks, ["dice_others", "volume_mm3", "volume_bias"]),
         }
+
+    def model_summaries(self) -> Iterator[Row]:
+        """Yield its rows of the table `summary`."""
+        for name, scores in self.scores.groupby("name", sort=False):
+            for row in summarize_cases(separate_absent_structures(scores)):
+                yield {**self.key, "name": name, **row}
 
     def subgroup_summaries(self, subgroups: Mapping[str, list[str]]) -> Iterator[Row]:
         """Yield its rows of the table `subgroups`."""
         pairs = _of_readers(self.pairs)
         for label, cases in subgroups.items():
-            dice = mean_over_cases(pairs[pairs["case"].isin(cases)], "dice")
+            dice = estimate_mean(pairs[pairs["case"].isin(cases)], "dice")
             if dice.num_samples:
                 counts = {"num_cases": dice.num_samples, "num_patients": dice.num_patients}
                 yield {**self.key, "subgroup": label, **_columns("dice", dice), **counts}
@@ -345,18 +355,12 @@ def _object_summaries(
             yield {"structure": structure, **row, **counts}
 
 
-def _means_over_cases(rows: pd.DataFrame, columns: list[str]) -> dict[str, CohortEstimate]:
-    cases = rows.groupby(_CASE)[columns].mean()
-    patients = cases.index.get_level_values("patient_id")
-    return {column: BOOTSTRAP.mean(cases[column], patients) for column in columns}
-
-
 def _pair_means(pairs: pd.DataFrame) -> Row:
-    """Return the means of `PAIR_MEASURES`, and the number of cases with an undefined distance."""
-    lacks_distance = pairs["dice"].notna() & pairs["hd95_mm"].isna()
+    """Return the means of `PAIR_MEASURES`, and the number of cases with a penalty as a distance."""
+    is_penalized = (pairs["volume_a_mm3"] == 0) != (pairs["volume_b_mm3"] == 0)
     return {
         **mean_columns(pairs, PAIR_MEASURES),
-        "num_cases_without_distance": pairs.loc[lacks_distance, "case"].nunique(),
+        "num_penalized": pairs.loc[is_penalized, "case"].nunique(),
     }
 
 

@@ -14,7 +14,7 @@ import numpy as np
 
 from quorum.agreement.boundaries import hausdorff_distances
 from quorum.agreement.consensus import majorities_of_others
-from quorum.agreement.settings import Ties
+from quorum.agreement.settings import BOTH_TIES, Ties
 from quorum.agreement.staple import find_patterns
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.tables import Row
@@ -23,8 +23,6 @@ from quorum.images.mask import Mask
 from quorum.images.settings import MIN_LESION, MinLesionSize
 from quorum.metrics.overlap import dice_of_counts
 from quorum.pages.formatting import Record
-
-BOTH_TIES: tuple[Ties, ...] = ("inside", "outside")
 
 
 @dataclass(frozen=True)

@@ -17,7 +17,12 @@ from quorum.inference.classes import parse_thresholds
 from quorum.inference.description import describe_scales
 from quorum.inference.external_test.page import ExternalTestPage
 from quorum.inference.scale import Scale
-from quorum.results.new_images.external_test import describe_for, load_models, prepare_test
+from quorum.results.new_images.external_test import (
+    choose_plan,
+    describe_for,
+    load_models,
+    prepare_test,
+)
 
 
 @command
@@ -30,6 +35,8 @@ def evaluate(
     images: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
     masks: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
     description: Path | None = None,
+    analysis_plan: Path | None = None,
+    consensus: str | None = None,
     keep_all: bool = False,
     scale: Scale = "auto",
     threshold: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
@@ -42,6 +49,7 @@ def evaluate(
     study's, over all cases and by site. A classifier also gets its sensitivity and specificity at
     several thresholds. If the command is interrupted, run it again: it resumes.
 
+    If the masks are from several readers, a segmenter also gets the fifth-reader test's verdict.
     A model of instances gets the panoptic quality and F1, and one of boxes AP50, AP and FROC.
 
     A model of cubes segments, but doesn't detect. It is given the centre of each lesion in the
@@ -57,6 +65,10 @@ def evaluate(
             for more patterns.
         masks: A pattern of the masks' paths, such as `masks/{case}.png`; repeatable.
         description: A YAML file whose settings override those in the folder's quorum.yaml.
+        analysis_plan: The rules of scoring and of the verdict. By default, it is the plan of the
+            model's study or, for an exported file, config/analysis_plan.yaml.
+        consensus: How the readers' masks are combined, if not as in the model's study: `majority`,
+            `staple`, a share such as `0.75`, or `reader1` and so on.
         keep_all: Skip post-processing, as in quorum predict.
         scale: Whether to `resize` 2D images without a pixel size, or to `keep` their scale, as in
             quorum predict.
@@ -73,13 +85,17 @@ def evaluate(
     threads = resolve_threads(threads)
     user_threshold = parse_thresholds(threshold)
     loaded = load_models(models, threads, keep_all=keep_all, scale=scale)
+    plan = choose_plan(loaded, analysis_plan)
+    rules = plan.rules(consensus or loaded.predictor.cards[0].consensus)
     settings = settings_from_flags(description, images, masks)
     described = describe_for(loaded, folder, settings, threads)
     say(*summarize(described))
-    test = prepare_test(loaded, described, threads, user_threshold)
+    test = prepare_test(loaded, described, rules, threads, user_threshold)
     say(*(f"note: {note}" for note in test.notes))
     say(*describe_scales(test.predictor.models))
-    page = ExternalTestPage(test.predictor, described, test.warnings, test.notes, max(max_cases, 0))
+    page = ExternalTestPage(
+        test.predictor, described, plan, test.warnings, test.notes, max(max_cases, 0)
+    )
     excluded = test.batch.predict(page, out_folder)
     for line in [*test.warnings, *count_reasons(excluded)]:
         LOG.warning("warning: %s", line)

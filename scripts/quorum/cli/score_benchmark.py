@@ -83,7 +83,9 @@ def score_benchmark(
     def mask_of(index: int) -> BoolArray:
         return _read_entry(_mask_file(masks, samples, index), samples.geometry(index))
 
-    scores, votes = score_masks(masks.resolve().name, samples, indices, mask_of)
+    scores, votes = score_masks(
+        masks.resolve().name, samples, indices, mask_of, frozen.plan.rules()
+    )
     entry = Entry(frozen.name, scores, votes, num_seen_test_patients, num_absent)
     entry.write(out_folder, frozen.plan)
 

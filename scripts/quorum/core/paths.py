@@ -25,6 +25,11 @@ STUDIES = Path("results", "studies")
 """In the working directory: by default, each study has its results in a folder of this one."""
 
 
+def find_config_file(path: str) -> Path:
+    """Return a relative path as it is if that file exists, or else the path in Quorum's folder."""
+    return Path(path) if Path(path).is_file() else PROJECT / path
+
+
 def find_own_files(pattern: str) -> list[Path]:
     """Return Quorum's own files that match a pattern, which is relative to the repository's root.
 

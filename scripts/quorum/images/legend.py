@@ -138,6 +138,16 @@ class Legend:
         """Return the name of a reader, counted from 0; `reader 1` and so on without one."""
         return self.readers[index] if index < len(self.readers) else f"reader {index + 1}"
 
+    def reader_number(self, name: str) -> int:
+        """Return the number of a `reader_name`, counted from 1."""
+        if name in self.readers:
+            return self.readers.index(name) + 1
+        return int(name.removeprefix("reader "))
+
+    def reader_of(self, name: str) -> str:
+        """Return whose reading a `reader_name` is."""
+        return self.repeats[name][0] if name in self.repeats else name
+
     def first_readings(self, indices: Iterable[int]) -> list[int]:
         """Return those of some readings, counted from 0, that are the first of their reader.
 
@@ -145,9 +155,7 @@ class Legend:
         """
         first_by_reader: dict[str, int] = {}
         for index in indices:
-            name = self.reader_name(index)
-            reader = self.repeats[name][0] if name in self.repeats else name
-            first_by_reader.setdefault(reader, index)
+            first_by_reader.setdefault(self.reader_of(self.reader_name(index)), index)
         return list(first_by_reader.values())
 
 

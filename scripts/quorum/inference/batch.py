@@ -45,6 +45,9 @@ PredictCase: TypeAlias = Callable[[Path], CasePredictions]
 ReadCase: TypeAlias = Callable[[Case, Path], PredictCase]
 """Reads a case, given the folder that its series are relative to. Both may raise `Dropped`."""
 
+FAILED = "failed"
+TOO_LARGE = "too large"
+
 # A larger scan isn't read while another is predicted, since that would raise the peak of memory.
 _MAX_BYTES_READ_AHEAD = 50 << 20
 _FILES = "files"
@@ -252,11 +255,11 @@ def _reason_for(error: Exception) -> DropReason | None:
     """Return why an image is excluded; None for an error that isn't the image's fault."""
     if is_out_of_memory(error):
         remedy = "split it into smaller images, or predict it with more memory"
-        return DropReason("too large", f"this machine's memory ran out; {remedy}")
+        return DropReason(TOO_LARGE, f"this machine's memory ran out; {remedy}")
     if isinstance(error, Dropped):
         return DropReason(error.reason, error.detail)
     if isinstance(error, InputError):
-        return DropReason("failed", error.what)
+        return DropReason(FAILED, error.what)
     return None
 
 
@@ -323,7 +326,8 @@ def _write_tables(results: Sequence[CaseResult], folder: Path) -> list[str]:
     rows: dict[str, list[Row]] = {}
     for result in results:
         for table, case_rows in result.rows.items():
-            rows.setdefault(table, []).extend(case_rows)
+            if table in FILE_BY_TABLE:
+                rows.setdefault(table, []).extend(case_rows)
     for table, table_rows in rows.items():
         write_table(table_rows, folder / FILE_BY_TABLE[table], table)
     names = [FILE_BY_TABLE[table] for table in rows]

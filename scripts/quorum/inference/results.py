@@ -21,6 +21,7 @@ FILE_BY_TABLE = {
     "predicted_ratings": "ratings.csv",
     "evaluated_classes": "class_scores.csv",
     "evaluated_structures": "structure_scores.csv",
+    "evaluated_scores": "scores.csv",
     "evaluated_lesions": "lesion_scores.csv",
     "evaluated_lesion_counts": "lesion_counts.csv",
 }

@@ -15,7 +15,7 @@ from quorum.config.experiment import Experiment, experiment_paths, replacing_fil
 from quorum.config.sweeps import SWEEP_SEPARATOR
 from quorum.config.training import MIN_FOLDS_WITH_VALIDATION, TrainingConfig
 from quorum.core.errors import InputError, check_name, errors_of, raise_together, reading
-from quorum.core.paths import CONFIG, PROJECT, find_own_files
+from quorum.core.paths import CONFIG, find_config_file, find_own_files
 from quorum.core.saved_listings import saved_for_jobs
 from quorum.core.yaml_files import Block, load_yaml, merge
 from quorum.data.datasets.folder import FolderSource
@@ -436,11 +436,6 @@ class Study:
             plan = AnalysisPlan.read(find_config_file(ANALYSIS_PLAN)).replace(network=network)
             if plan.network not in self.config.imported_models:
                 plan.require_possible_verdict(plan.network, len(self.config.seeds_of(plan.network)))
-
-
-def find_config_file(path: str) -> Path:
-    """Return a relative path as it is if that file exists, or else the path in Quorum's folder."""
-    return Path(path) if Path(path).is_file() else PROJECT / path
 
 
 def read_config_file(path: Path) -> Block:

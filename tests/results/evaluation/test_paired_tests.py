@@ -8,11 +8,12 @@ import pytest
 from scipy import stats
 from score_factory import ANALYSIS_PLAN, make_distributions, make_scores
 
+from quorum.agreement.summarizing import MeasureKey
 from quorum.metrics.bootstrap import Bootstrap
 from quorum.metrics.permutation import sign_flip_test
 from quorum.metrics.ranks import mean_kendall_tau
 from quorum.results.evaluation.analysis_plan import AnalysisPlan
-from quorum.results.evaluation.comparison import MeasureKey, sample_values
+from quorum.results.evaluation.comparison import sample_values
 from quorum.results.evaluation.paired_tests import COMPARED, compare_pairs, rank_rows
 from quorum.results.evaluation.summary import bland_altman_rows, is_quotable, spread_rows
 

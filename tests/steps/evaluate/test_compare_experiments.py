@@ -12,16 +12,12 @@ from score_factory import (
 )
 
 from quorum.agreement.measures import MEASURES
+from quorum.agreement.summarizing import separate_absent_structures
 from quorum.config.evaluation import BootstrapConfig
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.metrics.bootstrap import Bootstrap
-from quorum.results.evaluation.comparison import (
-    read_runs,
-    require_same_cohort,
-    sample_values,
-    separate_absent_structures,
-)
+from quorum.results.evaluation.comparison import read_runs, require_same_cohort
 from quorum.results.evaluation.summary import offset_rows, summary_rows
 from quorum.steps.evaluate.compare_experiments import compare_experiments
 
@@ -34,8 +30,7 @@ def by_measure(scores):
     """Return the summary of untruncated nodules by measure and reference."""
     scores = separate_absent_structures(scores)
     distributions = make_distributions(scores)
-    values = sample_values(scores, distributions)
-    summary = pd.DataFrame(summary_rows(scores, distributions, values, BOOTSTRAP, PLANNED))
+    summary = pd.DataFrame(summary_rows(scores, distributions, BOOTSTRAP, PLANNED))
     return summary[summary["subset"] == "whole"].set_index(["measure", "reference"])
 
 
@@ -125,19 +120,6 @@ def test_seeds_are_averaged_within_nodules_and_folds_pooled():
 
 
 @pytest.mark.slow
-def test_a_comparison_without_the_models_dice_is_dropped_for_the_reader_too():
-    scores = make_scores()
-    # "others4" is the consensus without reader 4; both the model and reader 4 are compared with it.
-    lost = (scores["sample_id"] == "nodule00") & (scores["reference"] == "others4")
-    scores.loc[lost & (scores["subject"] == "model"), "dice"] = np.nan
-    # If this Dice counted, the difference would exceed the 0.1 of `make_scores`.
-    scores.loc[lost & (scores["subject"] == "reader4"), "dice"] = 0.0
-    row = by_measure(scores).loc[("dice_difference", "others")]
-    assert row["value"] == pytest.approx(0.1)
-    assert row["num_samples"] == 4  # all: that nodule still has its three other comparisons
-
-
-@pytest.mark.slow
 def test_the_penalty_for_a_readers_empty_mask_counts_only_for_the_readers():
     scores = make_scores()
     lost = (scores["sample_id"] == "nodule01") & (scores["reference"] == "others2")
@@ -148,10 +130,6 @@ def test_the_penalty_for_a_readers_empty_mask_counts_only_for_the_readers():
     assert others.loc["hd95_mm_difference", "num_penalized"] == 1
     # One of 4 nodules x 4 left-out readers has 97.5 mm instead of the usual 1.5 mm.
     assert others.loc["hd95_mm_difference", "value"] == pytest.approx((1.5 - 97.5) / 16)
-    # If a distance is missing on one side because both masks are empty, both sides are left out.
-    scores.loc[lost & (scores["subject"] == "model"), "hd95_mm"] = np.nan
-    others = by_measure(scores).xs("others", level="reference")
-    assert others.loc["hd95_mm_difference", "value"] == 0
 
 
 def test_dice_is_summarized_for_each_offset_of_the_click():

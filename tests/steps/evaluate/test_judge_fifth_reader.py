@@ -14,6 +14,7 @@ from score_factory import ANALYSIS_PLAN, freeze, make_scores, write_runs
 
 import quorum
 from quorum.agreement.subgroups import level_label
+from quorum.agreement.summarizing import against
 from quorum.config.evaluation import BootstrapConfig
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
@@ -25,7 +26,7 @@ from quorum.results.evaluation.analysis_plan import (
     log_test_set_access,
     read_frozen_plan,
 )
-from quorum.results.evaluation.comparison import against_others
+from quorum.results.evaluation.comparison import counted_rows
 from quorum.results.evaluation.fifth_reader import StructureTest, Trial
 from quorum.results.evaluation.subgroups import group_rows, sample_groups, sample_results
 from quorum.results.prediction.prediction_files import EXTERNAL, PredictionsWriter
@@ -308,8 +309,9 @@ def test_other_lesions_than_nodules_are_tested_whether_they_have_three_readers_o
 
     scores = make_scores(nodules=4)
     scores = scores[(scores["reference"] != "others4") | (scores["sample_id"] == "nodule03")]
-    assert against_others(scores)["sample_id"].nunique() == 1
-    assert against_others(scores.assign(structure="metastasis"))["sample_id"].nunique() == 4
+    for changes, num_counted in (({}, 1), ({"structure": "cyst"}, 4), ({"diameter_mm": None}, 4)):
+        rows = against(counted_rows(scores.assign(**changes)), "others")
+        assert rows["sample_id"].nunique() == num_counted
 
 
 def test_results_list_failures_first_and_then_the_largest_deficit_in_dice():

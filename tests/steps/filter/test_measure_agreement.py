@@ -43,9 +43,14 @@ def test_majority_of_others_is_half_or_more():
     votes = np.array([[1, 1, 1, 0], [1, 1, 0, 0], [1, 0, 0, 0], [0, 1, 1, 1]], bool)
     masks = votes.reshape(4, 1, 1, 4)
     # four readers, the first left out: two of three are needed
-    assert majorities_of_others(masks)[0].ravel().tolist() == [True, True, False, False]
+    assert majorities_of_others(masks, "inside")[0].ravel().tolist() == [True, True, False, False]
     # three readers, one left out: one of two is enough
-    assert majorities_of_others(masks[:3])[0].ravel().tolist() == [True, True, False, False]
+    assert majorities_of_others(masks[:3], "inside")[0].ravel().tolist() == [
+        True,
+        True,
+        False,
+        False,
+    ]
 
 
 def test_three_readers_are_compared_in_pairs_and_each_against_the_others():

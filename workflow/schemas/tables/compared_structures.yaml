@@ -8,7 +8,7 @@ columns:
   - num_cases
   - num_patients
   - pair_measures
-  - num_cases_without_distance
+  - num_penalized
   - dice_others
   - dice_within
   - conformity_index

@@ -5,7 +5,8 @@ columns:
   - experiment
   - {name: site, dtype: string, unit: null, nullable: true, meaning: "missing for all sites together"}
   - {name: of, dtype: string, unit: null, nullable: false, meaning: "a class or a structure, or all"}
-  - {name: measure, dtype: string, unit: null, nullable: false, meaning: "one of the table classifier_summary, or prevalence, dice, hd95_mm, assd_mm, panoptic_quality, f1, ap10, ap50, ap, froc_score, lesion_sensitivity, object_sensitivity, false_positives_per_image, count_error or absolute_count_error"}
+  - {name: measure, dtype: string, unit: null, nullable: false, meaning: "one of the tables summary and classifier_summary, or prevalence, panoptic_quality, f1, ap10, ap50, ap, froc_score, lesion_sensitivity, object_sensitivity, false_positives_per_image, count_error or absolute_count_error"}
+  - {name: reference, dtype: string, nullable: true, meaning: "for measures of masks: consensus, others or readers, as in the table summary"}
   - {name: value, dtype: number, unit: null, nullable: true, meaning: "its value in the external test"}
   - low
   - high

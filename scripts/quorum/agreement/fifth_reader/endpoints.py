@@ -19,8 +19,8 @@ import numpy as np
 import pandas as pd
 import scipy  # loads its parts on first use
 
-from quorum.agreement.settings import EndpointName, Ties
-from quorum.agreement.votes import BOTH_TIES, Votes
+from quorum.agreement.settings import BOTH_TIES, EndpointName, Ties
+from quorum.agreement.votes import Votes
 from quorum.core.arrays import Array, FloatArray
 from quorum.core.tables import Row
 from quorum.metrics.bootstrap import (
@@ -31,6 +31,7 @@ from quorum.metrics.bootstrap import (
     student_quantiles,
     sum_by_patient,
 )
+from quorum.pages.formatting import python_rows
 
 Verdict: TypeAlias = Literal["not_inferior", "inferior", "inconclusive", "none"]
 
@@ -159,6 +160,14 @@ class EndpointResult:
             "num_patients": self.advantage.num_patients,
             "num_lesions": self.num_lesions,
         }
+
+
+def read_cases(votes: pd.DataFrame, name_column: str = "sample_id") -> list[CaseVotes]:
+    """Return the cases in a table with the columns of `Votes.as_row`."""
+    return [
+        CaseVotes(row[name_column], row["patient_id"], row["structure"], Votes.from_row(row))
+        for row in python_rows(votes)
+    ]
 
 
 def readers_only(cases: Iterable[CaseVotes]) -> list[CaseVotes]:

@@ -214,12 +214,19 @@ class CopiedMasks:
 
 
 def for_structure(
-    criteria: Criteria, cases: Sequence[CaseVotes], lesions: Sequence[str]
+    criteria: Criteria,
+    cases: Sequence[CaseVotes],
+    lesions: Sequence[str],
+    *,
+    is_located: bool = False,
 ) -> Criteria:
     """Return criteria that ask about lesions or about the boundary, by the setting `lesions`.
 
     With `auto`, both are asked if the readers' masks could be those of an organ or of lesions.
+    Neither is asked if the model was told where each lesion is.
     """
+    if is_located:
+        return replace(criteria, margin_lesions=None, margin_boundary=None)
     if "all" in lesions or any(case.structure in lesions for case in cases):
         return replace(criteria, margin_boundary=None)
     if "auto" not in lesions or not _may_be_lesions(cases):

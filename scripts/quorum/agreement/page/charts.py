@@ -9,7 +9,8 @@ from matplotlib.patches import Rectangle
 
 from quorum.agreement.fifth_reader.wording import ENDPOINT_LABELS, format_advantage
 from quorum.agreement.page.styles import Units
-from quorum.agreement.tables import both_ways, mean_over_cases
+from quorum.agreement.summarizing import estimate_mean
+from quorum.agreement.tables import both_ways
 from quorum.pages import charts
 from quorum.pages.figures import INK, WIDTH, Figure, open_canvas, series_color
 from quorum.pages.formatting import Record, format_number
@@ -83,7 +84,7 @@ def size_bias(name: str, masks: pd.DataFrame, colors: Mapping[str, str], units: 
             if len(rows) > 1:
                 heights = y + generator.uniform(-0.3, 0.3, len(rows))
                 axes.scatter(100 * rows["volume_bias"], heights, 14, color, alpha=0.5, linewidths=0)
-            mean = mean_over_cases(rows, "volume_bias").scaled(100)
+            mean = estimate_mean(rows, "volume_bias").scaled(100)
             axes.plot([mean.low, mean.high], [y, y], color=INK)
             axes.scatter(mean.value, y, 90, color, edgecolors=INK, zorder=3)
         description = "Large dots are means, bars their 95 % intervals, and small dots cases."
@@ -95,7 +96,7 @@ def size_bias(name: str, masks: pd.DataFrame, colors: Mapping[str, str], units: 
 def distance_by_side(name: str, sides: pd.DataFrame, units: Units) -> Figure:
     """Return the distance between readers on each side of the structure, the largest first."""
     rows = [
-        charts.Interval(side, mean_over_cases(cases, "distance_mm"))
+        charts.Interval(side, estimate_mean(cases, "distance_mm"))
         for side, cases in sides.groupby("side")
     ]
     rows.sort(key=lambda row: -row.estimate.value)

@@ -11,6 +11,7 @@ from quorum.agreement.lesion_scores.display import describe_counts
 from quorum.agreement.measures import COMMON_MEASURES
 from quorum.agreement.page import charts
 from quorum.agreement.page.styles import Units
+from quorum.agreement.presence import SPECIFICITY
 from quorum.agreement.tables import Comparison
 from quorum.core.files import safe_file_name
 from quorum.images.instances import MIN_READERS_IOU
@@ -110,6 +111,7 @@ class StructureSection:
         return [
             f"{row['reader']} has a mask for {row['num_cases']:,} of {cases}, of which "
             f"{row['num_empty_masks']:,} are empty. It has {self._scores(row)}."
+            + self._false_positives(row["reader"])
             for row in python_rows(readers[readers["is_model"]])
         ]
 
@@ -169,13 +171,22 @@ class StructureSection:
     def _rows(self, table: pd.DataFrame) -> pd.DataFrame:
         return table[table["structure"] == self.name]
 
+    def _false_positives(self, model: str) -> str:
+        """Return a sentence on the cases without the structure, which no mean includes."""
+        for row in python_rows(self._rows(self._comparison.summary)):
+            if (row["name"], row["measure"]) == (model, SPECIFICITY):
+                num_marked = round((1 - row["value"]) * row["num_samples"])
+                cases = format_count(row["num_samples"], "case")
+                return f" This omits {cases} that no reader marked; it marks {num_marked} of them."
+        return ""
+
     def _scores(self, row: Record) -> str:
         dice = f"a mean Dice of {_estimate(row, 'dice', 3)}"
         if row["hd95_mm"] is None:
             return dice
         hd95 = f"an HD95 of {_hd95(row)} {self.units.length}"
-        if num_omitted := row["num_cases_without_distance"]:
-            hd95 += f", which omits the empty masks in {format_count(num_omitted, 'case')}"
+        if num_penalized := row["num_penalized"]:
+            hd95 += f", with the penalty for an empty mask in {format_count(num_penalized, 'case')}"
         return f"{dice} and {hd95}"
 
     def _test_rows(self) -> list[dict[str, str]]:
@@ -244,8 +255,8 @@ class StructureSection:
             for column, label, digits in measures
             if self.summary[column] is not None
         }
-        if num_omitted := self.summary["num_cases_without_distance"]:
-            values["Cases without distances (empty masks)"] = format_number(num_omitted)
+        if num_penalized := self.summary["num_penalized"]:
+            values["Cases with the penalty for an empty mask"] = format_number(num_penalized)
         cases = self._rows(self._comparison.cases)
         for column, label in (("majority", "the majority"), ("staple", "STAPLE")):
             mean_mm3 = cases[f"volume_{column}_mm3"].mean()
@@ -262,7 +273,7 @@ class StructureSection:
                 "Dice": _estimate(row, "dice", 3),
                 **({"Dice within": _estimate(row, "dice_within", 3)} if has_repeats else {}),
                 f"HD95, {self.units.length}": _hd95(row),
-                "Cases without HD95": format_number(row["num_cases_without_distance"]),
+                "Cases with a penalty": format_number(row["num_penalized"]),
                 self._size_heading: self._size(row["volume_mm3"]),
                 "Empty masks": format_number(row["num_empty_masks"]),
                 **{heading: format_number(row[column], 0) for column, heading in counts.items()},

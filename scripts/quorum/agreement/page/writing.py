@@ -25,7 +25,8 @@ from quorum.agreement.page.styles import reader_colors
 from quorum.agreement.settings import ComparisonConfig
 from quorum.agreement.staple import PADDING_VOX
 from quorum.agreement.structure import StructureMasks
-from quorum.agreement.tables import BOOTSTRAP, Comparison
+from quorum.agreement.summarizing import BOOTSTRAP
+from quorum.agreement.tables import Comparison
 from quorum.core.files import write_text
 from quorum.core.tables import csv_text
 from quorum.folders.names import natural_order

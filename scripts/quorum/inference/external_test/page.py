@@ -9,6 +9,7 @@ from pathlib import Path
 import pandas as pd
 from markupsafe import Markup
 
+from quorum.agreement.fifth_reader.wording import Statement
 from quorum.agreement.lesion_scores.display import (
     describe_counts,
     describe_pooling,
@@ -25,10 +26,12 @@ from quorum.agreement.lesion_scores.summary import (
 )
 from quorum.agreement.measures import MEASURES
 from quorum.agreement.presence import PRESENCE_MEASURES
+from quorum.agreement.scoring import CONSENSUS
 from quorum.core.errors import DropReason
 from quorum.core.files import write_text
-from quorum.core.tables import write_table
+from quorum.core.tables import make_table, write_table
 from quorum.folders.description import FolderDescription
+from quorum.inference.batch import FAILED, TOO_LARGE
 from quorum.inference.description import describe_scales
 from quorum.inference.external_test.scoring import (
     CLASS_SCORES,
@@ -38,7 +41,14 @@ from quorum.inference.external_test.scoring import (
     length_unit,
     worst_structure,
 )
-from quorum.inference.external_test.summary import SUMMARY, TestedModels, lesion_scores, summarize
+from quorum.inference.external_test.summary import (
+    SUMMARY,
+    PlannedTest,
+    TestedModels,
+    judge_model,
+    lesion_scores,
+    summarize,
+)
 from quorum.inference.external_test.thresholds import (
     THRESHOLDS,
     format_thresholds,
@@ -61,6 +71,7 @@ from quorum.pages.templating import open_templates, read_style
 
 _TEMPLATES = Path(__file__).parent / "templates"
 _SUMMARY_FILE = "summary.csv"
+_VERDICT_FILE = "fifth_reader.csv"
 _THRESHOLDS_FILE = "thresholds.csv"
 _FLATTERS = (
     "A threshold that is chosen on these cases flatters the model on them. "
@@ -76,6 +87,8 @@ _MAIN_MEASURES = (
     *MAIN_LESION_MEASURES,
     *PRESENCE_MEASURES,
 )
+# The distance between readers is only known in a study of LIDC-IDRI.
+_SHOWN_MASK_MEASURES = {*MEASURES, *PRESENCE_MEASURES} - {"surface_dice_readers"}
 _OVERALL_MEASURES = ("accuracy", "balanced_accuracy", "weighted_kappa", "hd95_mm")
 
 
@@ -85,6 +98,7 @@ class ExternalTestPage(ReviewPage):
     Args:
         predictor: The models.
         folder: What they are tested on.
+        plan: The analysis plan.
         warnings: Why the scores may mislead, as sentences without a full stop.
         notes: How they were made, likewise.
         max_pictured: Most images to show.
@@ -96,6 +110,7 @@ class ExternalTestPage(ReviewPage):
         self,
         predictor: TestedModels,
         folder: FolderDescription,
+        plan: PlannedTest,
         warnings: Sequence[str],
         notes: Sequence[str],
         max_pictured: int,
@@ -103,6 +118,8 @@ class ExternalTestPage(ReviewPage):
         super().__init__((), (), max_pictured)
         self._predictor = predictor
         self._folder = folder
+        self._plan = plan
+        self._verdicts: dict[str, Statement] = {}
         self._warnings = warnings
         self._notes = notes
         self._category_of = {case.name: case.category for case in folder.cases}
@@ -123,7 +140,7 @@ class ExternalTestPage(ReviewPage):
     @functools.cached_property
     def summary(self) -> pd.DataFrame:
         """The table `SUMMARY`. Ask for it after all cases are added."""
-        return summarize(self.cases, self._predictor)
+        return summarize(self.cases, self._predictor, self._plan.criteria.bootstrap)
 
     @functools.cached_property
     def thresholds(self) -> pd.DataFrame | None:
@@ -137,7 +154,7 @@ class ExternalTestPage(ReviewPage):
         return lesion_scores(self.cases)
 
     def console_lines(self) -> list[str]:
-        """Return a sentence and a table of the main measures for each model."""
+        """Return a sentence and a table of the main measures for each model, after `write`."""
         lines = []
         for title, rows in self._by_model():
             # The first label is `all`, or else the only one.
@@ -153,6 +170,8 @@ class ExternalTestPage(ReviewPage):
         lines += describe_pooling(self._lesions)
         by_structure = self._lesions.by_structure()
         lines += [describe_scores(scores, name) for name, scores in by_structure.items()]
+        for structure, verdict in self._verdicts.items():
+            lines += ["", f"Fifth-reader test of {structure}:", *verdict.lines()]
         if self.thresholds is not None:
             lines += ["", *self._threshold_lines(self.thresholds), _FLATTERS]
         return lines
@@ -160,6 +179,10 @@ class ExternalTestPage(ReviewPage):
     def write(self, folder: Path, excluded: Mapping[str, DropReason], files: Sequence[str]) -> None:
         """Write summary.csv, and index.html with links to some files."""
         write_table(self.summary, folder / _SUMMARY_FILE, SUMMARY)
+        if len(tests := self._judge(excluded)):
+            write_table(tests, folder / _VERDICT_FILE, "compared_fifth_reader")
+            files = [_VERDICT_FILE, *files]
+            self._verdicts = Statement.by_structure(tests["name"].iloc[0], python_rows(tests))
         thresholds = None
         if self.thresholds is not None:
             write_table(self.thresholds, folder / _THRESHOLDS_FILE, THRESHOLDS)
@@ -175,6 +198,7 @@ class ExternalTestPage(ReviewPage):
             tables=[
                 (title, self._table(rows).to_dict("split")) for title, rows in self._by_model()
             ],
+            verdicts=self._verdicts,
             thresholds=thresholds,
             lesions=[
                 (
@@ -201,6 +225,16 @@ class ExternalTestPage(ReviewPage):
     @property
     def _unit(self) -> str:
         return length_unit(self._folder)
+
+    def _judge(self, excluded: Mapping[str, DropReason]) -> pd.DataFrame:
+        """Return the segmenter's fifth-reader test. A failed prediction prevents a pass."""
+        num_failed = sum(drop.reason in (FAILED, TOO_LARGE) for drop in excluded.values())
+        objection = (
+            f"it has no mask for {format_count(num_failed, 'image')}" if num_failed else None
+        )
+        rows = judge_model(self.cases, self._plan, objection)
+        name = self._predictor.models[0].name
+        return make_table([row | {"name": name} for row in rows], "compared_fifth_reader")
 
     def _gallery(self) -> Markup:
         """Return the worst lesions of the cases that have pictures."""
@@ -234,7 +268,11 @@ class ExternalTestPage(ReviewPage):
 
     def _by_model(self) -> list[tuple[str, pd.DataFrame]]:
         titles = {card.experiment: card.title for card in self._predictor.cards}
-        by_experiment = self.summary.groupby("experiment", sort=False)
+        # The verdict compares the model with a reader, and summary.csv has all references.
+        rows = self.summary
+        is_listed = rows["measure"].isin(_SHOWN_MASK_MEASURES)
+        is_shown = rows["reference"].isna() | (is_listed & (rows["reference"] == CONSENSUS))
+        by_experiment = rows[is_shown].groupby("experiment", sort=False)
         return [(titles.get(str(name), str(name)), rows) for name, rows in by_experiment]
 
     def _table(self, rows: pd.DataFrame) -> pd.DataFrame:

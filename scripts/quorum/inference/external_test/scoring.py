@@ -1,20 +1,19 @@
 """Compare each prediction with the folder's reference, as soon as it is made."""
 
 import math
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cache, lru_cache, partial
 from pathlib import Path
 from typing import NamedTuple, TypeVar
 
-import numpy as np
-
-from quorum.agreement.consensus import consensus_mask, single_reader
+from quorum.agreement.consensus import single_reader
 from quorum.agreement.lesion_scores.instances import InstanceScorer
-from quorum.agreement.lesion_scores.scoring import ImageScores, LesionScorer
-from quorum.agreement.measures import STORED_MEASURES
+from quorum.agreement.rules import ScoringRules
+from quorum.agreement.scoring import ALL_SCORES, CONSENSUS, MODEL, CaseScores, score_case
 from quorum.agreement.structure import StructureMasks
-from quorum.core.arrays import BoolArray, paste, reader_dtype
+from quorum.core.arrays import BoolArray
 from quorum.core.errors import Dropped
 from quorum.core.tables import Row
 from quorum.folders.cases import Case
@@ -29,15 +28,15 @@ from quorum.inference.description import ClassifierDescription
 from quorum.inference.external_test.matching import StructureMatch
 from quorum.inference.lesion_errors import ScoredImage, mask_outlines, match_outlines, worst_errors
 from quorum.inference.results import CasePredictions, Prediction
-from quorum.metrics.masks import MaskPair, diagonal_mm
 from quorum.pages.formatting import Record
 
 CLASS_SCORES = "evaluated_classes"
 STRUCTURE_SCORES = "evaluated_structures"
 LESION_SCORES = "evaluated_lesions"
 LESION_COUNTS = "evaluated_lesion_counts"
-MODEL = "model"
-"""The model's name among the masks that are compared."""
+SCORES = "evaluated_scores"
+VOTES = "votes"
+"""These rows only serve the fifth-reader test, and get no file."""
 
 _Object = TypeVar("_Object", bound=Instance)
 
@@ -59,7 +58,7 @@ class Scorer:
         classifier: The classifier that is scored, if any.
         classes: From `match_classes`.
         structures: From `match_structures`.
-        consensus: How the readers' masks are combined; see `consensus_mask`.
+        rules: How masks are scored.
         lesions: Those of the `structures` that are also scored lesion by lesion.
         unit: That of lengths.
         object_kind: From `match_object_kind`. With one, objects are scored in place of lesions.
@@ -69,7 +68,7 @@ class Scorer:
     classifier: ClassifierDescription | None
     classes: Mapping[str, str]
     structures: Mapping[str, StructureMatch]
-    consensus: str | float
+    rules: ScoringRules
     lesions: tuple[str, ...]
     unit: str
     object_kind: ObjectKind | None
@@ -111,16 +110,18 @@ class Scorer:
         return true_classes
 
     def _readers(self, case: Case, masks: CaseMasks, name: str) -> list[str]:
-        """Return those who labelled all parts of a structure, and count for the consensus."""
-        readers = case.legend.readers
-        if (number := single_reader(self.consensus)) and len(readers) > 1:
-            readers = readers[number - 1 : number]
+        """Return those who labelled all parts of a structure; none if it has no consensus."""
+        everyone = case.legend.readers
         parts = [masks.by_structure.get(part, {}) for part in self.structures[name].references]
-        return [reader for reader in readers if all(reader in part for part in parts)]
+        readers = [reader for reader in everyone if all(reader in part for part in parts)]
+        number = single_reader(self.rules.consensus)
+        if number and len(everyone) > 1 and case.legend.reader_name(number - 1) not in readers:
+            return []
+        return readers
 
-    def _masks(
+    def _structure(
         self, case: Case, masks: CaseMasks, predicted: Prediction, name: str
-    ) -> tuple[dict[str, Mask], Mask]:
+    ) -> StructureMasks:
         """Return the readers' masks of a structure and the model's, each a union of its parts."""
         match = self.structures[name]
         shape = masks.geometry.shape
@@ -130,48 +131,42 @@ class Scorer:
             reader: Mask.merge(shape, (part[reader] for part in parts))
             for reader in self._readers(case, masks, name)
         }
-        return readers, Mask.merge(shape, outputs)
+        model = {MODEL: Mask.merge(shape, outputs)}
+        return StructureMasks(
+            readers, model, masks.geometry, legend=case.legend, coverage=_coverage(masks)
+        )
 
-    def _structure(
-        self, case: Case, masks: CaseMasks, predicted: Prediction, name: str
-    ) -> StructureMasks:
-        readers, mask = self._masks(case, masks, predicted, name)
-        return StructureMasks(readers, {MODEL: mask}, masks.geometry, coverage=_coverage(masks))
-
-    def _score_lesions(
-        self, case: Case, masks: CaseMasks, predicted: Prediction, name: str
-    ) -> ImageScores:
-        readings, mask = self._masks(case, masks, predicted, name)
-        readers = {reader: readings[reader] for reader in _first_readings(case, readings)}
-        outputs = self.structures[name].outputs
-        objects = [each for each in predicted.objects if each.structure in outputs]
-        scorer = LesionScorer(readers, masks.geometry, _coverage(masks))
-        return scorer.score_model(mask, objects, {"structure": name})
-
-    def _structure_rows(self, case: Case, masks: CaseMasks, predicted: Prediction) -> list[Row]:
-        structure = partial(self._structure, case, masks, predicted)
-        return [
-            {"structure": name, **measure_masks(structure(name), self.consensus)}
-            for name in self.structures
-            if self._readers(case, masks, name)
-        ]
+    def _structure_rows(
+        self, case: Case, masks: CaseMasks, predicted: Prediction
+    ) -> dict[str, list[Row]]:
+        rows: dict[str, list[Row]] = defaultdict(list)
+        for name, match in self.structures.items():
+            if not self._readers(case, masks, name):
+                continue
+            structure = self._structure(case, masks, predicted, name)
+            scored = score_case(structure, self.rules, ALL_SCORES)
+            has_test = len(case.legend.readers) > 1 and not self.object_kind
+            key: Row = {"structure": name}
+            add_scores(rows, scored, key, has_test=has_test)
+            if name in self.lesions and not self.object_kind:
+                objects = [each for each in predicted.objects if each.structure in match.outputs]
+                mask = structure.whole_models[MODEL]
+                lesions, counts = scored.lesion_scorer().score_model(mask, objects, key)
+                rows[LESION_SCORES] += lesions
+                rows[LESION_COUNTS] += counts
+        return rows
 
     def _score_structures(
         self, case: Case, root: Path, masks: CaseMasks, predicted: Prediction
     ) -> _ScoredMasks:
         """Score masks and their lesions. The picture shows the worst structure."""
-        rows = {STRUCTURE_SCORES: self._structure_rows(case, masks, predicted)}
-        for name in self.lesions:
-            if self._readers(case, masks, name):
-                lesions, counts = self._score_lesions(case, masks, predicted, name)
-                rows.setdefault(LESION_SCORES, []).extend(lesions)
-                rows.setdefault(LESION_COUNTS, []).extend(counts)
+        rows = self._structure_rows(case, masks, predicted)
         read_image = cache(partial(read_channels, case, root))
 
         @lru_cache(maxsize=1)
         def shown(name: str) -> ScoredImage:
             structure = self._structure(case, masks, predicted, name)
-            return scored_image(case, read_image(), structure, self.consensus)
+            return scored_image(case, read_image(), structure, self.rules.consensus)
 
         worst = worst_structure(rows[STRUCTURE_SCORES])["structure"]
         return _ScoredMasks(rows, partial(shown, worst), shown)
@@ -191,7 +186,7 @@ class Scorer:
         lesions, counts = scorer.score_model(objects, {})
         rows = {LESION_SCORES: lesions, LESION_COUNTS: counts}
         if kind == "instances":
-            rows[STRUCTURE_SCORES] = self._structure_rows(case, masks, predicted)
+            rows |= self._structure_rows(case, masks, predicted)
 
         @cache
         def shown() -> ScoredImage:
@@ -232,13 +227,20 @@ class Scorer:
                 ],
             )
 
-        site = case.labels.get("site") or None
-        key: Row = {"image": case.name, "patient_id": case.patient, "site": site}
-        scores = [
-            Prediction(table, [key | row for row in table_rows], None, [], {})
-            for table, table_rows in rows.items()
-        ]
-        return results._replace(predictions=[*results.predictions, *scores])
+        return with_scores(results, case, rows)
+
+
+def with_scores(
+    results: CasePredictions, case: Case, rows: Mapping[str, Sequence[Row]]
+) -> CasePredictions:
+    """Return a case's predictions with its scores, which are given by their tables' names."""
+    site = case.labels.get("site") or None
+    key: Row = {"image": case.name, "patient_id": case.patient, "site": site}
+    scores = [
+        Prediction(table, [key | row for row in table_rows], None, [], {})
+        for table, table_rows in rows.items()
+    ]
+    return results._replace(predictions=[*results.predictions, *scores])
 
 
 def length_unit(folder: FolderDescription) -> str:
@@ -286,37 +288,24 @@ def _class_rows(predicted: Prediction, true_classes: Mapping[str, bool]) -> list
     ]
 
 
-def _reference(structure: StructureMasks, consensus: str | float) -> BoolArray:
-    """Return the readers' consensus in the structure's box, as a study defines it."""
-    masks = [reader.mask for reader in structure.readers.values()]
-    if len(masks) == 1:
-        return masks[0]
-    bits = np.zeros(masks[0].shape, reader_dtype(len(masks)))
-    for reader, mask in enumerate(masks):
-        bits[mask] |= 1 << reader
-    staple = structure.staple if consensus == "staple" else None
-    return consensus_mask(bits, len(masks), staple, consensus)
-
-
-def measure_masks(structure: StructureMasks, consensus: str | float) -> Row:
-    """Return the columns of `STRUCTURE_SCORES` that compare the `MODEL` with the consensus."""
-    pair = MaskPair(structure.models[MODEL], structure.on_grid(_reference(structure, consensus)))
-    penalty_mm = diagonal_mm(structure.geometry.shape, structure.spacing_mm)
-    return {
-        **{measure.name: round(measure.value(pair, penalty_mm), 4) for measure in STORED_MEASURES},
-        "is_absent": not any(reader.num_voxels for reader in structure.readers.values()),
-        "is_marked": pair.subject.num_voxels > 0,
-    }
+def add_scores(rows: dict[str, list[Row]], scored: CaseScores, key: Row, *, has_test: bool) -> None:
+    """Add a structure to the tables of masks and, for the fifth-reader test, to the `VOTES`."""
+    masks = scored.masks
+    values = scored.against(CONSENSUS)[0].values
+    row = key | {name: round(value, 4) for name, value in values.items()}
+    row |= {"is_absent": masks.is_absent, "is_marked": masks.models[MODEL].num_voxels > 0}
+    rows[STRUCTURE_SCORES].append(row)
+    rows[SCORES] += [key | each for each in scored.rows()]
+    if has_test:
+        rows[VOTES].append(key | scored.votes().as_row())
 
 
 def scored_image(
     case: Case, image: CaseImage, structure: StructureMasks, consensus: str | float
 ) -> ScoredImage:
     """Return an image with the model's mask of one structure, and its reference."""
-    reference, prediction = (
-        Mask.of(paste(inside, structure.start, structure.geometry.shape))
-        for inside in (_reference(structure, consensus), structure.models[MODEL].mask)
-    )
+    reference = structure.uncropped(structure.consensus(consensus))
+    prediction = structure.uncropped(structure.models[MODEL])
     return _with_outlines(case, image, mask_outlines(reference, prediction))
 
 

@@ -6,10 +6,12 @@ from typing import Protocol
 
 import pandas as pd
 
+from quorum.agreement.fifth_reader.endpoints import Criteria, is_testable, read_cases
+from quorum.agreement.fifth_reader.judging import judge
+from quorum.agreement.fifth_reader.safeguards import for_structure
 from quorum.agreement.lesion_scores.summary import LesionScores
-from quorum.agreement.measures import STORED_MEASURES
-from quorum.agreement.presence import PRESENCE_MEASURES, presence_outcomes
-from quorum.agreement.tables import BOOTSTRAP, mean_over_cases
+from quorum.agreement.scoring import CONSENSUS
+from quorum.agreement.summarizing import BOOTSTRAP, separate_absent_structures, summarize_cases
 from quorum.core.tables import Row, make_table
 from quorum.inference import diagnostic_measures
 from quorum.inference.card import ModelCard
@@ -20,11 +22,11 @@ from quorum.inference.external_test.scoring import (
     CLASS_SCORES,
     LESION_COUNTS,
     LESION_SCORES,
-    STRUCTURE_SCORES,
+    SCORES,
+    VOTES,
 )
 from quorum.inference.results import CaseResult
-from quorum.metrics.bootstrap import CohortEstimate
-from quorum.metrics.intervals import proportion
+from quorum.metrics.bootstrap import Bootstrap
 
 SUMMARY = "external_summary"
 
@@ -45,22 +47,37 @@ class TestedModels(Protocol):
         """The one that classifies, if any."""
 
 
-def summarize(results: Sequence[CaseResult], predictor: TestedModels) -> pd.DataFrame:
-    """Return the table `SUMMARY`, from the results of a `Scorer`."""
-    in_order = sorted(results, key=lambda result: result.name)
-    lesions = lesion_scores(in_order)
+class PlannedTest(Protocol):
+    """What the fifth-reader test needs of an `AnalysisPlan`."""
+
+    @property
+    def criteria(self) -> Criteria:
+        """Its margins and intervals."""
+
+    @property
+    def lesions(self) -> Sequence[str]:
+        """The structures that are tested as lesions; see `for_structure`."""
+
+
+def summarize(
+    results: Sequence[CaseResult], predictor: TestedModels, planned: Bootstrap
+) -> pd.DataFrame:
+    """Return the table `SUMMARY`, from the results of a `Scorer`; see `summarize_cases`."""
+    lesions = lesion_scores(results)
     rows = []
     for model, card in zip(predictor.models, predictor.cards, strict=True):
-        table = LESION_COUNTS if lesions.kind == "boxes" else STRUCTURE_SCORES
-        measure: Callable[[pd.DataFrame], list[Row]] = partial(_measure_structures, lesions=lesions)
+        table = LESION_COUNTS if lesions.kind == "boxes" else SCORES
+        measure: Callable[[pd.DataFrame], list[Row]] = partial(
+            _measure_structures, lesions=lesions, planned=planned
+        )
         if isinstance(model, ClassifierDescription):
             table = CLASS_SCORES
             measure = partial(_measure_classes, is_exclusive=model.is_exclusive)
-        scores = pd.DataFrame([row for result in in_order for row in result.rows.get(table, ())])
+        scores = _table_of(results, table)
         if scores.empty:
             continue
-        if table == STRUCTURE_SCORES:
-            scores = _separate_absent_structures(scores)
+        if table == SCORES:
+            scores = separate_absent_structures(scores)
         model_rows = measure(scores)
         # Instances that are scored as boxes can't be compared with their study.
         if table == CLASS_SCORES or lesions.kind == model.legend.object_kind:
@@ -73,6 +90,27 @@ def summarize(results: Sequence[CaseResult], predictor: TestedModels) -> pd.Data
     return make_table(rows, SUMMARY).round(4)
 
 
+def judge_model(
+    results: Sequence[CaseResult], plan: PlannedTest, objection: str | None
+) -> list[Row]:
+    """Return the fifth-reader test of each structure with several readers, with sites as subgroups.
+
+    An `objection` prevents a pass.
+    """
+    votes = _table_of(results, VOTES)
+    rows = []
+    for structure, its_votes in votes.groupby("structure", sort=False) if len(votes) else ():
+        cases = read_cases(its_votes)
+        if not any(is_testable(case.votes) for case in cases):
+            continue
+        criteria = for_structure(plan.criteria, cases, plan.lesions, is_located="point" in votes)
+        by_site = its_votes.groupby("site")["sample_id"]
+        sites = {f"site: {site}": list(names) for site, names in by_site if len(by_site) > 1}
+        judgement = judge(cases, criteria, sites, objection=objection)
+        rows += [row | {"structure": structure} for row in judgement.rows()]
+    return rows
+
+
 def lesion_scores(results: Sequence[CaseResult]) -> LesionScores:
     """Return the rows on lesions in the results of a `Scorer`, by their images' names."""
     in_order = sorted(results, key=lambda result: result.name)
@@ -83,8 +121,18 @@ def lesion_scores(results: Sequence[CaseResult]) -> LesionScores:
     return LesionScores(*tables)
 
 
+def _table_of(results: Sequence[CaseResult], name: str) -> pd.DataFrame:
+    """Return a table's rows with a `sample_id`. As in a study of cubes, each point is a sample."""
+    return pd.DataFrame(
+        row
+        | {"sample_id": f"{result.name}, point {row['point']}" if "point" in row else result.name}
+        for result in sorted(results, key=lambda result: result.name)
+        for row in result.rows.get(name, ())
+    )
+
+
 def _measure_classes(scores: pd.DataFrame, *, is_exclusive: bool) -> list[Row]:
-    scores = scores.assign(sample_id=scores["image"], fold=0, seed=0)
+    scores = scores.assign(fold=0, seed=0)
     summary = diagnostic_measures.summarize(
         scores,
         resamples=BOOTSTRAP.resamples,
@@ -97,40 +145,23 @@ def _measure_classes(scores: pd.DataFrame, *, is_exclusive: bool) -> list[Row]:
     return rows
 
 
-def _separate_absent_structures(scores: pd.DataFrame) -> pd.DataFrame:
-    """Return the scores with `presence_outcomes` in place of an absent structure's measures."""
-    is_absent = scores["is_absent"]
-    measures = {measure.name: scores[measure.name].mask(is_absent) for measure in STORED_MEASURES}
-    outcomes = presence_outcomes(scores, is_absent=is_absent, has_marked=scores["is_marked"])
-    return scores.assign(**measures, **outcomes)
-
-
-def _measure_structures(scores: pd.DataFrame, *, lesions: LesionScores) -> list[Row]:
-    scores = scores.rename(columns={"image": "case"})
-    if "point" in scores:
-        # As in a study of cubes, each lesion is a case.
-        scores["case"] += ", point " + scores["point"].astype(str)
+def _measure_structures(
+    scores: pd.DataFrame, *, lesions: LesionScores, planned: Bootstrap
+) -> list[Row]:
     subsets = dict(list(scores.groupby("structure", sort=False)))
     if len(subsets) > 1:
         subsets = {ALL_CLASSES: scores, **subsets}
     summary: list[Row] = []
     for name, rows in subsets.items():
-        of_masks = {} if lesions.kind == "boxes" else _measure_masks(rows, name)
+        of_masks = [] if lesions.kind == "boxes" else summarize_cases(rows, planned=planned)
         # Classes of objects have a mean, but lesions of several structures don't.
         structures = rows["structure"] if lesions.kind else [name]
-        its_lesions = lesions.where("structure", structures).where("sample_id", rows["case"])
-        of_lesions = its_lesions.measures() if len(its_lesions.counts) else {}
-        means = of_lesions | of_masks if lesions.kind else of_masks | of_lesions
-        summary += [{"of": name, "measure": key, **mean.as_row()} for key, mean in means.items()]
+        its_lesions = lesions.where("structure", structures).where("sample_id", rows["image"])
+        estimates = its_lesions.measures() if len(its_lesions.counts) else {}
+        of_lesions = [{"measure": key, **mean.as_row()} for key, mean in estimates.items()]
+        means = of_lesions + of_masks if lesions.kind else of_masks + of_lesions
+        summary += [row | {"of": name} for row in means]
     return summary
-
-
-def _measure_masks(rows: pd.DataFrame, name: str) -> dict[str, CohortEstimate]:
-    means = {measure.name: mean_over_cases(rows, measure.name) for measure in STORED_MEASURES}
-    for measure in PRESENCE_MEASURES:
-        if name != ALL_CLASSES and rows[measure].notna().any():
-            means[measure] = proportion(rows[measure], rows["patient_id"])
-    return means
 
 
 def _with_internal(rows: Sequence[Row], card: ModelCard) -> list[Row]:
@@ -148,7 +179,7 @@ def _internal(row: Row, card: ModelCard) -> Row:
     scores = {score.of: score for score in card.held_out if score.measure == row["measure"]}
     # A card doesn't name the only structure of its model.
     score = scores[ALL_CLASSES] if list(scores) == [ALL_CLASSES] else scores.get(str(row["of"]))
-    if score is None:
+    if score is None or row.get("reference", CONSENSUS) != CONSENSUS:
         return {}
     low, high = score.interval or (None, None)
     return {

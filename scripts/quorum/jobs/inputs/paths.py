@@ -11,9 +11,9 @@ from snakemake.io import expand, local
 from quorum.config.types import expand_path
 from quorum.core import advice
 from quorum.core.errors import InputError, one_line_errors
+from quorum.core.paths import find_config_file
 from quorum.jobs.call import study_paths
 from quorum.jobs.params import project_file
-from quorum.jobs.study import find_config_file
 
 Paths: TypeAlias = str | list[str]
 """What an input function returns. An empty list stands for no input."""

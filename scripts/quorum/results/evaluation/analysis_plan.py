@@ -16,7 +16,8 @@ import pandas as pd
 from pydantic import AfterValidator, Field, NonNegativeFloat, NonNegativeInt
 
 from quorum.agreement.fifth_reader.endpoints import Criteria
-from quorum.agreement.votes import BOTH_TIES
+from quorum.agreement.rules import ScoringRules
+from quorum.agreement.settings import BOTH_TIES
 from quorum.core.code_digest import code_digest
 from quorum.core.errors import InputError, reading
 from quorum.core.files import sha256_file, sha256_text, write_text
@@ -160,10 +161,16 @@ class AnalysisPlan(Settings):
             margin_volume=self.margin_volume,
             margin_lesions=self.margin_lesions,
             bootstrap=self.bootstrap,
-            ties=BOTH_TIES if self.version > 1 else ("inside",),
+            ties=self.rules().ties,
             min_patients=self.min_patients,
             needs_robustness=self.version > 1,
             margin_boundary=self.margin_boundary,
+        )
+
+    def rules(self, consensus: str | float = "majority") -> ScoringRules:
+        """Return the rules by which it has all masks scored, given the study's consensus."""
+        return ScoringRules(
+            consensus, BOTH_TIES if self.version > 1 else ("inside",), self.min_lesion
         )
 
     def require_possible_verdict(

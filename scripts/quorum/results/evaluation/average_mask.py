@@ -37,9 +37,8 @@ class AverageMask:
         self._masks = np.stack([_threshold_mean(of_structure) for of_structure in masks])
 
     def dice(self, index: int) -> FloatArray:
-        """Return a sample's Dice at the grid's points: (structure,); nan if none is in its mask."""
-        masks = self._at_points(index)
-        return np.where(masks.any(axis=1), _dice(self._masks, masks), np.nan)
+        """Return a sample's Dice at the grid's points: (structure,); 0 if none is in its mask."""
+        return _dice(self._masks, self._at_points(index))
 
     def _at_points(self, index: int) -> BoolArray:
         """Return a sample's consensus at the grid's points: (structure, point)."""

@@ -6,7 +6,7 @@ from pathlib import Path
 import pandas as pd
 
 from quorum.agreement.lesion_scores.summary import LesionScores
-from quorum.agreement.measures import STORED_MEASURES
+from quorum.agreement.measures import MEASURES
 from quorum.agreement.presence import PRESENCE_MEASURES
 from quorum.core.provenance import installed_versions
 from quorum.core.tables import read_table, read_tables
@@ -94,7 +94,7 @@ def _held_out_scores(run: RunSpec, files: Sequence[Path]) -> list[HeldOutScore]:
         rows = rows[(rows["experiment"] == experiment) & (rows["reference"] == "consensus")]
         if run.legend.object_kind:
             return _scores(rows, "subset")
-        measures = [*(measure.name for measure in STORED_MEASURES), *PRESENCE_MEASURES]
+        measures = [*MEASURES, *PRESENCE_MEASURES]
         stems = [results / "score_segmentations" / experiment / file.parent.name for file in files]
         return _scores(rows[rows["measure"].isin(measures)], "subset") + _lesion_scores(run, stems)
     return []

@@ -8,24 +8,29 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-import numpy as np
 import pandas as pd
 
 from quorum.agreement.fifth_reader.wording import Statement
-from quorum.agreement.measures import MEASURES
+from quorum.agreement.rules import ScoringRules
+from quorum.agreement.scoring import ALL_SCORES, MODEL, score_case
+from quorum.agreement.summarizing import (
+    separate_absent_structures,
+    split_measure,
+    summarize_cases,
+)
 from quorum.core.arrays import BoolArray
 from quorum.core.logs import LOG, progress
 from quorum.core.output_folders import atomic_folder
 from quorum.core.tables import Row, make_table, write_table
 from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import TEST_PART
-from quorum.images.settings import MIN_LESION
+from quorum.images.mask import Mask
 from quorum.metrics.bootstrap import Bootstrap
 from quorum.pages.formatting import python_rows
 from quorum.results.evaluation.analysis_plan import AnalysisPlan
-from quorum.results.evaluation.comparison import NO_CLAIM, pair_with_readers, untruncated
-from quorum.results.evaluation.fifth_reader import StructureTest, count_votes
-from quorum.results.evaluation.scores import reference_masks, score_structure
+from quorum.results.evaluation.comparison import NO_CLAIM, counted_rows, untruncated
+from quorum.results.evaluation.fifth_reader import StructureTest
+from quorum.results.evaluation.scores import ScoredSample
 from quorum.results.prediction.prediction_files import ENSEMBLE
 
 _VERDICT_FILE = "verdict.csv"
@@ -82,7 +87,11 @@ class Entry:
 
 
 def score_masks(
-    name: str, samples: SampleSet, indices: Sequence[int], mask_of: Callable[[int], BoolArray]
+    name: str,
+    samples: SampleSet,
+    indices: Sequence[int],
+    mask_of: Callable[[int], BoolArray],
+    rules: ScoringRules,
 ) -> tuple[pd.DataFrame, pd.DataFrame]:
     """Return the tables `scores` and `votes` of a model's masks and the readers', on some nodules.
 
@@ -91,60 +100,26 @@ def score_masks(
         samples: Cubes around nodules.
         indices: The nodules to score.
         mask_of: Given a nodule's index, returns the model's mask (z, y, x) on the cube's grid.
+        rules: Those of the benchmark's plan.
     """
+    run: Row = {"experiment": name, "fold": ENSEMBLE, "seed": ENSEMBLE, "part": TEST_PART}
     rows = []
     votes = []
     for index in progress(indices, "masks"):
-        nodule_rows, nodule_votes = _score_nodule(mask_of(index), samples, index)
-        rows += nodule_rows
-        votes.append(nodule_votes)
-    scores = pd.DataFrame(rows).assign(
-        experiment=name,
-        fold=ENSEMBLE,
-        seed=ENSEMBLE,
-        data_kind=samples.data_kind,
-        part=TEST_PART,
-        readers_distance_mm=np.nan,
-        baseline_dice=np.nan,
-    )
-    return scores, pd.DataFrame(votes).assign(seed=ENSEMBLE)
+        sample = ScoredSample(samples, index)
+        scored = score_case(sample.masks(0, {MODEL: Mask.of(mask_of(index))}), rules, ALL_SCORES)
+        key = run | sample.key(0) | {"data_kind": samples.data_kind, "offset_mm": 0.0}
+        rows += [row | key for row in scored.rows()]
+        votes.append(scored.votes().as_row() | key)
+    return make_table(rows, "scores"), pd.DataFrame(votes)
 
 
 def summarize_scores(scores: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
     """Return each measure's mean over the untruncated nodules, as rows of `benchmark_summary`."""
+    scores = separate_absent_structures(counted_rows(untruncated(scores)))
     rows = []
-    for key, paired in pair_with_readers(untruncated(scores), MEASURES).items():
-        for side in ("model", "reader", "difference"):
-            estimate = bootstrap.mean(paired[side], paired["patient_id"])
-            if estimate.num_samples:
-                rows.append(key._asdict() | {"side": side} | estimate.as_row())
+    for row in summarize_cases(scores, bootstrap, bootstrap):
+        if row["num_samples"] and row["reference"] in ("others", "readers"):
+            side, measure = split_measure(str(row["measure"]))
+            rows.append(row | {"measure": measure, "side": side})
     return rows
-
-
-def _score_nodule(mask: BoolArray, samples: SampleSet, index: int) -> tuple[list[Row], Row]:
-    """Return the rows of `scores` and `votes` for a mask (z, y, x) on a sample's cube."""
-    coverage = samples.coverage(index) > 0
-    references = reference_masks(samples.readers(index)[0], int(samples.num_readers[index]))
-    # Predictions are keyed by the click's offset from the centre [mm]; here there is only 0.
-    rows = score_structure(
-        {0.0: mask},
-        references,
-        coverage=coverage,
-        spacing_mm=samples.spacing_zyx_mm,
-    )
-    description = {
-        "sample_id": str(samples.sample_id[index]),
-        "patient_id": str(samples.patient_id[index]),
-        "structure": samples.structures[0],
-        "is_truncated": samples.columns["is_truncated"][index],
-        "diameter_mm": samples.columns["diameter_mm"][index],
-    }
-    votes = count_votes(
-        mask,
-        references,
-        coverage,
-        samples,
-        spacing_mm=samples.spacing_zyx_mm,
-        min_lesion=MIN_LESION,
-    )
-    return [row | description for row in rows], votes | description

@@ -4,10 +4,9 @@ The test itself is `quorum.agreement.fifth_reader`.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from itertools import compress
 
-import numpy as np
 import pandas as pd
 
 from quorum.agreement.fifth_reader.endpoints import (
@@ -15,22 +14,18 @@ from quorum.agreement.fifth_reader.endpoints import (
     CaseVotes,
     Criteria,
     ScoredCases,
+    read_cases,
     readers_only,
 )
 from quorum.agreement.fifth_reader.judging import judge
 from quorum.agreement.fifth_reader.power import estimate_power
 from quorum.agreement.fifth_reader.safeguards import for_structure
-from quorum.agreement.votes import Votes
-from quorum.core.arrays import BoolArray
 from quorum.core.tables import Row
-from quorum.data.samples.shards import NODULE, SampleSet
+from quorum.data.samples.shards import NODULE
 from quorum.data.splits.split import ALL_PARTS, TEST_PART
-from quorum.images.geometry import tight_box
-from quorum.images.settings import MinLesionSize
-from quorum.pages.formatting import format_count, python_rows
+from quorum.pages.formatting import format_count
 from quorum.results.evaluation.analysis_plan import AnalysisPlan, FrozenPlan
 from quorum.results.evaluation.comparison import NO_CLAIM, untruncated
-from quorum.results.evaluation.scores import MODEL
 from quorum.results.prediction.prediction_files import ENSEMBLE
 
 
@@ -81,7 +76,7 @@ class StructureTest:
 
         The arguments are those of `quorum.agreement.fifth_reader.judging.judge`.
         """
-        cases = _read_cases(self.votes)
+        cases = read_cases(self.votes)
         criteria = self._criteria(cases)
         judgement = judge(cases, criteria, subgroups, obstacle)
         # An ensemble's rows have `ENSEMBLE` in place of a training seed.
@@ -110,15 +105,13 @@ class StructureTest:
 
     def power_rows(self) -> list[Row]:
         """Return its rows of the table `fifth_reader_power`."""
-        pilot = readers_only(_read_cases(self.votes))
+        pilot = readers_only(read_cases(self.votes))
         rows = estimate_power(pilot, self._criteria(pilot))
         return [row | {"structure": self.structure} for row in rows]
 
     def _criteria(self, cases: list[CaseVotes]) -> Criteria:
-        if self.votes["is_located"].all():
-            # These are lesions, but the model didn't have to find them.
-            return replace(self.plan.criteria, margin_lesions=None, margin_boundary=None)
-        return for_structure(self.plan.criteria, cases, self.plan.lesions)
+        is_located = bool(self.votes["is_located"].all())
+        return for_structure(self.plan.criteria, cases, self.plan.lesions, is_located=is_located)
 
 
 @dataclass(frozen=True)
@@ -192,38 +185,6 @@ class AveragingGain:
         return self.majority - self.pair
 
 
-def count_votes(
-    mask: BoolArray,
-    references: Mapping[str, BoolArray],
-    coverage: BoolArray,
-    samples: SampleSet,
-    *,
-    spacing_mm: tuple[float, ...],
-    min_lesion: MinLesionSize,
-) -> Row:
-    """Return a structure's row of the table `votes`, without the names of the run and the sample.
-
-    Args:
-        mask: The model's, (z, y, x).
-        references: From `reference_masks`. Of a reader with several readings, the first counts.
-        coverage: The voxels that count, (z, y, x).
-        samples: For the readers' names.
-        spacing_mm: The voxels' spacing along z, y, x.
-        min_lesion: The size below which a component is a speck.
-    """
-    legend = samples.legend
-    readers: dict[str, BoolArray] = {}
-    box = tight_box(mask, *references.values())
-    for reference, reader_mask in references.items():
-        if reference.startswith("reader"):
-            name = legend.reader_name(int(reference.removeprefix("reader")) - 1)
-            reader = legend.repeats[name][0] if name in legend.repeats else name
-            readers.setdefault(reader, reader_mask[box] & coverage[box])
-    model = {MODEL: mask[box] & coverage[box]}
-    votes = Votes.count(readers, model, np.array(spacing_mm), min_lesion, coverage[box])
-    return votes.as_row() | {"is_located": not samples.is_whole}
-
-
 def averaging_gain(rows: Iterable[Mapping[str, object]]) -> AveragingGain | None:
     """Return how much better a reader agrees with the others' majority than with one of them.
 
@@ -239,10 +200,3 @@ def averaging_gain(rows: Iterable[Mapping[str, object]]) -> AveragingGain | None
     if not isinstance(majority, int | float) or not isinstance(pair, int | float):
         return None
     return AveragingGain(majority, pair)
-
-
-def _read_cases(votes: pd.DataFrame) -> list[CaseVotes]:
-    return [
-        CaseVotes(row["sample_id"], row["patient_id"], row["structure"], Votes.from_row(row))
-        for row in python_rows(votes)
-    ]

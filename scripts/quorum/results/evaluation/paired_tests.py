@@ -7,6 +7,7 @@ import numpy as np
 import pandas as pd
 
 from quorum.agreement.measures import MEASURES
+from quorum.agreement.summarizing import MeasureKey, SampleValues, average_seeds
 from quorum.core.arrays import FloatArray
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import Row
@@ -19,13 +20,7 @@ from quorum.metrics.bootstrap import (
 from quorum.metrics.permutation import sign_flip_test
 from quorum.metrics.ranks import mean_kendall_tau
 from quorum.results.evaluation.analysis_plan import AnalysisPlan
-from quorum.results.evaluation.comparison import (
-    NO_CLAIM,
-    MeasureKey,
-    SampleValues,
-    average_seeds,
-    untruncated,
-)
+from quorum.results.evaluation.comparison import NO_CLAIM, untruncated
 
 COMPARED = (
     MeasureKey("dice", "others"),

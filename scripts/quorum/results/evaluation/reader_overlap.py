@@ -6,8 +6,9 @@ from itertools import combinations
 import numpy as np
 import pandas as pd
 
-from quorum.agreement.consensus import majorities_of_others
+from quorum.agreement.consensus import majorities_of_others, rules_for_ties
 from quorum.agreement.measures import COMMON_MEASURES, MEASURES
+from quorum.agreement.scoring import mean_values
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.tables import Row
 from quorum.data.datasets.lidc.marks import z_by_series
@@ -82,12 +83,18 @@ def overlap_rows(nodule: AnnotatedNodule) -> list[Row]:
     for first, second in combinations(readers, 2):
         overlap = _measure_overlap(MaskPair(readers[first], readers[second]))
         rows.append(overlap | {"kind": "pair", "reader_a": first, "reader_b": second})
-    for number, others in enumerate(majorities_of_others(masks), start=1):
-        overlap = _measure_overlap(MaskPair(readers[number], on_grid(others)))
+    by_rule = [majorities_of_others(masks, ties) for ties in rules_for_ties(len(masks))]
+    for number, reader in readers.items():
+        overlap = _measure_overlap(
+            *(MaskPair(reader, on_grid(each[number - 1])) for each in by_rule)
+        )
         rows.append(overlap | {"kind": "against_others", "reader_a": number, "reader_b": None})
     return [row | {"sample_id": nodule.sample_id} for row in rows]
 
 
-def _measure_overlap(pair: MaskPair) -> Row:
-    values = {name: measure.between_readers(pair) for name, measure in COMMON_MEASURES.items()}
-    return {**values, "is_empty_mask": pair.num_empty > 0}
+def _measure_overlap(*pairs: MaskPair) -> Row:
+    rows = [
+        {name: measure.between_readers(pair) for name, measure in COMMON_MEASURES.items()}
+        for pair in pairs
+    ]
+    return {**mean_values(rows), "is_empty_mask": any(pair.num_empty for pair in pairs)}

@@ -7,20 +7,19 @@ what the data set knows, such as a nodule's diameter or any column of a user's t
 import numpy as np
 import pandas as pd
 
+from quorum.agreement.scoring import MODEL
 from quorum.agreement.subgroups import divide, is_number
+from quorum.agreement.summarizing import (
+    against,
+    average_seeds,
+    model_against,
+    pair_with_readers,
+    run_means,
+)
 from quorum.core.tables import Row
 from quorum.metrics.bootstrap import Bootstrap
 from quorum.results.evaluation.analysis_plan import GroupEdges
-from quorum.results.evaluation.comparison import (
-    against_single_readers,
-    average_seeds,
-    central_clicks,
-    model_against,
-    pair_with_left_out_readers,
-    run_means,
-    untruncated,
-)
-from quorum.results.evaluation.scores import MODEL
+from quorum.results.evaluation.comparison import counted_rows, untruncated
 
 _COVARIATE_PREFIX = "covariate_"
 # The readers' ratings are medians.
@@ -94,10 +93,10 @@ def group_rows(
         bootstrap: For the confidence intervals.
         planned: For those of differences to a reader, which the fifth-reader test also estimates.
     """
-    central = central_clicks(scores)
+    central = counted_rows(scores)
     model = model_against(central)
-    samples = average_seeds(run_means(model, "dice")).rename(columns={"value": "consensus_dice"})
-    samples["hit_rate"] = average_seeds(run_means(model, "is_hit"))["value"]
+    measures = ["dice", "is_hit"]
+    samples = average_seeds(run_means(model, measures), measures)
     paired = _paired_dice(central)
     samples = samples.join(paired, how="inner" if len(paired) else "left")
 
@@ -119,7 +118,7 @@ def _paired_dice(central: pd.DataFrame) -> pd.DataFrame:
     if no sample has enough readers.
     """
     columns = ["model_dice", "reader_dice", "difference"]
-    paired = pair_with_left_out_readers(central, ["dice"]).get("dice")
+    paired = pair_with_readers(against(central, "others"), ["dice"]).get("dice")
     if paired is None:
         return pd.DataFrame(columns=columns, dtype=float)
     paired = paired.rename(columns={"model": "model_dice", "reader": "reader_dice"})
@@ -128,7 +127,7 @@ def _paired_dice(central: pd.DataFrame) -> pd.DataFrame:
 
 def _structure_results(scores: pd.DataFrame) -> pd.DataFrame:
     """Return the model's and the readers' results at central clicks, indexed by sample."""
-    central = central_clicks(scores)
+    central = counted_rows(scores)
     model = model_against(central)
     results = model.groupby(["sample_id", "patient_id"]).agg(
         num_runs=("seed", "size"),
@@ -144,7 +143,7 @@ def _structure_results(scores: pd.DataFrame) -> pd.DataFrame:
     empty_predictions = model[model["is_penalized"] & (model["volume_mm3"] == 0)]
     results["is_empty"] = results.index.isin(empty_predictions["sample_id"])
 
-    reader_pairs = against_single_readers(central[central["subject"] != MODEL])
+    reader_pairs = against(central[central["subject"] != MODEL], "readers")
     pair_dice = reader_pairs.groupby("sample_id")["dice"]
     results["pair_dice"] = pair_dice.mean()
     results["lowest_pair_dice"] = pair_dice.min()
@@ -167,7 +166,7 @@ def _truncation_groups(samples: pd.DataFrame) -> pd.DataFrame:
 
 
 def _group_results(samples: pd.DataFrame, bootstrap: Bootstrap, planned: Bootstrap) -> Row:
-    consensus_dice = bootstrap.mean(samples["consensus_dice"], samples["patient_id"])
+    consensus_dice = bootstrap.mean(samples["dice"], samples["patient_id"])
     difference = planned.mean(samples["difference"], samples["patient_id"])
     return {
         "num_samples": consensus_dice.num_samples,
@@ -175,7 +174,7 @@ def _group_results(samples: pd.DataFrame, bootstrap: Bootstrap, planned: Bootstr
         "consensus_dice": consensus_dice.value,
         "consensus_low": consensus_dice.low,
         "consensus_high": consensus_dice.high,
-        "hit_rate": samples["hit_rate"].mean(),
+        "hit_rate": samples["is_hit"].mean(),
         "model_dice": samples["model_dice"].mean(),
         "reader_dice": samples["reader_dice"].mean(),
         "difference": difference.value,

@@ -1,32 +1,32 @@
 """One experiment's results: its means, their spread over runs, its clicks and its volumes."""
 
-from collections import defaultdict
+from collections.abc import Iterator
 
 import numpy as np
 import pandas as pd
 
 from quorum.agreement.measures import MEASURES
+from quorum.agreement.scoring import CONSENSUS, MODEL
+from quorum.agreement.summarizing import (
+    SampleValues,
+    against,
+    estimate_mean,
+    model_against,
+    split_measure,
+    summarize_cases,
+)
 from quorum.core.data_kinds import label_of
 from quorum.core.tables import Row
 from quorum.data.splits.split import ALL_PARTS
 from quorum.metrics.bootstrap import Bootstrap
-from quorum.metrics.intervals import proportion
 from quorum.results.evaluation.comparison import (
     CROSS_VALIDATION,
-    PROPORTIONS,
-    SampleValues,
-    against_others,
-    average_seeds,
-    central_clicks,
-    estimate_mean,
-    model_against,
-    sample_values,
-    split_measure,
+    counted_rows,
+    further_values,
     untruncated,
 )
 from quorum.results.evaluation.distributions import bin_rows
 from quorum.results.evaluation.paired_tests import COMPARED
-from quorum.results.evaluation.scores import CONSENSUS, MODEL
 
 # 95 % of a normal distribution are within this many standard deviations.
 _LIMITS_OF_AGREEMENT_SD = 1.96
@@ -36,11 +36,7 @@ _TRUNCATED = "truncated"
 
 
 def summary_rows(
-    scores: pd.DataFrame,
-    distributions: pd.DataFrame,
-    values: SampleValues,
-    bootstrap: Bootstrap,
-    planned: Bootstrap,
+    scores: pd.DataFrame, distributions: pd.DataFrame, bootstrap: Bootstrap, planned: Bootstrap
 ) -> list[Row]:
     """Return one experiment's rows of the table `summary`.
 
@@ -48,22 +44,21 @@ def summary_rows(
     each structure if there are several.
 
     Args:
-        scores: The experiment's table `scores`.
+        scores: The experiment's table `scores`, from `separate_absent_structures`.
         distributions: Its table `distributions`.
-        values: Their `sample_values`.
         bootstrap: For the confidence intervals.
         planned: For those of differences to a reader, which the fifth-reader test also estimates.
     """
-    rows = _subset_rows(scores, values, ["whole", _TRUNCATED], bootstrap, planned)
-    structures = scores["structure"].unique()
-    if len(structures) > 1:
-        for structure in structures:
-            structure_scores = scores[scores["structure"] == structure]
-            structure_distributions = distributions[distributions["structure"] == structure]
-            structure_values = sample_values(structure_scores, structure_distributions)
-            rows += _subset_rows(
-                structure_scores, structure_values, [structure], bootstrap, planned
-            )
+    scores = counted_rows(scores)
+    data_kind = scores["data_kind"].iloc[0]
+    num_runs = len(scores[["fold", "seed"]].drop_duplicates())
+    subsets = zip(_subsets(scores), _subsets(distributions), strict=True)
+    rows = []
+    for (subset, its_scores), (_, its_distributions) in subsets:
+        further = further_values(its_scores, its_distributions)
+        for row in summarize_cases(its_scores, bootstrap, planned, further):
+            row["is_quotable"] = is_quotable(str(row["measure"]), subset, data_kind)
+            rows.append(row | {"subset": subset, "num_runs": num_runs})
     return rows
 
 
@@ -124,8 +119,8 @@ def bland_altman_rows(scores: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
 
     Source: Bland and Altman 1986, doi 10.1016/S0140-6736(86)90837-8.
     """
-    central = untruncated(central_clicks(scores))
-    left_out = against_others(central)
+    central = untruncated(counted_rows(scores))
+    left_out = against(central, "others")
     is_model = left_out["subject"] == MODEL
     comparisons = {
         (MODEL, CONSENSUS): model_against(central),
@@ -157,65 +152,11 @@ def pool_calibration(calibration: pd.DataFrame) -> list[Row]:
     return [row | {"part": part} for row in bin_rows(pooled)]
 
 
-def _subset_rows(
-    scores: pd.DataFrame,
-    values: SampleValues,
-    subsets: list[str],
-    bootstrap: Bootstrap,
-    planned: Bootstrap,
-) -> list[Row]:
-    """Return one row of the table `summary` per subset and measure that has samples.
-
-    The subset `truncated` has the truncated samples; one of any other name has the whole ones.
-    """
-    data_kind = scores["data_kind"].iloc[0]
-    num_runs = len(scores[["fold", "seed"]].drop_duplicates())
-    penalized = _penalized_samples(scores)
-    by_sample = {key: average_seeds(means) for key, means in values.items()}
-
-    rows: list[Row] = []
-    for subset in subsets:
-        for key, all_samples in by_sample.items():
-            is_in_subset = all_samples["is_truncated"].to_numpy(bool) == (subset == _TRUNCATED)
-            if not is_in_subset.any():
-                continue
-            samples = all_samples[is_in_subset]
-            side, measure = split_measure(key.measure)
-            resampling = planned if side == "difference" else bootstrap
-            estimate = proportion if measure in PROPORTIONS else resampling.mean
-            num_penalized = None
-            if measure in MEASURES and MEASURES[measure].is_distance:
-                num_penalized = len(penalized[side, key.reference].intersection(samples.index))
-            rows.append(
-                {
-                    **key._asdict(),
-                    **estimate(samples["value"], samples["patient_id"]).as_row(),
-                    "subset": subset,
-                    "num_runs": num_runs,
-                    "num_penalized": num_penalized,
-                    "median": samples["value"].median(),
-                    "is_quotable": is_quotable(key.measure, subset, data_kind),
-                }
-            )
-    return rows
-
-
-def _penalized_samples(scores: pd.DataFrame) -> defaultdict[tuple[str, str], set[str]]:
-    """Return the samples for which one of two compared masks was empty in any run.
-
-    Their distances are a penalty, not a measurement. The keys are (side, reference) as in the
-    summary, so `others1`, `others2` and so on are merged into `others`.
-    """
-    central = central_clicks(scores)
-    is_penalized = central["is_penalized"] & central["dice"].notna()  # not an absent structure
-    penalized = central.loc[is_penalized, ["subject", "reference", "sample_id"]]
-    samples = defaultdict(set)
-    for subject, reference, sample_id in penalized.itertuples(index=False):
-        side = "model" if subject == MODEL else "reader"
-        reference_group = "others" if reference.startswith("others") else reference
-        samples[side, reference_group].add(sample_id)
-        samples["difference", reference_group].add(sample_id)
-    return samples
+def _subsets(rows: pd.DataFrame) -> Iterator[tuple[str, pd.DataFrame]]:
+    yield "whole", untruncated(rows)
+    yield _TRUNCATED, rows[rows["is_truncated"].astype(bool)]
+    if rows["structure"].nunique() > 1:
+        yield from untruncated(rows).groupby("structure", sort=False)
 
 
 def _limits_of_agreement(volumes: pd.DataFrame, bootstrap: Bootstrap) -> Row:

@@ -8,12 +8,13 @@ from typing import Literal
 import numpy as np
 import pandas as pd
 
+from quorum.agreement.summarizing import model_against
 from quorum.core.errors import InputError
 from quorum.core.tables import Row
 from quorum.data.splits.split import TEST_PART
 from quorum.images.dicom.headers import UNKNOWN
 from quorum.metrics.bootstrap import Bootstrap
-from quorum.results.evaluation.comparison import central_clicks, model_against, untruncated
+from quorum.results.evaluation.comparison import central_clicks, untruncated
 
 
 @dataclass(frozen=True)

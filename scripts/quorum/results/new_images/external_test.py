@@ -5,8 +5,10 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
+from quorum.agreement.rules import ScoringRules
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_text
+from quorum.core.paths import find_config_file
 from quorum.folders.cases import Case
 from quorum.folders.description import FolderDescription, describe_folder
 from quorum.folders.facts import joined
@@ -29,6 +31,7 @@ from quorum.inference.page import NO_DETECTION
 from quorum.inference.predictor import Outputs, Predictor
 from quorum.inference.records import current_recipe
 from quorum.inference.scale import Scale
+from quorum.results.evaluation.analysis_plan import AnalysisPlan, read_frozen_plan
 from quorum.results.new_images.lesions import LesionPredictor
 from quorum.results.new_images.many_images import for_whole_images, refuse_options
 from quorum.results.new_images.predictors import (
@@ -127,8 +130,20 @@ def describe_for(
     return describe_cts(root, settings, models.predictor.model.structures[0], threads)
 
 
+def choose_plan(models: Models, path: Path | None) -> AnalysisPlan:
+    """Return the plan in a file; by default that of the models' study, or else of a new study."""
+    results = models.ensembles[0].results_folder if models.ensembles else None
+    if path is None and results and (frozen := results / "freeze_plan" / "plan.json").is_file():
+        return read_frozen_plan(frozen).plan
+    return AnalysisPlan.read(path or find_config_file("config/analysis_plan.yaml"))
+
+
 def prepare_test(
-    models: Models, folder: FolderDescription, threads: int, threshold: Threshold | None = None
+    models: Models,
+    folder: FolderDescription,
+    rules: ScoringRules,
+    threads: int,
+    threshold: Threshold | None = None,
 ) -> ExternalTest:
     """Return the test of some models on a folder. Call it within a command.
 
@@ -140,7 +155,7 @@ def prepare_test(
     """
     if not isinstance(models.predictor, Predictor):
         refuse_options(threshold=threshold)
-        return _prepare_test_at_points(models.predictor, models, folder, threads)
+        return _prepare_test_at_points(models.predictor, models, folder, rules, threads)
     merged = with_merged_classes(models.predictor, folder)
     predictor = _with_references(merged, folder).with_options(threshold=threshold)
     _require_clinical_data(predictor, folder)
@@ -158,7 +173,7 @@ def prepare_test(
         classifier=classifier,
         classes=match_classes(folder, classifier) if classifier else {},
         structures=structures,
-        consensus="majority" if object_kind else predictor.cards[0].consensus,
+        rules=replace(rules, consensus="majority") if object_kind else rules,
         lesions=lesions,
         unit=length_unit(folder),
         object_kind=object_kind,
@@ -177,6 +192,7 @@ def prepare_test(
             (
                 scorer.classes,
                 scorer.structures,
+                scorer.rules,
                 lesions,
                 object_kind,
                 folder.settings.merged_classes,
@@ -188,7 +204,11 @@ def prepare_test(
 
 
 def _prepare_test_at_points(
-    predictor: LesionPredictor, models: Models, folder: FolderDescription, threads: int
+    predictor: LesionPredictor,
+    models: Models,
+    folder: FolderDescription,
+    rules: ScoringRules,
+    threads: int,
 ) -> ExternalTest:
     from quorum.results.new_images.point_scoring import PointScorer
 
@@ -203,16 +223,15 @@ def _prepare_test_at_points(
     if others:
         what = f"{joined([reference, *others])} are all matched with {model.structures[0]}"
         raise InputError(what, "one structure", f"join them in `structures` in {SETTINGS_FILE}")
-    consensus = predictor.cards[0].consensus
-    scorer = PointScorer(predictor, reference, consensus, predictor.cards[0].min_readers)
+    scorer = PointScorer(predictor, reference, rules, predictor.cards[0].min_readers)
     cases = _with_linked_patients(fit_to_model(folder, model), folder)
     cases, warnings = _without_training_cases(cases, folder, predictor, models.ensembles, threads)
     cases, counts = scorer.with_points(cases, folder.root)
     note = f"the reference is the folder's structure {reference}"
     if len(folder.legend.readers) > 1:
-        note += f", by the consensus `{consensus}` of the readers who marked each lesion"
+        note += f", by the consensus `{rules.consensus}` of the readers who marked each lesion"
     notes = [NO_DETECTION, *counts, note, *([_SEARCH_LIMITS] if models.ensembles else [])]
-    recipe = {**current_recipe([model], models.files), "other labels": ascii(reference)}
+    recipe = {**current_recipe([model], models.files), "other labels": ascii((reference, rules))}
     batch = Batch(cases, folder.root, scorer.read_case, recipe)
     return ExternalTest(predictor, batch, warnings, notes)
 
@@ -357,4 +376,4 @@ def _describe_matches(scorer: Scorer, folder: FolderDescription) -> Iterator[str
     if pairs:
         yield f"the folder's labels are matched with the model's: {', '.join(pairs)}"
     if scorer.structures and len(readers := folder.legend.readers) > 1:
-        yield f"the reference is the consensus `{scorer.consensus}` of {joined(readers)}"
+        yield f"the reference is the consensus `{scorer.rules.consensus}` of {joined(readers)}"

@@ -6,6 +6,8 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import NamedTuple
 
+from quorum.agreement.rules import ScoringRules
+from quorum.agreement.scoring import ALL_SCORES, MODEL, score_case
 from quorum.agreement.structure import StructureMasks
 from quorum.core.errors import Dropped, DropReason
 from quorum.core.logs import collecting_warnings, progress
@@ -18,14 +20,14 @@ from quorum.images.mask import Mask
 from quorum.images.points import Point, rounded_point
 from quorum.inference.batch import PredictCase
 from quorum.inference.external_test.scoring import (
-    MODEL,
     STRUCTURE_SCORES,
-    measure_masks,
+    add_scores,
     scored_image,
+    with_scores,
     worst_structure,
 )
 from quorum.inference.preparation import read_checked_image
-from quorum.inference.results import CasePredictions, Prediction
+from quorum.inference.results import CasePredictions
 from quorum.pages.formatting import format_count
 from quorum.results.new_images.lesions import LesionPredictor
 
@@ -50,18 +52,18 @@ class _ReferenceLesions(NamedTuple):
 
 @dataclass(frozen=True)
 class PointScorer:
-    """Adds the table `STRUCTURE_SCORES`, with a row per lesion, to a predictor's results.
+    """Adds the scores of each lesion to a predictor's results.
 
     Attributes:
         predictor: The model.
         reference: The folder's name for its structure.
-        consensus: How the readers' masks are combined; see `consensus_mask`.
+        rules: How masks are scored.
         min_readers: As in `LesionSelection`, but a scan with fewer readers needs only its own.
     """
 
     predictor: LesionPredictor
     reference: str
-    consensus: str | float
+    rules: ScoringRules
     min_readers: int | None
 
     def with_points(self, cases: Sequence[Case], root: Path) -> tuple[list[Case], list[str]]:
@@ -113,12 +115,8 @@ class PointScorer:
         geometry, ignored = lesions.masks.geometry, lesions.masks.ignored
         coverage = None if ignored is None else ~ignored
         nothing = Mask.merge(geometry.shape, ())
-        key: Row = {
-            "image": case.name,
-            "patient_id": case.patient,
-            "site": case.labels.get("site") or None,
-            "structure": self.predictor.model.structures[0],
-        }
+        structure = self.predictor.model.structures[0]
+        consensus = self.rules.consensus
 
         def score(folder: Path) -> CasePredictions:
             results = self.predictor.segment(image)
@@ -127,16 +125,14 @@ class PointScorer:
                 StructureMasks(marks, {MODEL: mask}, geometry, coverage=coverage)
                 for marks, mask in zip(lesions.kept, predicted, strict=True)
             ]
-            rows = [
-                key | {"point": number} | measure_masks(masks, self.consensus)
-                for number, masks in enumerate(compared, start=1)
-            ]
-            worst = compared[worst_structure(rows)["point"] - 1]
+            rows: dict[str, list[Row]] = defaultdict(list)
+            for number, masks in enumerate(compared, start=1):
+                key: Row = {"structure": structure, "point": number}
+                add_scores(rows, score_case(masks, self.rules, ALL_SCORES), key, has_test=True)
+            worst = compared[worst_structure(rows[STRUCTURE_SCORES])["point"] - 1]
             written = self.predictor.write(image, results, folder, warnings)
-            scores = Prediction(STRUCTURE_SCORES, rows, None, [], {})
-            return written._replace(
-                predictions=[*written.predictions, scores],
-                draw=lambda: scored_image(case, image.original, worst, self.consensus).draw_whole(),
+            return with_scores(written, case, rows)._replace(
+                draw=lambda: scored_image(case, image.original, worst, consensus).draw_whole(),
                 draw_close_ups=list,
             )
 

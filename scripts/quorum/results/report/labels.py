@@ -4,11 +4,11 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from quorum.agreement.measures import MEASURES
+from quorum.agreement.summarizing import split_measure
 from quorum.core.settings import Settings
 from quorum.data.samples.shards import MM, PIXEL, LengthUnit
 from quorum.images.legend import ObjectKind
 from quorum.pages.formatting import format_count, plural
-from quorum.results.evaluation.comparison import split_measure
 from quorum.results.report.folders import REPORT_TEMPLATES
 
 

@@ -6,6 +6,7 @@ from pathlib import Path
 import pandas as pd
 
 from quorum.agreement.lesion_scores.summary import LesionScores
+from quorum.agreement.summarizing import separate_absent_structures
 from quorum.config.evaluation import BootstrapConfig
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
@@ -19,7 +20,6 @@ from quorum.results.evaluation.comparison import (
     read_runs,
     require_same_cohort,
     sample_values,
-    separate_absent_structures,
 )
 from quorum.results.evaluation.object_scores import object_summary_rows
 from quorum.results.evaluation.paired_tests import COMPARED, compare_pairs, rank_rows
@@ -56,7 +56,7 @@ def compare_experiments(
     Values are averaged per sample over left-out readers (or pairs of readers), then over its
     structures, seeds, and samples; folds hold different samples and are pooled. Model and reader
     are compared with the same reference on the same nodules, so every difference is paired. The
-    95 % confidence intervals are from a percentile bootstrap over patients, with the same seed for
+    95 % confidence intervals are from a studentised bootstrap over patients, with the same seed for
     every row; differences to a reader have the interval of the fifth-reader test. Truncated
     nodules are reported separately, and so are samples in which a structure is absent. Tests flip
     the sign of each patient's differences. Simulated and cut-out images get numbers, but no
@@ -120,13 +120,7 @@ def compare_experiments(
         its_calibrations = all_calibrations[all_calibrations["experiment"] == experiment]
         values_by_experiment[experiment] = sample_values(its_scores, its_distributions)
         experiment_columns = {"experiment": experiment, "data_kind": data_kind}
-        means = summary_rows(
-            its_scores,
-            its_distributions,
-            values_by_experiment[experiment],
-            bootstrap,
-            plan.bootstrap,
-        )
+        means = summary_rows(its_scores, its_distributions, bootstrap, plan.bootstrap)
         summary += _with_columns(means, experiment_columns)
         offsets += _with_columns(offset_rows(its_scores, bootstrap), experiment_columns)
         spread += _with_columns(spread_rows(values_by_experiment[experiment]), experiment_columns)

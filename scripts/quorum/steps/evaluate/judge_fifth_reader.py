@@ -6,6 +6,7 @@ from pathlib import Path
 import pandas as pd
 
 from quorum.agreement.fifth_reader.wording import Statement
+from quorum.agreement.summarizing import separate_absent_structures
 from quorum.config.evaluation import BootstrapConfig
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
@@ -19,12 +20,7 @@ from quorum.results.evaluation.analysis_plan import (
     read_frozen_plan,
     read_test_set_accesses,
 )
-from quorum.results.evaluation.comparison import (
-    CROSS_VALIDATION,
-    read_runs,
-    require_same_cohort,
-    separate_absent_structures,
-)
+from quorum.results.evaluation.comparison import CROSS_VALIDATION, read_runs, require_same_cohort
 from quorum.results.evaluation.fifth_reader import StructureTest, Trial
 from quorum.results.evaluation.subgroups import group_rows, sample_groups, sample_results
 from quorum.results.prediction.prediction_files import Predictions

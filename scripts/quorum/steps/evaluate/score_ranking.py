@@ -6,6 +6,7 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 
+from quorum.agreement.summarizing import model_against
 from quorum.chest.rating_scales import SCALE_ENDS, SCALES
 from quorum.config.evaluation import BootstrapConfig
 from quorum.core.errors import InputError
@@ -15,7 +16,7 @@ from quorum.core.tables import make_table, read_table, write_table
 from quorum.inference.classes import share_of_runs_agreeing
 from quorum.learning.tasks.classification import MULTI_LABEL
 from quorum.metrics.bootstrap import Bootstrap
-from quorum.results.evaluation.comparison import central_clicks, model_against
+from quorum.results.evaluation.comparison import central_clicks
 from quorum.results.evaluation.ranking import compare_rankings
 from quorum.results.prediction.prediction_files import Predictions
 from quorum.results.prediction.quality import (

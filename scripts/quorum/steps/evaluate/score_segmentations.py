@@ -1,28 +1,29 @@
 """The step of the rule score_segmentations."""
 
 import functools
-from collections.abc import Iterator
-from dataclasses import dataclass
+from collections import defaultdict
+from collections.abc import Mapping
+from dataclasses import replace
 from pathlib import Path
-from typing import NamedTuple
 
 import numpy as np
 import pandas as pd
 
 from quorum.agreement.consensus import reader_indices
-from quorum.agreement.lesion_scores.scoring import ImageScores, LesionScorer
+from quorum.agreement.lesion_scores.scoring import ImageScores
+from quorum.agreement.rules import ScoringRules
+from quorum.agreement.scoring import ALL_SCORES, CONSENSUS, MODEL, all_measures, score_case
+from quorum.agreement.summarizing import model_against
 from quorum.config.types import Consensus
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.tables import Row, make_table, read_table, write_table
-from quorum.data.samples.native_masks import NativeMasks
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.split import ALL_PARTS, TEST_PART, TRAINING_PART, run_parts
 from quorum.images.geometry import joint_box
 from quorum.images.mask import Mask
-from quorum.images.settings import MIN_LESION, MinLesionSize
 from quorum.results.evaluation.analysis_plan import (
     AnalysisPlan,
     log_test_set_access,
@@ -30,15 +31,10 @@ from quorum.results.evaluation.analysis_plan import (
     read_test_set_accesses,
 )
 from quorum.results.evaluation.average_mask import AverageMask
-from quorum.results.evaluation.comparison import NO_CLAIM, central_clicks, model_against
+from quorum.results.evaluation.comparison import NO_CLAIM, central_clicks
 from quorum.results.evaluation.distributions import VOXEL_BINS, bin_rows, score_distribution
-from quorum.results.evaluation.fifth_reader import count_votes
 from quorum.results.evaluation.object_scores import instance_scorer
-from quorum.results.evaluation.scores import (
-    reference_masks,
-    reference_readers,
-    score_structure,
-)
+from quorum.results.evaluation.scores import ScoredSample
 from quorum.results.prediction.prediction_files import EXTERNAL, Predictions
 
 # One to train on, one to validate on, and one to be scored on.
@@ -52,7 +48,6 @@ def score_segmentations(
     shards: list[Path],
     splits: Path | None = None,
     agreement: Path | None = None,
-    analysis_plan: Path | None = None,
     frozen_plan: Path | None = None,
     access_log: Path | None = None,
     out_scores: Path,
@@ -88,8 +83,7 @@ def score_segmentations(
         shards: HDF5 files of make_samples.
         splits: Table `splits`. Only another study's model, which predicts all samples, needs none.
         agreement: Table `agreement`, for the surface Dice at the distance between readers.
-        analysis_plan: Has a lesion's minimum size. On the test set, the frozen plan's counts.
-        frozen_plan: The file of freeze_plan. Predictions of the test set need it.
+        frozen_plan: The file of freeze_plan, for the rules of scoring. The test set needs it.
         access_log: The folder that logs each access to the test set. They need it too.
         out_scores: Table `scores` to write.
         out_distributions: Table `distributions` to write.
@@ -107,10 +101,13 @@ def score_segmentations(
     samples = open_shards(shards)
     split_table = read_table(splits, "splits") if splits else make_table([], "splits")
     run = Predictions(predictions)
-    min_lesion = AnalysisPlan.read(analysis_plan).min_lesion if analysis_plan else MIN_LESION
+    rules = (
+        read_frozen_plan(frozen_plan).plan.rules(consensus)
+        if frozen_plan
+        else ScoringRules(consensus)
+    )
     if run.part == TEST_PART:
         frozen = read_frozen_plan(frozen_plan)
-        min_lesion = frozen.plan.min_lesion
         frozen.check_predictions(run.attributes.get("analysis_plan_sha256"))
         if not without_verdict and read_test_set_accesses(access_log).empty:
             _require_possible_verdict(run, samples, frozen.plan)
@@ -127,204 +124,130 @@ def score_segmentations(
         )
 
     patients = _training_patients(run, split_table)
-    readers_distance_mm = None
     if agreement is not None:
-        readers_distance_mm = _readers_distance_mm(
-            read_table(agreement, "agreement"), samples, patients
-        )
+        distance_mm = _readers_distance_mm(read_table(agreement, "agreement"), samples, patients)
+        rules = replace(rules, readers_distance_mm=distance_mm)
 
-    scorer = _Scorer(run, samples, consensus, readers_distance_mm, min_lesion)
-    scores: list[Row] = []
-    distributions: list[Row] = []
-    votes: list[Row] = []
-    lesions: list[Row] = []
-    lesion_counts: list[Row] = []
-    # Per bin of probability: the voxels, their summed probability and summed share of readers.
-    bins = np.zeros((VOXEL_BINS.num_bins, 3))
+    tables = _Tables(run, samples, rules)
     for index in progress(indices, "samples"):
-        if samples.legend.object_kind:
-            by_object = scorer.score_objects(index)
-            lesions += by_object.lesions
-            lesion_counts += by_object.counts
-            continue
-        for result in scorer.score_sample(index):
-            scores += result.scores
-            distributions.append(result.distribution)
-            votes += result.votes
-            lesions += result.by_lesion.lesions
-            lesion_counts += result.by_lesion.counts
-            if not result.distribution["is_truncated"]:
-                bins += result.bins
-
-    run_columns = run.run
-    table = make_table([], "scores")
-    if scores:
-        table = pd.DataFrame(scores).assign(**run_columns, readers_distance_mm=readers_distance_mm)
-        table["baseline_dice"] = _baseline_dice(table, samples, patients, consensus)
-        num_penalized = model_against(central_clicks(table))["is_penalized"].sum()
+        tables.add_sample(index)
+    rows = tables.rows
+    scores = make_table(rows["scores"], "scores")
+    if len(scores):
+        scores["baseline_dice"] = _baseline_dice(scores, samples, patients, consensus)
+        num_penalized = model_against(central_clicks(scores))["is_penalized"].sum()
         LOG.info("masks with the penalty as distance: %d", num_penalized)
-    write_table(table, out_scores, "scores")
-    write_table([row | run_columns for row in distributions], out_distributions, "distributions")
-    write_table([row | run_columns for row in bin_rows(bins)], out_calibration, "calibration")
-    write_table([row | run_columns for row in votes], out_votes, "votes")
+    write_table(scores, out_scores, "scores")
+    write_table(rows["distributions"], out_distributions, "distributions")
+    write_table([row | run.run for row in bin_rows(tables.bins)], out_calibration, "calibration")
+    write_table(rows["votes"], out_votes, "votes")
     if out_lesions:
-        write_table([row | run_columns for row in lesions], out_lesions, "lesion_scores")
+        write_table(rows["lesion_scores"], out_lesions, "lesion_scores")
     if out_lesion_counts:
-        write_table(
-            [row | run_columns for row in lesion_counts], out_lesion_counts, "lesion_counts"
-        )
+        write_table(rows["lesion_counts"], out_lesion_counts, "lesion_counts")
     skipped = ["sparse masks"] * (len(predicted) - len(indices))
-    num_scored = len({row["sample_id"] for row in scores + lesion_counts})
+    num_scored = len({row["sample_id"] for row in rows["scores"] + rows["lesion_counts"]})
     log_counts("samples", came_in=len(predicted), dropped=skipped, went_out=num_scored)
 
 
-class _StructureResult(NamedTuple):
-    """What one structure of one sample adds to the tables."""
+class _Tables:
+    """Collects the scores of a run's samples.
 
-    scores: list[Row]
-    distribution: Row
-    bins: FloatArray
-    """Its sums for the table `calibration`: (bins, 3), from `score_distribution`."""
-    votes: list[Row]
-    """Its row; none if no sample has two readers."""
-    by_lesion: ImageScores
-    """No rows unless it is a lesion."""
+    Attributes:
+        rows: By the name of their table.
+        bins: Per bin of probability: the voxels, their summed probability and share of readers.
+    """
 
+    def __init__(self, run: Predictions, samples: SampleSet, rules: ScoringRules) -> None:
+        self._run = run
+        self._samples = samples
+        self._rules = rules
+        self._has_several_readers = samples.num_readers.max() > 1
+        self.rows: dict[str, list[Row]] = defaultdict(list)
+        self.bins = np.zeros((VOXEL_BINS.num_bins, 3))
 
-@dataclass(frozen=True)
-class _Scorer:
-    run: Predictions
-    samples: SampleSet
-    consensus: Consensus
-    readers_distance_mm: float | None
-    min_lesion: MinLesionSize
-
-    def score_sample(self, index: int) -> Iterator[_StructureResult]:
-        """Yield, for each labelled structure, the scores of its masks and probabilities."""
-        run = self.run
-        samples = self.samples
+    def add_sample(self, index: int) -> None:
+        """Score a sample's objects, or the masks and probabilities of each labelled structure."""
+        run, samples = self._run, self._samples
         sample_id = str(samples.sample_id[index])
+        if samples.legend.object_kind:
+            key = run.run | {"sample_id": sample_id, "patient_id": str(samples.patient_id[index])}
+            scorer = instance_scorer(samples, index)
+            self._add_lesions(scorer.score_model(run.objects(sample_id) or (), key))
+            return
+        sample = ScoredSample(samples, index)
         probabilities = run.probability(sample_id) if "probability" in run.arrays else None
-        sampled_masks = run.read("samples", sample_id) > 0 if "samples" in run.arrays else None
-        latent = samples.array("latent", index) if "latent" in samples.arrays else None
-        native = samples.native_masks(index)
-        labelled = native.masks
-        spacing_mm = native.geometry.spacing_mm
         predicted = run.label_map(sample_id) if "label_map" in run.arrays else None
-
-        for number, structure in enumerate(samples.structures):
-            drawn_by = reader_indices(samples.drawn_by[index, number])
-            if not drawn_by:
-                continue
-            # A large image is only scored around the structure's masks, one at a time.
-            box = tuple(slice(0, side) for side in labelled.shape)
-            if predicted and probabilities is None:
-                box = joint_box([labelled.box(number, margin=1), predicted.box(number, margin=1)])
-            readers = labelled.readers(number, box)
-            coverage = native.coverage[box]
-            staple = (
-                self._staple(index, number, native, box) if self.consensus == "staple" else None
-            )
+        for number in np.flatnonzero(samples.drawn_by[index]).tolist():
             # The structure has one predicted mask per click.
-            clicks = np.flatnonzero(run.structure == structure)
-            central = np.argmin(run.offsets_mm[clicks])
+            clicks = np.flatnonzero(run.structure == samples.structures[number])
+            clicks = clicks[np.argsort(run.offsets_mm[clicks])]
             if predicted:
-                masks = predicted.readers(number, box)[None] > 0
+                masks = [predicted.mask(number)]
             elif probabilities is not None:
-                masks = run.thresholded(probabilities[clicks], clicks)
+                masks = list(map(Mask.of, run.thresholded(probabilities[clicks], clicks)))
             else:
                 raise InputError(
                     f"{run.path} has neither masks nor probabilities",
                     "a complete file of predictions",
                     "recreate it with predict_samples",
                 )
-            references = reference_masks(
-                readers,
-                len(drawn_by),
-                reader_indices=samples.legend.first_readings(drawn_by),
-                staple=staple,
-                latent=latent,
-                consensus=self.consensus,
-            )
-            scores = score_structure(
-                dict(zip(run.offsets_mm[clicks].tolist(), masks, strict=True)),
-                references,
-                coverage=coverage,
-                spacing_mm=spacing_mm,
-                size_vox=labelled.shape,
-                readers_distance_mm=self.readers_distance_mm,
-            )
-            distribution, bins = score_distribution(
-                None if probabilities is None else probabilities[clicks[central]],
-                masks[[central]] if sampled_masks is None else sampled_masks,
-                readers=readers,
-                reader_indices=drawn_by,
-                coverage=coverage,
-                spacing_mm=spacing_mm,
-            )
-            distribution["sample_source"] = "threshold" if sampled_masks is None else "samples"
-            sample_columns = self._describe(index) | {"structure": structure}
-            votes = []
-            if self._has_several_readers:
-                row = count_votes(
-                    masks[central],
-                    references,
-                    coverage,
-                    samples,
-                    spacing_mm=spacing_mm,
-                    min_lesion=self.min_lesion,
-                )
-                votes = [row | sample_columns]
-            scores = [row | sample_columns for row in scores]
-            by_lesion = ImageScores([], [])
-            if predicted and structure in samples.legend.lesions:
-                by_lesion = self._score_lesions(index, number, native, predicted.mask(number))
-            yield _StructureResult(scores, distribution | sample_columns, bins, votes, by_lesion)
+            self._add_masks(sample, number, dict(zip(run.offsets_mm[clicks], masks, strict=True)))
+            probability = None if probabilities is None else probabilities[clicks[0]]
+            self._add_distribution(sample, number, masks[0], probability)
 
-    def score_objects(self, index: int) -> ImageScores:
-        """Return the scores of a sample's instances or boxes."""
-        sample_id = str(self.samples.sample_id[index])
-        key: Row = {"sample_id": sample_id, "patient_id": str(self.samples.patient_id[index])}
-        scorer = instance_scorer(self.samples, index)
-        return scorer.score_model(self.run.objects(sample_id) or (), key)
+    def _add_masks(self, sample: ScoredSample, number: int, masks: Mapping[float, Mask]) -> None:
+        """Score a structure's masks, which are keyed by their clicks' ascending offsets [mm]."""
+        rules = self._rules
+        key = (
+            self._run.run | sample.key(number) | {"readers_distance_mm": rules.readers_distance_mm}
+        )
+        central_mm, *offsets_mm = masks
+        scored = score_case(sample.masks(number, {MODEL: masks[central_mm]}), rules, ALL_SCORES)
+        for row in scored.rows():
+            offset_mm = central_mm if row["subject"] == MODEL else 0.0
+            self.rows["scores"].append(row | key | {"offset_mm": offset_mm})
+        if offsets_mm:
+            off_center = sample.masks(number, {str(each): masks[each] for each in offsets_mm})
+            measure = functools.partial(all_measures, has_distances=False)
+            clicked = score_case(off_center, rules, {CONSENSUS: measure})
+            for offset_mm, score in zip(offsets_mm, clicked.against(CONSENSUS), strict=False):
+                self.rows["scores"].append(clicked.row(score) | key | {"offset_mm": offset_mm})
+        if self._has_several_readers:
+            self.rows["votes"].append(scored.votes().as_row() | key)
+        if self._samples.is_whole and key["structure"] in self._samples.legend.lesions:
+            objects = self._run.objects(str(key["sample_id"])) or ()
+            lesions = [each for each in objects if each.structure == key["structure"]]
+            self._add_lesions(scored.lesion_scorer().score_model(masks[central_mm], lesions, key))
 
-    def _score_lesions(
-        self, index: int, number: int, native: NativeMasks, mask: Mask
-    ) -> ImageScores:
-        samples = self.samples
-        structure = samples.structures[number]
-        readers = reference_readers(native, number, samples.legend, self.consensus)
-        scorer = LesionScorer(readers, native.geometry, native.coverage, self.min_lesion)
-        sample_id = str(samples.sample_id[index])
-        objects = [
-            each for each in self.run.objects(sample_id) or () if each.structure == structure
-        ]
-        patient_id = str(samples.patient_id[index])
-        key: Row = {"sample_id": sample_id, "patient_id": patient_id, "structure": structure}
-        return scorer.score_model(mask, objects, key)
+    def _add_lesions(self, scores: ImageScores) -> None:
+        self.rows["lesion_scores"] += scores.lesions
+        self.rows["lesion_counts"] += scores.counts
 
-    @functools.cached_property
-    def _has_several_readers(self) -> bool:
-        return bool(self.samples.num_readers.max() > 1)
-
-    def _staple(
-        self, index: int, structure: int, native: NativeMasks, box: tuple[slice, ...]
-    ) -> FloatArray:
-        """Return STAPLE's probability (z, y, x) of a structure, in a box of a sample."""
-        if "staple" in self.samples.arrays:
-            return self.samples.array("staple", index)[box]
-        return native.staple_table[:, structure][native.masks.values[box]]
-
-    def _describe(self, index: int) -> Row:
-        """Return the columns that say which sample a row is about."""
-        columns = self.samples.columns
-        # Only nodules have a diameter, and a whole image is never truncated.
-        return {
-            "sample_id": str(self.samples.sample_id[index]),
-            "patient_id": str(self.samples.patient_id[index]),
-            "is_truncated": "is_truncated" in columns and columns["is_truncated"][index],
-            "diameter_mm": columns["diameter_mm"][index] if "diameter_mm" in columns else None,
-        }
+    def _add_distribution(
+        self, sample: ScoredSample, number: int, mask: Mask, probability: FloatArray | None
+    ) -> None:
+        run, native = self._run, sample.native
+        key = run.run | sample.key(number)
+        box = tuple(slice(0, side) for side in mask.shape)
+        if probability is None:
+            # A large image is only scored around the structure's masks.
+            box = joint_box([native.masks.box(number), mask.box])
+        has_samples = "samples" in run.arrays
+        row, bins = score_distribution(
+            probability,
+            run.read("samples", str(key["sample_id"])) > 0
+            if has_samples
+            else mask.within(box)[None],
+            readers=native.masks.readers(number, box),
+            reader_indices=reader_indices(native.drawn_by[number]),
+            coverage=native.coverage[box],
+            spacing_mm=native.geometry.spacing_mm,
+        )
+        row["sample_source"] = "samples" if has_samples else "threshold"
+        self.rows["distributions"].append(row | key)
+        if not key["is_truncated"]:
+            self.bins += bins
 
 
 def _require_possible_verdict(run: Predictions, samples: SampleSet, plan: AnalysisPlan) -> None:

@@ -33,8 +33,8 @@ def measure_agreement(
     """Measure how well the readers of each nodule agree, on the native grid.
 
     Each reader's contours are rasterised on the series' own pixels and slices. Every pair of
-    readers is compared, and each reader with the majority of the nodule's other readers (at least
-    half of them: 2 of 3, 1 of 2). Distances use the slices' true z. If one mask is empty, Dice is 0
+    readers is compared, and each reader with the majority of the nodule's other readers (with both
+    rules for ties, as a mean). Distances use the slices' true z. If one mask is empty, Dice is 0
     and there is no distance; if both are empty, there is no value. The log counts both cases.
 
     Source: the measures are defined as in MONAI (quorum.agreement.measures).

@@ -1,13 +1,16 @@
 """The step of the rule make_samples."""
 
-import math
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass, field, replace
+from functools import partial
 from pathlib import Path
 
 from quorum.agreement.consensus import reader_indices
 from quorum.agreement.measures import STORED_MEASURES
+from quorum.agreement.measuring import measure_pair, only_dice, pair_rows
+from quorum.agreement.rules import ScoringRules
+from quorum.agreement.scoring import score_case
 from quorum.agreement.structure import StructureMasks
 from quorum.config.samples import SamplesConfig
 from quorum.core.errors import Dropped, DropReason
@@ -15,7 +18,6 @@ from quorum.core.files import atomic_file
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import record_plugin, step
 from quorum.core.tables import Row, read_table, write_table
-from quorum.data.samples.agreement import reader_agreement
 from quorum.data.samples.context import ReadContext
 from quorum.data.samples.description import read_description
 from quorum.data.samples.grid import (
@@ -37,7 +39,7 @@ from quorum.data.samples.shards import MM, PIXEL, LengthUnit
 from quorum.data.samples.source import SourceConfig
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
-from quorum.images.legend import UNNAMED_STRUCTURE
+from quorum.images.legend import UNNAMED_STRUCTURE, Legend
 from quorum.images.orientation import find_orientation
 from quorum.images.sample_grid import nominal_geometry
 from quorum.images.scans import ScanIndex
@@ -237,15 +239,13 @@ def _agreement_rows(
     sample: Sample, stored: LabelMap, grid: Geometry, writer: ShardWriter
 ) -> list[Row]:
     """Return the `structure_agreement` rows of a whole image, given its masks in the shard."""
-    masks = sample.masks
     structures = writer.structures
-    if masks is None or sample.num_readers == 0 or not structures:
+    if sample.masks is None or sample.num_readers == 0 or not structures:
         return []
     if kind := writer.legend.object_kind:
         round_trips = count_lost_objects(sample, grid, writer.legend)
     else:
         round_trips = measure_round_trip(sample, stored, grid, structures, writer.legend.lesions)
-    voxel_mm3 = math.prod(sample.spacing_mm)
     rows = []
     for number, structure in enumerate(structures):
         readers = writer.legend.first_readings(reader_indices(sample.readers_of(number)))
@@ -260,9 +260,13 @@ def _agreement_rows(
             "window": structure_window(sample, number),
         }
         if kind != "boxes":
-            row |= asdict(
-                reader_agreement(masks.table[:, number], masks.counts, readers, voxel_mm3)
+            compared = _structure_masks(sample, number, writer.legend)
+            scored = score_case(
+                compared, ScoringRules(), {"readers": only_dice, "others": only_dice}
             )
+            row |= compared.volumes("inside")
+            row["pairs_dice"] = scored.mean_dice("readers", compared.readers)
+            row["others_dice"] = scored.mean_dice("others", compared.readers)
         rows.append(row)
     return rows
 
@@ -271,23 +275,22 @@ def _pair_rows(sample: Sample, writer: ShardWriter, unit: LengthUnit) -> Iterato
     """Yield a whole image's rows of the table `reader_pairs`."""
     if sample.masks is None or sample.num_readers < 2 or writer.legend.object_kind == "boxes":
         return
+    key: Row = {"case": sample.sample_id, "patient_id": sample.patient_id, "unit": unit}
+    # This table has a row for each two readings, also those of one reader.
+    legend = replace(writer.legend, repeats={})
+    measure = partial(measure_pair, measures=STORED_MEASURES)
+    for number, structure in enumerate(writer.structures):
+        masks = _structure_masks(sample, number, legend)
+        for row in pair_rows(score_case(masks, ScoringRules(), {"readers": measure})):
+            yield key | {"structure": structure} | row
+
+
+def _structure_masks(sample: Sample, structure: int, legend: Legend) -> StructureMasks:
+    assert sample.masks is not None
+    readings = {
+        legend.reader_name(reader): sample.masks.mask(structure, reader)
+        for reader in reader_indices(sample.readers_of(structure))
+    }
     geometry = Geometry.regular(sample.shape_vox, sample.spacing_mm)
     coverage = None if sample.ignored is None else ~sample.ignored
-    key = {"case": sample.sample_id, "patient_id": sample.patient_id, "unit": unit}
-    for number, structure in enumerate(writer.structures):
-        masks = {
-            writer.legend.reader_name(reader): sample.masks.mask(number, reader)
-            for reader in reader_indices(sample.readers_of(number))
-        }
-        compared = StructureMasks(masks, {}, geometry, coverage=coverage)
-        for (first, second), (pair,) in compared.pairs.items():
-            yield {
-                **key,
-                "structure": structure,
-                "reader_a": first,
-                "reader_b": second,
-                "is_model": False,
-                **{measure.name: measure.value(pair) for measure in STORED_MEASURES},
-                "volume_a_mm3": pair.subject.volume_mm3,
-                "volume_b_mm3": pair.reference.volume_mm3,
-            }
+    return StructureMasks(readings, {}, geometry, legend=legend, coverage=coverage)

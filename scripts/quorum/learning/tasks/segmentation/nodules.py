@@ -3,13 +3,14 @@
 import itertools
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
+from itertools import product
 from typing import Literal, TypeAlias
 
 import numpy as np
 import torch
 from torch import Tensor
 
-from quorum.agreement.consensus import consensus_mask, leave_one_out_mask
+from quorum.agreement.consensus import consensus_mask, leave_one_out_mask, rules_for_ties
 from quorum.chest.nodule_masks import threshold_mask
 from quorum.config.types import Consensus
 from quorum.inference.crf import crf_probability
@@ -195,20 +196,22 @@ def _consensus_masks(store: Store, consensus: Consensus) -> Tensor:
 
 
 def _leave_one_out_masks(store: Store, consensus: Tensor) -> Tensor:
-    """Return the others' majority for each reader in turn: bool (batch, readers, z, y, x).
+    """Return the others' majority for each reader and rule for ties: (batch, masks, z, y, x).
 
     A nodule of a single reader gets its consensus instead. Nodules with fewer readers than others
     in the store are padded with empty masks.
     """
     readers = store.readers[:, 0].cpu().numpy()
     reader_counts = store.columns["num_readers"].clamp(min=1).tolist()
-    masks = np.zeros((len(store), max(reader_counts), *readers.shape[1:]), bool)
+    num_masks = max(count * len(rules_for_ties(count)) for count in reader_counts)
+    masks = np.zeros((len(store), num_masks, *readers.shape[1:]), bool)
     for row, num_readers in enumerate(reader_counts):
         if num_readers == 1:
             masks[row, 0] = consensus[row, 0].numpy()
             continue
-        for reader in range(num_readers):
-            masks[row, reader] = leave_one_out_mask(readers[row], num_readers, reader)
+        rules = rules_for_ties(num_readers)
+        for column, (ties, reader) in enumerate(product(rules, range(num_readers))):
+            masks[row, column] = leave_one_out_mask(readers[row], num_readers, reader, ties)
     return torch.from_numpy(masks) & _is_covered(store)
 
 

@@ -4,12 +4,13 @@ import pandas as pd
 
 from quorum.agreement.consensus import TIE_RULE
 from quorum.agreement.measures import MEASURES
+from quorum.agreement.scoring import HIT_IOU
+from quorum.agreement.summarizing import split_measure
 from quorum.data.samples.shards import PIXEL
 from quorum.pages import charts
 from quorum.pages.figures import Figure
 from quorum.pages.formatting import Record, python_rows, python_value
-from quorum.results.evaluation.comparison import central_clicks, split_measure
-from quorum.results.evaluation.scores import HIT_IOU
+from quorum.results.evaluation.comparison import central_clicks
 from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section
 

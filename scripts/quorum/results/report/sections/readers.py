@@ -2,7 +2,6 @@
 
 import pandas as pd
 
-from quorum.agreement.consensus import TIE_RULE
 from quorum.agreement.measures import COMMON_MEASURES
 from quorum.pages import charts
 from quorum.pages.figures import Figure
@@ -43,7 +42,6 @@ class ReaderAgreement(Section):
                 "num_pairs": len(pairs),
                 "num_samples": pairs["sample_id"].nunique(),
                 "num_empty": int(agreement["is_empty_mask"].sum()),
-                "tie_rule": TIE_RULE,
             },
         )
 

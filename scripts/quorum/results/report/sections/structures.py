@@ -2,7 +2,7 @@
 
 import pandas as pd
 
-from quorum.metrics.bootstrap import Bootstrap
+from quorum.agreement.summarizing import estimate_mean
 from quorum.pages.formatting import Record
 from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section
@@ -27,18 +27,14 @@ class Structures(Section):
             has_readers = masks["num_readers"].max() > 1
             return Content(title="Several readers") if has_readers else None
         groups = masks.groupby("structure", sort=False)
-        resamples = self.inputs.study.compare_experiments.bootstrap_resamples
-        bootstrap = Bootstrap(resamples, is_studentised=True)
-        rows = [
-            _describe(self.inputs.structure_label(name), group, bootstrap) for name, group in groups
-        ]
+        rows = [_describe(self.inputs.structure_label(name), group) for name, group in groups]
         gist = ", ".join(row["structure"] for row in rows[:_MAX_NAMES_IN_GIST])
         # A study with one reader has no page on readers.
         pages = self.pages if masks["num_readers"].max() > 1 else {"data": 12}
         return Content(gist, [self.table("structures", rows)], pages=pages)
 
 
-def _describe(structure: str, masks: pd.DataFrame, bootstrap: Bootstrap) -> Record:
+def _describe(structure: str, masks: pd.DataFrame) -> Record:
     """Return how many samples have a structure, and how well its readers agree."""
     union_mm3 = masks["volume_any_mm3"]
     row: Record = {
@@ -48,7 +44,7 @@ def _describe(structure: str, masks: pd.DataFrame, bootstrap: Bootstrap) -> Reco
     }
     # The Dice between two readers, and that between one reader and the others.
     for comparison in ("pairs", "others"):
-        dice = bootstrap.mean(masks[f"{comparison}_dice"].astype(float), masks["patient_id"])
+        dice = estimate_mean(masks, f"{comparison}_dice")
         row[comparison] = dice.value
         row[f"{comparison}_low"] = dice.low
         row[f"{comparison}_high"] = dice.high

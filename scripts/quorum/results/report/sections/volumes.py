@@ -1,9 +1,10 @@
 """Agreement of volumes: bias and limits of agreement (Bland and Altman 1986)."""
 
+from quorum.agreement.summarizing import model_against
 from quorum.pages import charts
 from quorum.pages.figures import Figure
 from quorum.pages.formatting import Record, format_number, python_rows
-from quorum.results.evaluation.comparison import central_clicks, model_against, untruncated
+from quorum.results.evaluation.comparison import central_clicks, untruncated
 from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section
 

@@ -7,7 +7,7 @@ import pandas as pd
 
 from quorum.agreement.fifth_reader.wording import summarize_verdicts
 from quorum.agreement.lesion_scores.summary import LESION_MEASURES, MAIN_LESION_MEASURES
-from quorum.agreement.presence import PRESENCE_MEASURES
+from quorum.agreement.presence import PRESENCE_MEASURES, SPECIFICITY
 from quorum.data.splits.split import TEST_PART
 from quorum.metrics.bootstrap import Estimate
 from quorum.pages import charts
@@ -25,6 +25,10 @@ from quorum.results.report.summary import (
 # The experiments that segment a nodule by a simple rule.
 _RULES = ("threshold", "ball")
 _MAX_NAMED_STRUCTURES = 3
+_ABSENT = (
+    "These means leave out the images that no reader marked. "
+    "The fifth-reader test also counts false positives there, so its figures can differ."
+)
 
 
 @SUMMARIES.register
@@ -51,6 +55,8 @@ class SegmentationSummary(Summary):
         model_rows = against_consensus[against_consensus["experiment"] == result.experiment]
         by_measure = model_rows.drop_duplicates("measure").set_index("measure")
         baseline = _average_mask(by_measure)
+        if len(against_others) and SPECIFICITY in by_measure.index:
+            result = replace(result, note=f"{result.note} {_ABSENT}")
         # Beside a reader, the rows have another reference than the baseline's Dice.
         if baseline and "reader_dice" not in set(against_others["measure"]):
             result = replace(result, rows=[result.rows[0], baseline, *result.rows[1:]])
@@ -104,7 +110,7 @@ class SegmentationSummary(Summary):
             measure="Dice with the other readers",
             rows=[
                 ResultRow(experiment, estimate_in(model)),
-                ResultRow(f"a {reader}", human, self._advantage(experiment, by_measure)),
+                ResultRow(f"a {reader}", human, estimate_in(by_measure.loc["dice_difference"])),
                 *self._other_models(dice, experiment),
             ],
             note=f"One {reader} at a time is left out. That {reader} and the model are both "
@@ -132,18 +138,6 @@ class SegmentationSummary(Summary):
             return None
         rules = (row for row in result.rows if row.name in _RULES)
         return next((replace(row, name=self.inputs.display_name(row.name)) for row in rules), None)
-
-    def _advantage(self, experiment: str, by_measure: pd.DataFrame) -> Estimate:
-        """Return the model's lead over a reader: that of the fifth-reader test, if it has one."""
-        tests = [
-            row
-            for row in python_rows(self.inputs.tables.get("fifth_reader", pd.DataFrame()))
-            if row["experiment"] == experiment and row["endpoint"] == "others"
-            if row["part"] != TEST_PART
-        ]
-        if len(tests) == 1 and len(self.inputs.structure_labels) <= 1:
-            return estimate_in(tests[0], ("difference", "low", "high"))
-        return estimate_in(by_measure.loc["dice_difference"])
 
     def _alone(self, dice: pd.DataFrame) -> MainResult:
         """Return the main model's Dice with the consensus, where no reader can be left out."""

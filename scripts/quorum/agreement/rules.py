@@ -1,0 +1,44 @@
+"""The rules by which masks are scored."""
+
+from dataclasses import dataclass
+from typing import Literal, TypeAlias
+
+from quorum.agreement.consensus import min_votes, single_reader
+from quorum.agreement.measures import EmptyMasks
+from quorum.agreement.settings import BOTH_TIES, Ties
+from quorum.agreement.structure import StructureMasks
+from quorum.images.settings import MIN_LESION, MinLesionSize
+from quorum.metrics.masks import diagonal_mm
+
+Reference: TypeAlias = Literal["consensus", "readers", "others", "latent", "repeats"]
+"""What a mask is compared with: the consensus, single readers, the majority of all readers but one,
+a phantom's true shape, or its reader's other readings."""
+
+
+@dataclass(frozen=True)
+class ScoringRules:
+    """What one comparison applies to all of its models and readers."""
+
+    consensus: str | float = "majority"
+    """How the readers' masks are combined; see `consensus_mask`."""
+    ties: tuple[Ties, ...] = BOTH_TIES
+    """Where a voxel goes if the other readers are evenly split. Scores are the mean over these."""
+    min_lesion: MinLesionSize = MIN_LESION
+    """The size below which a component is a speck."""
+    readers_distance_mm: float | None = None
+    """The second tolerance of the surface Dice, if it is known."""
+
+    def __post_init__(self) -> None:
+        if self.consensus != "staple" and not single_reader(self.consensus):
+            min_votes(1, self.consensus)  # raises an InputError for an unknown one
+
+    def empty_masks(self, masks: StructureMasks, reference: Reference) -> EmptyMasks:
+        """Return how empty masks count in a case."""
+        return EmptyMasks(
+            # ASSUME: the distance to an empty mask is the image's diagonal, the largest possible
+            # one, as in challenges (Maier-Hein 2024, 10.1038/s41592-023-02151-z: a missing value
+            # would reward an empty prediction).
+            penalty_mm=diagonal_mm(masks.geometry.shape, masks.spacing_mm),
+            # As in the fifth-reader test, so that the model and the reader both have a value.
+            do_agree=reference == "others" and not masks.is_absent,
+        )
