@@ -174,7 +174,6 @@ def test_labelme_files_in_a_folder_per_reader(tmp_path, flags):
     [
         ("annotations.xml", "<annotations>\n<version>1.1</version>", "CVAT's XML.*COCO 1.0"),
         ("export.json", '[{"result": [{"from_name": "tag"}]}]', "Label Studio.*as 'COCO'"),
-        ("labels/a.txt", "0 0.5 0.5 0.1 0.2 0.3 0.1\n", "YOLO.*polygons.*COCO"),
         ("a.geojson", '{"type": "FeatureCollection"}', "QuPath"),
         ("RoiSet.zip", "PK", "ImageJ"),
         ("train.csv", "id,EncodedPixels\na,1 3", "run-length"),

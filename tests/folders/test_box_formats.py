@@ -1,10 +1,12 @@
 """Boxes are read from Pascal VOC, YOLO, COCO and spreadsheets, without any setting."""
 
+import itertools
 import json
+import re
 
 import pytest
 from dicom_factory import ct_dataset, write_series, write_volume
-from labelled_folders import LESION, SLICE, ct, describe, follow_advice, made, photo, save
+from labelled_folders import LESION, SLICE, ct, describe, follow_advice, made, photo, save, sizes_of
 from PIL import Image
 
 from quorum.core.errors import InputError
@@ -39,14 +41,14 @@ def write_voc(path, boxes, size=(40, 36)):
     write(path, "<annotation>", header, *(item.format(*box) for box in boxes), "</annotation>")
 
 
-def as_voc(root):
-    for name, boxes in TRUTH.items():
+def as_voc(root, truth=TRUTH):
+    for name, boxes in truth.items():
         write_voc(root / f"Annotations/{name}.xml", boxes)
 
 
-def as_yolo(root):
+def as_yolo(root, truth=TRUTH):
     write(root / "data.yaml", "names: {0: mass, 1: cyst}")
-    for name, boxes in TRUTH.items():
+    for name, boxes in truth.items():
         rows = [
             (int(kind == "cyst"), (x0 + x1) / 80, (y0 + y1) / 72, (x1 - x0) / 40, (y1 - y0) / 36)
             for kind, x0, y0, x1, y1 in boxes
@@ -54,23 +56,23 @@ def as_yolo(root):
         write(root / f"labels/{name}.txt", *(" ".join(map(str, row)) for row in rows))
 
 
-def as_coco(root):
+def as_coco(root, truth=TRUTH):
     annotations = [
         {"image_id": name, "category_id": kind, "bbox": [x0, y0, x1 - x0, y1 - y0]}
-        for name, boxes in TRUTH.items()
+        for name, boxes in truth.items()
         for kind, x0, y0, x1, y1 in boxes
     ]
     rejected = {"image_id": "c", "category_id": "mass", "bbox": [1, 1, 5, 5], "is_dropped": True}
     content = {
         "categories": [{"id": name, "name": name} for name in ("mass", "cyst")],
-        "images": [{"id": name, "file_name": f"{name}.png"} for name in TRUTH],
+        "images": [{"id": name, "file_name": f"{name}.png"} for name in truth],
         "annotations": [*annotations, rejected],
     }
     write(root / "coco.json", json.dumps(content))
 
 
-def as_csv(root):
-    rows = [",".join(map(str, (name, *box))) for name, boxes in TRUTH.items() for box in boxes]
+def as_csv(root, truth=TRUTH):
+    rows = [",".join(map(str, (name, *box))) for name, boxes in truth.items() for box in boxes]
     write(
         root / "boxes.csv", "image_id,class_name,x_min,y_min,x_max,y_max", *rows, "c,No finding,,,,"
     )
@@ -167,7 +169,7 @@ def test_a_second_format_adds_the_images_that_the_first_lacks(tmp_path):
     (tmp_path / "labels/b.txt").unlink()
     description = describe(tmp_path, missing="absent")
     assert boxes_of(description) == TRUTH
-    assert "1 boxes in a second format" in summary(description)
+    assert "1 in a second format" in summary(description)
 
 
 def test_a_table_of_predictions_does_not_label_the_images_that_yolo_lacks(tmp_path):
@@ -259,6 +261,7 @@ def test_a_table_in_a_parts_folder_with_one_box_per_image_and_unpadded_names(tmp
         save(tmp_path / f"train/00{number}.png", photo(number))
     rows = ["1,cyst,4,9,20,18", "2,mass,10,0,30,27"]
     write(tmp_path / "train/_annotations.csv", "filename,class,xmin,ymin,xmax,ymax", *rows)
+    follow_advice(tmp_path, "_annotations.csv")
     assert boxes_of(describe(tmp_path)) == {"001": [CYST], "002": [MASS]}
 
 
@@ -277,7 +280,7 @@ def test_faulty_boxes_are_counted_and_named(tmp_path):
 @pytest.mark.parametrize(
     ("write_boxes", "path", "text"),
     [
-        (as_yolo, "labels/b.txt", "0 0.1 0.1 0.5 0.1 0.5 0.5 0.1 0.5"),
+        (as_yolo, "labels/b.txt", "0 0.5 0.5 0.1 0.1 0.9"),
         (as_yolo, "labels/b.txt", "7 0.5 0.5 0.1 0.1"),
         (as_yolo, "labels/b.txt", "0 0.5 nan 0.1 0.1"),
         (as_yolo, "labels/b.txt", "0 20 20 8 8"),
@@ -317,6 +320,8 @@ def test_boxes_belong_to_the_upright_image_of_the_size_that_they_state(tmp_path)
         ("width,height,xmin,ymin,xmax,ymax", "40,36,4,9,20,18", None),
         ("width,height,x,y,w,h", "40,36,4,9,16,9", 0),
         ("width,height,left,top,box_width,box_height", "40,36,4,9,16,9", None),
+        ("xmin,ymin,xmax,ymax,width,height", "4,9,20,18,16,9", None),
+        ("width,height,x1,y1,x2,y2", "80,72,0.1,0.25,0.5,0.5", None),
         ("x,y,width,height", "4,9,16,9", 0),
         ("x,y,width,height", "0.3,0.375,0.4,0.25", 1),
         ("xmin,ymin,xmax,ymax", "10.1,25,50,50", 1),
@@ -359,7 +364,7 @@ def test_boxes_in_a_sagittal_volume_with_reversed_axes(tmp_path, cells, units):
 def test_a_table_names_dicom_series_by_their_folders(tmp_path):
     write_series(tmp_path / "a/ct", range(8))
     write(tmp_path / "boxes.csv", "case,xmin,ymin,zmin,xmax,ymax,zmax", "a,4,9,2,20,18,5")
-    assert boxes_of(describe(tmp_path)) == {"a": [("roi", 4, 9, 2, 20, 18, 5)]}
+    assert boxes_of(describe(tmp_path)) == {"a_ct": [("roi", 4, 9, 2, 20, 18, 5)]}
 
 
 def test_a_table_names_images_whose_channels_are_in_several_files(tmp_path):
@@ -378,6 +383,7 @@ def test_several_readers_of_dicom_radiographs(tmp_path):
     header = "image_id,class_name,class_id,rad_id,x_min,y_min,x_max,y_max"
     rows = ["1.2.1,cyst,0,R1,4,9,20,18", "1.2.1,No finding,14,R2,,,,", "1.2.2,mass,1,R2,10,0,30,27"]
     write(tmp_path / "train.csv", header, *rows)
+    follow_advice(tmp_path, "train.csv")
     description = describe(tmp_path)
     assert boxes_of(description, "R1") == {"1.2.1": [CYST]}
     assert boxes_of(description, "R2") == {"1.2.1": [], "1.2.2": [MASS]}
@@ -387,7 +393,7 @@ def test_several_readers_of_dicom_radiographs(tmp_path):
 @pytest.mark.parametrize("patterns", [{}, {"images": "{case}.png", "masks": "{reader}/{case}.xml"}])
 def test_a_folder_per_reader(tmp_path, patterns):
     save_images(tmp_path, "a")
-    write_voc(tmp_path / "ann/a.xml", [CYST])
+    write_voc(tmp_path / "ann/a.xml", [CYST, MASS])
     write_voc(tmp_path / "bob/a.xml", [MASS])
     assert boxes_of(describe(tmp_path, **patterns), "bob") == {"a": [MASS]}
 
@@ -489,5 +495,154 @@ def test_a_folder_without_boxes_says_so_if_they_are_asked_for(tmp_path):
 def test_boxes_of_other_images_are_named_as_the_fault(tmp_path):
     save_images(tmp_path, "xyz")
     as_csv(tmp_path)
-    with pytest.raises(InputError, match=r"boxes\.csv are for a"):
+    with pytest.raises(InputError, match=r"boxes\.csv"):
         describe(tmp_path)
+
+
+@pytest.mark.parametrize("other_id", ["id", "lesion_id", "patient_id"])
+def test_numbers_do_not_join_boxes_until_the_key_is_stated(tmp_path, other_id):
+    save_images(tmp_path, "123")
+    rows = ["1,3,3,0,9,9", "2,1,1,0,9,9", "3,2,2,0,9,9"]
+    write(tmp_path / "boxes.csv", f"{other_id},scan_id,xmin,ymin,xmax,ymax", *rows)
+    with pytest.raises(InputError, match="scan_id") as error:
+        describe(tmp_path)
+    write(tmp_path / "quorum.yaml", next(line for line in error.value.answers if "scan_id" in line))
+    assert boxes_of(describe(tmp_path)) == {str(x): [("roi", x, 0, 9, 9)] for x in (1, 2, 3)}
+
+
+@pytest.mark.parametrize("line", ["0 0.5 0.5 0.2 0.2", "0 0.1 0.1 0.5 0.1 0.5 0.5"])
+@pytest.mark.parametrize("form", ["{patient}/slice{k}", "{kind}/{patient}/IMG_{n}"])
+def test_a_folder_per_patient(tmp_path, form, line):
+    patients = ["P001", "P001", "P002", "P002"]
+    for n, patient in enumerate(patients):
+        values = {"patient": patient, "k": n % 2, "n": n}
+        save(tmp_path / f"{form}.png".format(kind="images", **values), photo(n))
+        write(tmp_path / f"{form}.txt".format(kind="labels", **values), line)
+    assert [case.patient for case in describe(tmp_path).cases] == patients
+
+
+@pytest.mark.parametrize("line", ["0 0.5 0.5 0.2 0.2", "0 0.1 0.1 0.5 0.1 0.5 0.5"])
+def test_folders_that_may_be_patients_get_advice_that_works(tmp_path, line):
+    for n, stem in enumerate(["ann/a", "ann/b", "bob/a", "bob/b"]):
+        save(tmp_path / f"{stem}.png", photo(n))
+        write(tmp_path / f"{stem}.txt", line)
+    assert "{patient}" in summary(describe(tmp_path))
+    cases = describe(tmp_path, images="{patient}/{case}.png").cases
+    assert [case.patient for case in cases] == ["ann", "ann", "bob", "bob"]
+
+
+@pytest.mark.parametrize("write_boxes", [as_voc, as_yolo, as_coco, as_csv])
+@pytest.mark.parametrize("readers", [("ann",), ("ann", "bob")])
+def test_a_file_per_class_is_no_reader(tmp_path, write_boxes, readers):
+    save_images(tmp_path / "images")
+    for reader, box in itertools.product(readers, [CYST, MASS]):
+        of_class = {name: [box] * (box in boxes) for name, boxes in TRUTH.items()}
+        write_boxes(tmp_path / f"{reader}_{box[0]}", of_class)
+    description = describe(tmp_path)
+    assert len(description.readers) == len(readers)
+    assert boxes_of(description, description.readers[-1]) == TRUTH
+
+
+@pytest.mark.parametrize("settings", [{}, {"instances": False}])
+def test_two_annotators_in_one_coco_file_are_refused(tmp_path, settings):
+    save_images(tmp_path / "images")
+    as_coco(tmp_path)
+    write(tmp_path / "coco.json", (tmp_path / "coco.json").read_text().replace("b.png", "a.png"))
+    with pytest.raises(InputError, match=r"a is annotated twice.*for each annotator"):
+        describe(tmp_path, **settings)
+
+
+def as_yolo_polygons(root):
+    write(root / "data.yaml", "names: [mass, cyst]")
+    mass = "0 0.25 0 0.75 0 0.75 0.75 0.25 0.75"
+    write(root / "labels/a.txt", "1 0.1 0.25 0.5 0.25 0.5 0.5 0.1 0.5", mass)
+    write(root / "labels/b.txt", mass)
+    write(root / "labels/c.txt")
+
+
+def test_yolos_polygons_are_outlines_or_boxes_among_boxes(tmp_path):
+    save_images(tmp_path / "images")
+    as_yolo_polygons(tmp_path)
+    areas = [{"cyst": 144, "mass": 540}, {"cyst": 0, "mass": 540}, {"cyst": 0, "mass": 0}]
+    description = describe(tmp_path)
+    assert (description.legend.object_kind, sizes_of(description)) == (None, areas)
+    (tmp_path / "quorum.yaml").write_text(to_yaml(description))
+    (tmp_path / "files.csv").write_text(to_csv(final_rows(description)))
+    assert sizes_of(describe(tmp_path)) == areas
+    for name in ("quorum.yaml", "files.csv"):
+        (tmp_path / name).unlink()
+    assert sizes_of(describe(tmp_path, instances=True)) == areas
+    assert boxes_of(describe(tmp_path, boxes=True)) == TRUTH
+    write(tmp_path / "labels/b.txt", "0 0.5 0.375 0.5 0.75")
+    assert boxes_of(describe(tmp_path)) == TRUTH
+
+
+def test_yolos_keypoints_are_no_polygons(tmp_path):
+    save_images(tmp_path / "images")
+    as_yolo_polygons(tmp_path)
+    write(tmp_path / "data.yaml", "names: [mass, cyst]", "kpt_shape: [2, 2]")
+    with pytest.raises(InputError, match="keypoints"):
+        describe(tmp_path)
+
+
+def as_masks(root):
+    for name, boxes in TRUTH.items():
+        save(root / f"masks/{name}.png", LESION[SLICE] & bool(boxes))
+
+
+def as_coco_outlines(root):
+    as_coco(root)
+    content = json.loads((root / "coco.json").read_text())
+    for image in content["images"]:
+        image.update(width=40, height=36)
+    for annotation in content["annotations"]:
+        annotation["segmentation"] = [[4, 9, 20, 9, 20, 18]]
+    write(root / "coco.json", json.dumps(content))
+
+
+@pytest.mark.parametrize("instances", [None, True])
+@pytest.mark.parametrize(
+    "write_labels", [as_voc, as_yolo, as_coco, as_csv, as_yolo_polygons, as_coco_outlines, as_masks]
+)
+def test_negatives_are_counted_and_can_be_left_out(tmp_path, write_labels, instances):
+    save_images(tmp_path / "images")
+    write_labels(tmp_path)
+    description = describe(tmp_path, instances=instances)
+    assert description.negatives == {"c"}
+    write(tmp_path / "quorum.yaml", re.search("negatives: 1 .*?`(.*?)`", summary(description))[1])
+    description = describe_folder(tmp_path, FolderSettings(instances=instances))
+    assert [case.name for case in description.cases] == ["a", "b"]
+    assert [case.name for case in description.excluded] == ["c"]
+
+
+@pytest.mark.parametrize("columns", ["width,height", "img_w,img_h", "Columns,Rows"])
+def test_a_table_that_states_another_size_is_refused(tmp_path, columns):
+    save_images(tmp_path, "a")
+    write(tmp_path / "boxes.csv", f"image,{columns},xmin,ymin,xmax,ymax", "a.png,80,72,8,18,40,36")
+    with pytest.raises(InputError, match=r"80 x 72.*40 x 36"):
+        describe_folder(tmp_path).require_cases()
+
+
+@pytest.mark.parametrize("cells", ["No finding,0,0,40,36", "14,0,0,1,1", "normal,-1,-1,-1,-1"])
+def test_a_box_that_stands_for_no_finding_makes_a_negative(tmp_path, cells):
+    save_images(tmp_path)
+    as_csv(tmp_path)
+    path = tmp_path / "boxes.csv"
+    path.write_text(path.read_text().replace("No finding,,,,", cells))
+    assert boxes_of(describe(tmp_path)) == TRUTH
+
+
+@pytest.mark.parametrize(("column", "size"), [("diameter_mm", 4), ("radius_mm", 2)])
+def test_a_centre_and_a_diameter_make_a_box(tmp_path, column, size):
+    write_volume(tmp_path / "a.nii.gz", ct(0), spacing_xyz=(0.5, 0.5, 2), origin=(-10, 0, 10))
+    write(tmp_path / "n.csv", f"seriesuid,coordX,coordY,coordZ,{column}", f"a,-6.25,6.25,15,{size}")
+    follow_advice(tmp_path, "box_units: lps_mm")
+    assert boxes_of(describe(tmp_path)) == {"a": [("roi", 4, 9, 2, 12, 17, 4)]}
+
+
+@pytest.mark.parametrize("folders", [("train2017", "val2017"), ("images_001", "images_002")])
+def test_numbered_batches_are_no_patients(tmp_path, folders):
+    for folder, names in zip(folders, ["ab", "c"], strict=True):
+        save_images(tmp_path / folder, names)
+    as_coco(tmp_path)
+    assert [case.patient for case in describe(tmp_path).cases] == ["a", "b", "c"]

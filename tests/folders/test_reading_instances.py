@@ -4,6 +4,7 @@ import json
 
 import numpy as np
 import pytest
+import tifffile
 from dicom_factory import write_series
 from image_folders import make_seg
 from labelled_folders import (
@@ -16,6 +17,7 @@ from labelled_folders import (
     ct,
     describe,
     follow_advice,
+    offers_for,
     photo,
     save,
     save_pairs,
@@ -254,7 +256,10 @@ def test_a_binary_mask_of_several_objects_gets_a_warning(tmp_path):
 
 @pytest.mark.parametrize(
     ("numbers", "settings", "message"),
-    [([1, 2, 255], {}, "ignore: 255"), ([1, 2], {"missing": "not_drawn"}, "can't be combined")],
+    [
+        ([1, 2, 255], {}, "ignore: 255"),
+        ([1, 2], {"empty_slices": "not_drawn"}, "can't be combined"),
+    ],
 )
 def test_what_instances_leave_open_or_exclude(tmp_path, numbers, settings, message):
     save_pairs(tmp_path, [squares(numbers)], photo, ".png")
@@ -267,3 +272,37 @@ def test_duplicates_whose_masks_show_different_lesions_conflict(tmp_path):
     noise = np.random.default_rng(0).integers(0, 255, (2, *PLANE), np.uint8)
     save_pairs(tmp_path, masks, lambda number: noise[number // 2], ".png")
     assert describe(tmp_path).mask_conflicts == [("c0", "c1")]
+
+
+def test_tracked_cells_are_asked_about_although_they_keep_their_places(tmp_path):
+    save_pairs(tmp_path, [squares(range(2, 42, 2))] * 4, photo, ".png")
+    follow_advice(tmp_path, "as if each object had its own")
+    description = describe(tmp_path)
+    assert (len(objects_of(description)), description.warnings) == (20, ())
+
+
+def test_masks_of_only_a_few_of_the_cells_get_a_warning(tmp_path):
+    save_pairs(tmp_path, map(squares, [range(1, 21), [1, 6], [2, 7], [3, 8]]), photo, ".png")
+    (warning,) = describe(tmp_path, instances=True).warnings
+    assert "at most 2 objects, but one has 20" in warning
+
+
+def test_masks_beside_a_format_that_is_not_read_are_offered(tmp_path):
+    for seed in range(4):
+        save(tmp_path / f"field{seed}/raw.png", photo(seed))
+        for name in ("ids", "labeled"):
+            save(tmp_path / f"field{seed}/{name}.png", squares(range(1, 21), seed))
+        (tmp_path / f"field{seed}/RoiSet.zip").write_text("PK")
+    offers = offers_for(tmp_path, "ImageJ.*number of its own")
+    (tmp_path / "quorum.yaml").write_text(next(each for each in offers if "/ids.png" in each))
+    assert len(objects_of(describe(tmp_path))) == 20
+
+
+def test_stacks_with_2d_masks_are_told_to_name_their_channels(tmp_path):
+    save_pairs(tmp_path, [squares([1])], photo, ".tif")
+    path, planes = tmp_path / "images/c0.tif", np.stack([photo(0), photo(1)])
+    tifffile.imwrite(path, planes)
+    with pytest.raises(InputError, match="'axes': 'CYX'"):
+        describe_folder(tmp_path).require_cases()
+    tifffile.imwrite(path, planes, metadata={"axes": "CYX"})
+    assert len(describe(tmp_path).channels) == 2

@@ -8,12 +8,14 @@ import pytest
 import SimpleITK as sitk
 
 from quorum.core.tables import read_table
+from quorum.images.geometry import Geometry
 from quorum.images.legend import Channel, Legend, Structure
+from quorum.images.mask import Mask
 from quorum.inference.batch import Batch
 from quorum.inference.description import SegmenterDescription
 from quorum.inference.listing import list_images
 from quorum.inference.networks import Networks
-from quorum.inference.objects import OBJECTS_TABLE
+from quorum.inference.objects import OBJECTS_TABLE, enclosing_box_lps_mm
 from quorum.inference.page import ReviewPage, ShownEnsemble
 from quorum.inference.predictor import Outputs, Predictor
 from quorum.inference.segmenting import Segmenter
@@ -232,3 +234,12 @@ def test_a_file_of_predictions_keeps_the_dropped_lesions(tmp_path):
     for read, written in zip(predictions.objects("ill"), segmented.objects, strict=True):
         assert vars(read) | {"mask": None} == vars(written) | {"mask": None}
         assert np.array_equal(read.mask.to_array(), written.mask.to_array())
+
+
+def test_the_box_in_mm_fits_the_mask_on_an_oblique_grid():
+    # The diagonal of a grid that is turned by 45 degrees runs along y.
+    diagonal = np.eye(10, dtype=bool)[None]
+    direction = np.array([[1, -1, 0], [1, 1, 0], [0, 0, 2**0.5]]) / 2**0.5
+    grid = Geometry.regular(diagonal.shape, (3, 1, 1), direction=direction)
+    low, high = enclosing_box_lps_mm(Mask.of(diagonal), grid).reshape(2, 3)
+    assert high - low == pytest.approx([2**0.5, 10 * 2**0.5, 3])

@@ -28,6 +28,7 @@ from quorum.folders.file_table import (
 )
 from quorum.folders.files import trials
 from quorum.folders.files.formats import annotations, dicom
+from quorum.folders.files.formats.annotated_images import AnnotatedImages
 from quorum.folders.files.grouping import mask_source
 from quorum.folders.files.pairing import case_aliases, find_case
 from quorum.folders.issues.checks import check_instances
@@ -487,7 +488,7 @@ def _find_masks(description: FolderDescription, folder: Path) -> dict[str, list[
         }
         paths = list(names)
     else:
-        names = annotations.find_outlines(query) or {path: path for path in query.image_paths}
+        names = AnnotatedImages(query).outlines or {path: path for path in query.image_paths}
         paths = list(names)
         named = {path: match for path in paths if (match := find_case(names[path], aliases))}
         named = _without_lookalikes(named, description)

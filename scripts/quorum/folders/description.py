@@ -1,5 +1,6 @@
 """The description of a folder: what its files mean, and how that is known."""
 
+import contextlib
 import functools
 import os
 import re
@@ -19,8 +20,8 @@ from quorum.folders.facts import Fact
 from quorum.folders.file_table import FileTable, FolderQuery, outside_files, outside_warning
 from quorum.folders.files import trials
 from quorum.folders.files.formats import annotations, case_table
-from quorum.folders.files.formats.boxes import BoxFiles
-from quorum.folders.files.grouping import to_cases
+from quorum.folders.files.formats.annotated_images import AnnotatedImages
+from quorum.folders.files.grouping import NO_MASK, to_cases
 from quorum.folders.files.listing import list_files
 from quorum.folders.files.unreadable import exclude_unreadable
 from quorum.folders.issues import checks
@@ -32,7 +33,7 @@ from quorum.folders.masks.mask_facts import conflict_warnings
 from quorum.folders.names import natural_order
 from quorum.folders.parsers.declarations import Declaration, read_declaration
 from quorum.folders.parsers.findings import class_warnings
-from quorum.folders.parsers.outlines import has_outlines
+from quorum.folders.parsers.outlines import has_outlines, is_yolo
 from quorum.folders.parsers.patterns import reusable_patterns
 from quorum.folders.settings import (
     FolderSettings,
@@ -89,6 +90,8 @@ class FolderDescription:
     """The names that belong to no structure, each with its number of cases."""
     is_missing_absent: bool
     """Whether a structure that a reader's masks lack is absent, rather than unlabelled."""
+    negatives: frozenset[str]
+    """The names of the cases that have masks or annotations, none of which marks anything."""
     is_private: bool
     """Whether the names of cases and patients come from DICOM, and so may be a hospital's."""
     origins: Mapping[str, str]
@@ -256,9 +259,10 @@ def _describe_or_advise(query: FolderQuery, threads: int) -> FolderDescription:
     try:
         return _describe(query, images, threads)
     except UnclearRolesError as error:
-        if not (error.guess and error.guess.images and error.guess.masks):
+        offered = trials.with_offers(error, query, _trial(query, images, error.what))
+        if not {"images", "masks"} <= {line.partition(":")[0] for line in offered.advice}:
             annotations.refuse_foreign_format(query)
-        raise trials.with_offers(error, query, _trial(query, images, error.what)) from None
+        raise offered from None
     except OpenQuestionError as question:
         raise trials.with_tried_answers(question, _trial(query, images, question.what)) from None
 
@@ -275,13 +279,13 @@ def _describe(query: FolderQuery, images: ImageSurveyor, threads: int) -> Folder
     cases = draft.described_cases()
     read = checks.cached_reader(cases, draft.read_masks)
     if table.has_boxes:
-        return draft.finish(
-            [*_header_warnings(draft.surveys.values()), *checks.shared_patients(table)]
-        )
+        warnings = [*checks.check_readers(cases, read), *_header_warnings(draft.surveys.values())]
+        return draft.finish([*warnings, *checks.shared_patients(table)])
     warnings = [
         *checks.unread_masks(table, query.root),
         *checks.empty_readers(cases, read),
-        *checks.check_masks(cases, table, query.root, draft.read_masks, read),
+        *checks.unread_annotations(table, query.root),
+        *checks.check_masks(cases, table, draft.read_masks, read),
     ]
     if warnings and table.is_guessed:
         guess = "; ".join(pattern_lines(table.patterns or FolderSettings()))
@@ -293,6 +297,7 @@ def _describe(query: FolderQuery, images: ImageSurveyor, threads: int) -> Folder
         warnings += checks.check_single_slices(cases, draft.surveys, draft.read_masks, read)
     if draft.legend.object_kind == "instances":
         warnings += checks.check_instances(cases, draft.read_masks)
+        warnings += checks.check_object_counts(draft.surveys)
     else:
         if draft.is_missing_absent and not query.settings.missing:
             warnings += checks.check_partial_labels(cases, draft.surveys)
@@ -321,7 +326,7 @@ def _trial(query: FolderQuery, images: ImageSurveyor, message: str) -> trials.Tr
         draft.decide(threads=1, seeks_skipped_slices=False)
         cases = draft.described_cases()
         read = checks.cached_reader(cases, draft.read_masks)
-        warnings = checks.check_masks(cases, draft.table, query.root, draft.read_masks, read)
+        warnings = checks.check_masks(cases, draft.table, draft.read_masks, read)
         if not draft.cases and draft.excluded:
             reason = Dropped(*draft.excluded[-1].dropped or ("", ""))
             warnings = [f"the cases that were tried can't be used: {reason}"]
@@ -373,6 +378,7 @@ class _Draft:
     def __init__(self, query: FolderQuery, images: ImageSurveyor) -> None:
         self.table = list_files(query)
         self.query = query
+        self.annotated = AnnotatedImages(query)
         self.images = images
         self.needs_images = query.needs_images is not False and bool(self.table.with_role("image"))
         self.settings = query.settings
@@ -400,7 +406,9 @@ class _Draft:
             object_kind="instances" if has_instances else None,
         )
         if has_instances:
-            self.settings.refuse_partial_labels()
+            if self.legend.has_skipped_slices:
+                what = "`empty_slices: not_drawn` can't be combined with instances"
+                raise InputError(what, "objects labelled on all slices", "remove that line")
             self.cases = readers.change_masks(
                 self.cases, lambda source: [replace(source, is_numbered=True)]
             )
@@ -479,7 +487,6 @@ class _Draft:
 
     def read_boxes(self) -> None:
         root = self.query.root
-        files = BoxFiles(self.query)
         placer = boxes.BoxPlacer()
         relative = {str(root / row.path): row.path for row in self.table.with_role("mask")}
 
@@ -488,7 +495,7 @@ class _Draft:
             geometry = read_grid(case, image.scans, image.headers).geometry
             for path in case.mask_files:
                 try:
-                    placer.place(files.read(relative[path]), path, case, geometry)
+                    placer.place(self.annotated.read_boxes(relative[path]), path, case, geometry)
                 except Dropped as fault:
                     case = case.without_file(path, fault)
             case.require_a_usable_mask()
@@ -513,6 +520,8 @@ class _Draft:
                 self.cases = numbered_lesions.name_classes(self.cases, files)
         self._decide_structures(files)
         self._refine(functools.partial(self._assign_structures, files=files))
+        if self.settings.missing == "not_drawn":
+            self._refine(self._without_blank_readings)
         self.origins["readers"] = self.table.reader_origin or self.table.origin
         self.cases, repeats = readers.name_repeats(self.cases)
         if self.is_missing_absent:
@@ -605,6 +614,7 @@ class _Draft:
             surveys={case.name: self.surveys[case.name] for case in self.cases},
             unused_segments=dict(sorted(self.unused_segments.items())),
             is_missing_absent=self.is_missing_absent,
+            negatives=frozenset(case.name for case in self.cases if self._is_negative(case)),
             is_private=self.has_dicom,
             origins=self.origins,
         )
@@ -617,13 +627,17 @@ class _Draft:
             if file is None or not file.segments:
                 yield source
                 return
+            relative = os.path.relpath(source.path, self.query.root)
+            names = self.annotated.yolo_names(relative) if is_yolo(relative) else {}
             for part in split_segments(source, file):
-                values = readers.match_segment_name(part.structure, self.settings.segments)
+                name = names.get(part.structure, part.structure)
+                stated = names.get(source.structure, source.structure)
+                values = readers.match_segment_name(name, self.settings.segments)
                 if values is not None and source.segment in ("", part.structure):
                     yield replace(
                         part,
                         segment=part.structure,
-                        structure=source.structure or values.get("structure", part.structure),
+                        structure=stated or values.get("structure", name),
                         reader=values.get("reader", part.reader),
                         repeat=values.get("repeat", part.repeat),
                     )
@@ -681,13 +695,10 @@ class _Draft:
         self.legend = replace(self.legend, structures=decided)
 
         # Annotation tools leave out the categories that an image doesn't show.
-        may_be_partial = not (
-            self.legend.object_kind or all(has_outlines(source.path) for source in named)
-        )
-        # Among boxes, each file speaks of all classes, so only whole files can be missing.
-        may_be_partial |= self.table.has_boxes
+        may_be_partial = not all(has_outlines(source.path) for source in named)
         missing = self.settings.missing or ("not_drawn" if may_be_partial else "absent")
-        self.is_missing_absent = missing == "absent"
+        # Whoever marked an image's objects has looked for all classes.
+        self.is_missing_absent = missing == "absent" or bool(self.legend.object_kind)
         self.origins["missing"] = _SETTINGS if self.settings.missing else "assumed"
 
     def _require_binary_files(
@@ -727,6 +738,33 @@ class _Draft:
         if not masks and self.settings.segments and not case.category:
             raise Dropped("no mask", "the setting segments matches none of its masks")
         return case
+
+    def _without_blank_readings(self, case: Case) -> Case:
+        marking = {source.reading for source in case.masks if self._has_marks(case, source)}
+        masks = [source for source in case.masks if source.reading in marking]
+        if not self.is_missing_absent:
+            # With a file per class, an empty one says nothing of the other classes.
+            masks = [source for source in masks if source.segment or not has_outlines(source.path)]
+        if case.masks and not (masks or case.category):
+            raise Dropped(NO_MASK, "nothing is marked in it, and `missing` is `not_drawn`")
+        return replace(case, masks=tuple(masks))
+
+    def _is_negative(self, case: Case) -> bool:
+        return bool(case.masks) and not any(self._has_marks(case, mask) for mask in case.masks)
+
+    def _has_marks(self, case: Case, source: MaskSource) -> bool:
+        if source.is_label_file:
+            labels = set(self.surveys[case.name].masks[source.path].labels)
+            if source.values is None:
+                return not labels <= {*self.legend.background, *self.legend.ignored}
+            return not labels.isdisjoint(source.values)
+        if source.coding == "SEG" and source.values:
+            legend = replace(self.legend, readers=(source.reader,))
+            # Whoever uses the case reports why it can't be read.
+            with contextlib.suppress(Dropped):
+                masks = self.read_masks(replace(case, masks=(source,), legend=legend))
+                return any(mask.num_voxels for mask in masks.structures_of(source.reader))
+        return bool(source.boxes or source.values)
 
     def _reader_rules(self, source: MaskSource) -> dict[str, StructureRule]:
         return (self.settings.structures_of or {}).get(source.reader, {})

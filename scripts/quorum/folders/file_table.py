@@ -21,7 +21,6 @@ from quorum.core.walking import UNREADABLE, UnusedFile, is_hidden, unreadable_am
 from quorum.folders.cases import CaseLabel, Coding
 from quorum.folders.facts import Fact
 from quorum.folders.names import UNSUPPORTED_SUFFIXES, group_similar_paths
-from quorum.folders.parsers import boxes
 from quorum.folders.parsers.outlines import file_of
 from quorum.folders.parsers.patterns import WILDCARDS, Pattern, parse_pattern
 from quorum.folders.parsers.spreadsheets import Spreadsheet, find_spreadsheets
@@ -31,7 +30,7 @@ from quorum.images.suffixes import IMAGE_SUFFIXES
 
 TABLE_NAME = "files.csv"
 COLUMNS = ("path", "segment", "role", *WILDCARDS, "merge", "reason")
-ANNOTATION_SUFFIXES = (".json", *boxes.SUFFIXES)
+ANNOTATION_SUFFIXES = (".json", ".xml", ".txt")
 
 Role: TypeAlias = Literal["image", "mask", "field_of_view", "unused"]
 
@@ -89,7 +88,8 @@ class FolderQuery:
         files = {file.name: file for file in find_spreadsheets(self.root)}
         choices = self.settings.join_by or {}
         for name, choice in choices.items():
-            if choice and files:
+            # A table of boxes may be in a subfolder.
+            if choice and files and name not in map(os.path.basename, self.paths):
                 check_name(name, files, "table", f"correct `join_by` in {SETTINGS_FILE}")
         return [file for name, file in files.items() if choices.get(name, "") is not None]
 

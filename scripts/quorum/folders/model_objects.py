@@ -13,11 +13,10 @@ from quorum.core.logs import LOG
 from quorum.core.tables import read_table
 from quorum.folders.cases import Case
 from quorum.folders.file_table import FileRow, FolderQuery
-from quorum.folders.files.formats.boxes import BoxFiles
+from quorum.folders.files.formats.annotated_images import AnnotatedImages
 from quorum.folders.files.pairing import case_aliases, find_case
 from quorum.folders.parsers.boxes import Box, ImageBoxes
-from quorum.folders.parsers.outlines import has_outlines
-from quorum.folders.settings import SETTINGS_FILE, read_settings
+from quorum.folders.settings import SETTINGS_FILE, OpenQuestionError, read_settings
 from quorum.pages.formatting import Record, python_rows
 
 # What `quorum predict` writes.
@@ -91,17 +90,22 @@ def _predicted_boxes(folder: Path, cases: Sequence[Case]) -> list[tuple[str, Box
 
 def _listed_boxes(folder: Path, cases: Sequence[Case]) -> list[tuple[str, BoxFile]]:
     settings = read_settings(folder).replace(boxes=True)
-    images = {case.images[0]: FileRow(case.images[0], "image", case.name) for case in cases}
-    files = BoxFiles(FolderQuery(folder, settings), images)
-    table = files.list_files()
-    if table is None:
+    images = [FileRow(case.images[0], "image", case.name) for case in cases]
+    files = AnnotatedImages(FolderQuery(folder, settings), images)
+    if not files.box_formats:
         return []
+    try:
+        table = files.list_boxes()
+    except OpenQuestionError as question:
+        # The answer belongs in the model's folder, and not in the readers'.
+        raise InputError(question.what, question.expected, f"{question.fix} ({folder})") from None
+    for fact in table.table_facts:
+        LOG.info("%s", fact)
     rows = table.with_role("mask")
-    named = [
-        (row.case, BoxFile(str(folder / row.path), partial(files.read, row.path))) for row in rows
-    ]
+    read = files.read_boxes
+    named = [(row.case, BoxFile(str(folder / row.path), partial(read, row.path))) for row in rows]
     # COCO lists each image that was read. In the other formats, one without a box leaves no trace.
-    missing = settings.missing or ("not_drawn" if has_outlines(rows[0].path) else "absent")
+    missing = settings.missing or ("not_drawn" if table.origin in ("COCO", "labelme") else "absent")
     unnamed = {case.name for case in cases}.difference(row.case for row in rows)
     if unnamed and missing == "absent":
         LOG.warning(

@@ -16,6 +16,7 @@ from quorum.folders.parsers.patterns import PatternEntry, compile_regex, parse_p
 from quorum.images.legend import BoxUnits, colour_label
 
 SETTINGS_FILE = "quorum.yaml"
+PATTERN_KEYS = ("images", "masks", "field_of_view", "segments")
 
 
 def _parse_label(value: object) -> object:
@@ -139,8 +140,9 @@ class FolderSettings(Settings):
     missing: Literal["absent", "not_drawn"] | None = None
     """What it means if a reader's masks of a case lack a structure.
 
-    By default, a missing label is `absent`, and a missing segment or file is `not_drawn`. Among
-    boxes, `absent` makes the images without a file or row negatives.
+    By default, a missing label is `absent`, and a missing segment or file is `not_drawn`. If you
+    set `not_drawn`, an image in which a reader marked nothing is unlabelled too, and no negative.
+    Among boxes, `absent` makes the images without a file or row negatives.
     """
     empty_slices: Literal["background", "not_drawn"] | None = None
     """What the empty slices between labelled ones mean, if masks are on every few slices only.
@@ -185,16 +187,6 @@ class FolderSettings(Settings):
     def with_patterns(cls, **patterns: PatternEntry | Sequence[PatternEntry] | None) -> Self:
         """Return settings with only these patterns, such as `images`."""
         return cls.parse(patterns, "the list of patterns")
-
-    def refuse_partial_labels(self) -> None:
-        """Raise an `InputError` for a setting that doesn't go with instances."""
-        for key in ("missing", "empty_slices"):
-            if getattr(self, key) == "not_drawn":
-                raise InputError(
-                    f"`{key}: not_drawn` can't be combined with instances",
-                    "images in which the objects of all classes are labelled, on all slices",
-                    f"remove that line from {SETTINGS_FILE}",
-                )
 
     def overridden_by(self, overrides: "FolderSettings") -> Self:
         """Return these settings with those that are set in others."""
@@ -271,8 +263,9 @@ def settings_from_flags(
 
 def pattern_lines(settings: FolderSettings) -> list[str]:
     """Return the lines of a quorum.yaml that hold some settings' patterns."""
-    keys = ("images", "masks", "field_of_view", "segments")
-    return [pattern_line(key, entries) for key in keys if (entries := getattr(settings, key))]
+    return [
+        pattern_line(key, entries) for key in PATTERN_KEYS if (entries := getattr(settings, key))
+    ]
 
 
 def pattern_line(key: str, entries: Sequence[PatternEntry]) -> str:

@@ -9,10 +9,11 @@ import numpy as np
 
 from quorum.core.terminal import printable
 from quorum.core.walking import ACCESS_ADVICE, unreadable_warning
+from quorum.folders.cases import Case
 from quorum.folders.description import FolderDescription
 from quorum.folders.facts import Fact, counted, joined
 from quorum.folders.file_table import FileRow
-from quorum.folders.files.grouping import FOR_PREDICTION, NO_BOXES
+from quorum.folders.files.grouping import FOR_PREDICTION, NO_MASK
 from quorum.folders.files.listing import NOT_AN_IMAGE
 from quorum.folders.issues.checks import without_example
 from quorum.folders.issues.shortcut_baseline import SHORTCUT_ADVICE
@@ -20,36 +21,17 @@ from quorum.folders.masks.mask_facts import preprocessing_facts
 from quorum.folders.masks.readers import UNMATCHED
 from quorum.folders.masks.structures import yaml_label
 from quorum.folders.parsers.findings import split_findings
-from quorum.folders.settings import SETTINGS_FILE, FolderSettings, pattern_lines
+from quorum.folders.parsers.outlines import has_outlines
+from quorum.folders.settings import PATTERN_KEYS, SETTINGS_FILE, FolderSettings, pattern_lines
 from quorum.folders.tables.class_names import class_order, find_disease, positive_last
 from quorum.images.legend import UNNAMED_STRUCTURE, Structure, format_label
 from quorum.images.lesions import is_lesion_by_name
 from quorum.images.orientation import plane_name, slice_axis
 
-# The labels of objects only number them, so these stay as the user gave them.
-_OBJECT_KEYS = {"structures", "background", "ignore", "missing"}
-_USER_KEYS = {
-    "files",
-    "instances",
-    "boxes",
-    "box_anchor",
-    "box_units",
-    "patient",
-    "spacing_mm",
-    "joins_copies",
-    "structures_of",
-    "scale_of",
-    "empty_slices",
-    "join_by",
-    "patient_column",
-    "class_column",
-    "findings",
-    "blank_cells",
-    "uncertain_cells",
-    "rename_classes",
-    "merged_classes",
-    "positive_class",
-}
+# quorum.yaml gets these from the description, and all other settings as the user gave them.
+_DESCRIBED_KEYS = {*PATTERN_KEYS, "channels", "lesions"}
+# The labels of objects only number them, so these are only described for other masks.
+_LABEL_KEYS = {"structures", "background", "ignore"}
 _CHECK_OUTSIDE = "`quorum inspect` lists them; check that they are meant to be read"
 
 
@@ -152,8 +134,8 @@ def to_yaml(description: FolderDescription) -> str:
         f"# To correct any of this, save this file in your folder as {SETTINGS_FILE}, and edit it.",
     ]
     lines += pattern_lines(description.files.patterns or settings)
-    keys = _USER_KEYS | _OBJECT_KEYS if legend.object_kind else _USER_KEYS
-    user_settings = settings.model_dump(include=keys, exclude_none=True)
+    described = _DESCRIBED_KEYS if legend.object_kind else _DESCRIBED_KEYS | _LABEL_KEYS
+    user_settings = settings.model_dump(exclude=described, exclude_none=True)
     lines += [f"{key}: {_quoted(value)}" for key, value in user_settings.items()]
     if legend.channels:
         lines.append("channels:")
@@ -170,7 +152,6 @@ def to_yaml(description: FolderDescription) -> str:
             lines.append(f"lesions: {_quoted(legend.lesions)}")
         lines.append(f"background: {_labels(legend.background)}")
         lines.append(f"ignore: {_labels(legend.ignored)}")
-        lines.append(f"missing: {'absent' if description.is_missing_absent else 'not_drawn'}")
     return "\n".join(lines) + "\n"
 
 
@@ -304,11 +285,11 @@ def _mask_facts(description: FolderDescription) -> list[Fact]:
         facts.append(Fact("ignored", joined(map(format_label, ignored)), origins["ignore"]))
     if description.legend.has_skipped_slices:
         facts.append(Fact("skipped slices", "unlabelled", "see `empty_slices`"))
-    meaning = (
-        "absent" if description.is_missing_absent else "unlabelled, neither learned nor scored"
-    )
-    missing = Fact("missing structures", meaning, origins["missing"])
-    facts.append(_negatives(description) if kind == "boxes" else missing)
+    if not kind:
+        unlabelled = "unlabelled, neither learned nor scored"
+        meaning = "absent" if description.is_missing_absent else unlabelled
+        facts.append(Fact("missing structures", meaning, origins["missing"]))
+    facts.append(_negatives(description))
     files = {
         path: file for survey in description.surveys.values() for path, file in survey.masks.items()
     }
@@ -322,20 +303,25 @@ def _mask_facts(description: FolderDescription) -> list[Fact]:
 
 
 def _negatives(description: FolderDescription) -> Fact:
-    """Return which images without boxes count as negative."""
-    empty = [case for case in description.cases if not any(mask.boxes for mask in case.masks)]
-    num_unlisted = sum(not case.mask_files for case in empty)
-    reasons = [case.dropped.reason for case in description.excluded if case.dropped]
-    counts = {
-        "negative, with an empty file or row": len(empty) - num_unlisted,
-        "negative, without a file or row": num_unlisted,
-        "left out, without a file or row": reasons.count(NO_BOXES),
-    }
-    text = "; ".join(f"{count} {meaning}" for meaning, count in counts.items() if count)
-    advice = "an empty file or row is a negative; with `missing: absent`, so is a missing one"
-    if description.is_missing_absent:
-        advice = "to leave out those without a file or row, set `missing: not_drawn`"
-    return Fact("images without boxes", text or "none", advice)
+    """Return how many images count as healthy, why, and how to change that."""
+
+    def reason(case: Case) -> str:
+        if not case.mask_files:
+            return "without a file or row"
+        is_annotation = case.masks[0].coding == "boxes" or has_outlines(case.mask_files[0])
+        return "listed without an annotation" if is_annotation else "with an empty mask"
+
+    reasons = Counter(
+        reason(case) for case in description.cases if case.name in description.negatives
+    )
+    advice = "unmarked images count as healthy; to leave them out, set `missing: not_drawn`"
+    if description.settings.missing == "not_drawn":
+        advice = "unmarked images are unlabelled, by your setting `missing`"
+    elif description.files.has_boxes and any(
+        row.reason == NO_MASK for row in description.files.rows
+    ):
+        advice += "; to add those without a file or row, `missing: absent`"
+    return Fact("negatives", counted(reasons) or "none", advice)
 
 
 def _structure(structure: Structure) -> str:

@@ -8,6 +8,10 @@ from quorum.core.walking import ACCESS_ADVICE
 _SAME_GRID = "save each mask on the grid of its image"
 _NAME_STRUCTURES = "list the `structures` in the folder's quorum.yaml"
 _REMEDY_BY_REASON = {
+    "2D labels of a stack": (
+        "if the stack's planes are channels, name its axes, as ImageJ and `tifffile.imwrite(path, "
+        "array, metadata={'axes': 'CYX'})` do; if they are slices, label the volume in 3D"
+    ),
     "channels apart": "register each case's channels to each other",
     "coloured mask": "save the masks with one whole number per structure",
     "contour between slices": "export the contours with the series that they were drawn on",
@@ -19,7 +23,7 @@ _REMEDY_BY_REASON = {
     "no mask": f"add masks or classes, say where they are with --masks, or {_NAME_STRUCTURES}",
     "not in source.root": "set source.root to a copy that has these series",
     "other position": _SAME_GRID,
-    "other size": _SAME_GRID,
+    "other size": f"{_SAME_GRID}, or scale the annotations and the size that they state",
     "series excluded": "use complete series, or relax the limits in the block check_images",
     "time series": "save each time point as an image and a mask of its own",
     "unclear mask": "save the masks without loss, with one whole number per structure",

@@ -1,7 +1,7 @@
 """Read images and masks from a user's files. One bad file drops one sample, not the whole run."""
 
 import contextlib
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import numpy as np
@@ -57,10 +57,7 @@ def require_same_grid(
     Raises:
         Dropped: If the grids differ.
     """
-    if geometry.shape != reference.shape:
-        size = _format_size(geometry)
-        detail = f"{path} has {size} voxels, but {reference_name} {_format_size(reference)}"
-        raise Dropped("other size", detail)
+    require_same_size(path, geometry.shape, reference_name, reference.shape)
     last = np.subtract(reference.shape, 1)
     corners = [np.zeros(3, int), *np.diag(last), last]
     shifts = [reference.lps_to_index(geometry.index_to_lps(corner)) - corner for corner in corners]
@@ -68,6 +65,17 @@ def require_same_grid(
     if distance_vox > tolerance_vox:
         detail = f"{path} is {round(distance_vox, 3)} voxels away from {reference_name}"
         raise Dropped("other position", detail)
+
+
+def require_same_size(
+    path: str | Path, shape: Sequence[float], reference_name: str | Path, reference: Sequence[int]
+) -> None:
+    """Raise `Dropped` if a file has, or is meant for, another shape (z, y, x) than another."""
+    if shape != reference:
+        size, reference_size = _format_size(shape), _format_size(reference)
+        is_one_plane = shape[0] == 1 and shape[1:] in (reference[1:], reference[:2])
+        detail = f"{path} has {size} voxels, but {reference_name} {reference_size}"
+        raise Dropped("2D labels of a stack" if is_one_plane else "other size", detail)
 
 
 @contextlib.contextmanager
@@ -82,6 +90,6 @@ def _dropping_if_unusable(path: str | Path) -> Iterator[None]:
         raise Dropped("unusable file", f"{path}: {error.what}") from error
 
 
-def _format_size(geometry: Geometry) -> str:
+def _format_size(shape: Sequence[float]) -> str:
     """Return a size in the order of viewers, x first: `512 x 512 x 133`."""
-    return " x ".join(str(side) for side in reversed(geometry.shape))
+    return " x ".join(f"{side:g}" for side in reversed(shape))

@@ -6,12 +6,14 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 import numpy as np
+import scipy  # Loads its parts on first use.
 
 from quorum.core.arrays import Array, FloatArray, IntArray
 from quorum.core.tables import Row
 from quorum.images.geometry import Geometry
 from quorum.images.instances import Instance
 from quorum.images.lesions import long_axis_mm, number_masks
+from quorum.images.mask import Mask
 from quorum.images.orientation import upright_orientation
 
 OBJECTS_TABLE = "predicted_objects"
@@ -89,7 +91,7 @@ def object_row(
     }
     if has_spacing:
         row["center_lps_mm"] = geometry.index_to_lps(center_vox).round(geometry.decimals).tolist()
-        row["box_lps_mm"] = _box_lps_mm(geometry.part(box)).round(geometry.decimals).tolist()
+        row["box_lps_mm"] = enclosing_box_lps_mm(mask, geometry).round(geometry.decimals).tolist()
     if is_box:
         return row
 
@@ -111,12 +113,16 @@ def object_row(
     return row | {"volume_ml": _rounded(volume_mm3 / _MM3_PER_ML)}
 
 
+def enclosing_box_lps_mm(mask: Mask, geometry: Geometry) -> FloatArray:
+    """Return x0 y0 z0 x1 y1 z1 of the box along the patient's axes around a mask's voxels."""
+    part = geometry.part([(side.start, side.stop) for side in mask.box])
+    surface = np.nonzero(mask.inside & ~scipy.ndimage.binary_erosion(mask.inside))
+    pairs = zip(part.axes, surface, strict=True)
+    faces_mm = [(axis.lower_mm[indices], axis.upper_mm[indices]) for axis, indices in pairs]
+    corners_xyz_mm = np.hstack(list(itertools.product(*faces_mm[::-1])))
+    corners = part.origin_lps_mm + (part.direction @ corners_xyz_mm).T
+    return np.concatenate([corners.min(axis=0), corners.max(axis=0)])
+
+
 def _rounded(value: float) -> float:
     return float(f"{value:.5g}")
-
-
-def _box_lps_mm(part: Geometry) -> FloatArray:
-    """Return x0 y0 z0 x1 y1 z1 of the box along the patient's axes that encloses a grid."""
-    ends_mm = [(axis.lower_mm[0], axis.upper_mm[-1]) for axis in part.axes]
-    corners = np.array([part.to_lps_mm(corner) for corner in itertools.product(*ends_mm)])
-    return np.concatenate([corners.min(axis=0), corners.max(axis=0)])

@@ -2,19 +2,20 @@
 
 import os
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple, Self, TypeAlias
 
 from quorum.folders.files.name_patterns import literal
-from quorum.folders.names import PART_NAME, is_mask_name
+from quorum.folders.names import PART_NAME, group_similar_paths, image_stem, is_mask_name
 from quorum.folders.parsers.patterns import PatternEntry
 from quorum.folders.voxels.label_files import looks_like_mask
 
 _PART = "{part}"
 _VARYING = "{folder}"
 _NUM_COMPARED_SIZES = 8
+_MAX_READ_GROUPS = 10
 
 
 class TreeFile(NamedTuple):
@@ -112,6 +113,15 @@ def are_masks(root: Path, paths: Sequence[str]) -> bool:
         if readable := [root / path for path in paths[::step] if os.access(root / path, os.R_OK)]:
             return looks_like_mask(max(readable, key=os.path.getsize))
     return is_mask_name(paths[0])
+
+
+def find_masks(root: Path, paths: Iterable[str], min_files: int = 1) -> Iterator[str]:
+    """Yield the masks in the largest groups of similar files. Small groups need a mask's name."""
+    groups = group_similar_paths(path for path in paths if image_stem(Path(path)))
+    groups = [group for group in groups if len(group) >= min_files or is_mask_name(group[0])]
+    for group in groups[:_MAX_READ_GROUPS]:
+        if are_masks(root, group):
+            yield from group
 
 
 def _level(names: set[str]) -> str:

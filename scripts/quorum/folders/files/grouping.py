@@ -25,7 +25,6 @@ CASE_FIELDS = ("case", "patient", "category", "part", "site")
 FOR_PREDICTION = "kept for prediction"
 NO_MASK = "no mask"
 NO_LABEL = "no label"
-NO_BOXES = "unlabelled"
 
 RowsByCase: TypeAlias = dict[str, list[FileRow]]
 _Identity: TypeAlias = tuple[str, ...]
@@ -52,6 +51,12 @@ def assign_cases(table: FileTable) -> RowsByCase:
     for name, rows in rows_by_case.items():
         _require_distinct_roles(name, rows, table)
     return rows_by_case
+
+
+def group_by_case(images: Iterable[FileRow]) -> RowsByCase:
+    """Return images' rows by the unique name of their case, before they have masks."""
+    groups = _group(images)
+    return dict(zip(_unique_names(groups), groups.values(), strict=True))
 
 
 def mark_incomplete(rows_by_case: RowsByCase, table: FileTable, query: FolderQuery) -> None:
@@ -83,10 +88,8 @@ def mark_incomplete(rows_by_case: RowsByCase, table: FileTable, query: FolderQue
         if not has_target and part == "test":
             for row in rows:
                 row.set_unused(FOR_PREDICTION if row.role == "image" else NO_MASK)
-        elif not has_target and has_boxes:
-            dropped = DropReason(NO_BOXES, f"no file or row of boxes belongs to {first.path}")
         elif not has_target:
-            dropped = DropReason(lacking, f"no mask or class belongs to {first.path}")
+            dropped = DropReason(lacking, f"no mask, box or class belongs to {first.path}")
         elif needs_images and not channels:
             dropped = DropReason("no image", f"the mask {first.path} has none")
         elif needs_images and (missing := usual - channels):
@@ -152,8 +155,7 @@ def unlabelled_cases(table: FileTable, query: FolderQuery) -> list[Case]:
     rows = [
         replace(row, role="image", reason="", detail="")
         for row in table.rows
-        if row.reason == FOR_PREDICTION
-        or (row.role == "image" and row.reason in (NO_MASK, NO_BOXES))
+        if row.reason == FOR_PREDICTION or (row.role == "image" and row.reason == NO_MASK)
     ]
     return to_cases(replace(table, rows=rows), query)
 

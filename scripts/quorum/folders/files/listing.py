@@ -15,7 +15,7 @@ from quorum.folders.file_table import (
 )
 from quorum.folders.files import grouping, layouts, patients
 from quorum.folders.files.formats import (
-    annotations,
+    annotated_images,
     bids,
     case_table,
     datalist,
@@ -25,10 +25,10 @@ from quorum.folders.files.formats import (
     object_files,
     patient_table,
 )
-from quorum.folders.files.formats.boxes import BoxFiles
+from quorum.folders.files.formats.annotated_images import AnnotatedImages
 from quorum.folders.names import UNSUPPORTED_SUFFIXES
 from quorum.folders.parsers.outlines import file_of
-from quorum.folders.settings import UnclearRolesError
+from quorum.folders.settings import UnclearJoinError, UnclearRolesError
 from quorum.images.suffixes import IMAGE_SUFFIXES
 
 FORMATS: tuple[Callable[[FolderQuery], FileTable | None], ...] = (
@@ -36,7 +36,7 @@ FORMATS: tuple[Callable[[FolderQuery], FileTable | None], ...] = (
     datalist.list_files,
     nnunet.list_files,
     bids.list_files,
-    annotations.list_files,
+    annotated_images.list_files,
     layouts.list_pairs,
     object_files.list_files,
     dicom.list_files,
@@ -60,7 +60,7 @@ def find_roles(query: FolderQuery) -> FileTable:
         raise InputError(
             f"there is no folder {query.root}", "a folder of images", "correct the path"
         )
-    boxes = BoxFiles(query)
+    annotated = AnnotatedImages(query)
     if table := files_csv.list_files(query):
         if query.settings.images or query.settings.masks:
             raise InputError(
@@ -68,10 +68,10 @@ def find_roles(query: FolderQuery) -> FileTable:
                 "either patterns or a table",
                 "remove the table, or the settings images and masks",
             )
-        return boxes.recognise(table)
+        return annotated.recognise(table)
     if query.settings.masks:
-        return boxes.recognise(_list_without_boxes(query))
-    return _list_boxes_or_other_labels(boxes, query)
+        return annotated.recognise(_list_without_boxes(query))
+    return _list_boxes_or_other_labels(annotated, query)
 
 
 def list_files(query: FolderQuery) -> FileTable:
@@ -107,36 +107,30 @@ def list_files(query: FolderQuery) -> FileTable:
     return table
 
 
-def _list_boxes_or_other_labels(boxes: BoxFiles, query: FolderQuery) -> FileTable:
+def _list_boxes_or_other_labels(annotated: AnnotatedImages, query: FolderQuery) -> FileTable:
     """Return the boxes if the user asks for them, or if there are neither masks nor classes."""
-    boxed = boxes.list_files()
-    if query.settings.boxes:
-        if not boxed:
-            raise boxes.no_boxes_error()
-        return boxed
-    may_use_boxes = boxed and query.settings.boxes is None and not boxes.has_masks(boxed)
-    if boxed and may_use_boxes and not boxes.has_classes(boxed):
-        return boxed
+    is_open = query.settings.boxes is None
+    may_use_boxes = is_open and annotated.box_formats and not annotated.has_masks()
+    if query.settings.boxes or (may_use_boxes and not annotated.has_classes()):
+        return annotated.list_boxes()
     try:
         table = _list_without_boxes(query)
     except InputError as error:
         # What looked like the images' classes can't be read as such.
-        if boxed and may_use_boxes:
-            return boxed
-        if boxes.unmatched and isinstance(error, UnclearRolesError):
-            raise boxes.no_boxes_error() from None
+        if may_use_boxes and not isinstance(error, UnclearJoinError):
+            return annotated.list_boxes()
         raise
-    table.unused_boxes = boxed.origin if boxed else ""
+    table.unused_boxes = " and ".join(annotated.box_formats)
     return table
 
 
 def _list_without_boxes(query: FolderQuery) -> FileTable:
-    if query.settings.images or query.settings.masks:
+    if query.settings.masks or (query.settings.images and not AnnotatedImages(query).outlines):
         rows = match_patterns(query, query.settings)
         suffixes = (*IMAGE_SUFFIXES, *ANNOTATION_SUFFIXES)
         has_dicom = any(not row.path.lower().endswith(suffixes) for row in rows)
         return FileTable(rows, "your patterns", query.settings, has_dicom=has_dicom)
-    for list_format in FORMATS:
+    for list_format in [annotated_images.list_files] if query.settings.images else FORMATS:
         if table := list_format(query):
             if query.settings.field_of_view:
                 _add_fields_of_view(table, query)

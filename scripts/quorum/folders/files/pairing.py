@@ -17,7 +17,7 @@ def find_case(path: str, aliases: Mapping[str, str]) -> tuple[str, str] | None:
     The alias must be the file's name, one of its folders, or the start or end of the file's name.
     """
     *folders, name = path.split("/")
-    stem = image_stem(Path(name))
+    stem = image_stem(Path(name)) or Path(name).stem
     gaps = list(re.finditer(f"[{SEPARATORS}]+", stem))
     at_start = [(stem[: gap.start()], stem[gap.end() :]) for gap in reversed(gaps)]
     # A number before an alias is more likely a part of another case's name.

@@ -3,7 +3,8 @@
 import json
 import re
 from collections import Counter
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
+from itertools import zip_longest
 
 import pandas as pd
 
@@ -11,7 +12,9 @@ from quorum.core.errors import check_name
 from quorum.folders.facts import Fact
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
 from quorum.folders.files.grouping import RowsByCase
-from quorum.folders.names import find_patient, published_part
+from quorum.folders.files.layouts.name_clues import are_patients
+from quorum.folders.names import PART_NAME, find_patient, published_part
+from quorum.folders.parsers.outlines import has_outlines
 from quorum.folders.parsers.spreadsheets import column_name
 from quorum.folders.settings import SETTINGS_FILE
 from quorum.folders.tables.columns import (
@@ -39,6 +42,8 @@ _MIN_PATIENTS_BY_PATTERN = {
 }
 # Each folder may number its files anew, so such a name is no patient's.
 _SERIAL_NUMBER = re.compile(r"(?:image|img)?[_ -]?\(?\d{1,5}\)?", re.IGNORECASE)
+# These folders have long numbers too, as train2017 and images_001 do.
+_BATCH = re.compile(r"^(?:im(?:age|g)s|batch|subset|site|task|job)|^\D*20[012]\d$", re.IGNORECASE)
 
 ASSUMED = "assumed: one patient per case"
 
@@ -78,6 +83,9 @@ def assign_patients(rows_by_case: RowsByCase, table: FileTable, query: FolderQue
         row.patient = row.patient or (name if is_serial else row.case)
 
     has_own_patterns = table.patterns == query.settings
+    is_annotated = table.has_boxes or any(has_outlines(row.path) for row in table.with_role("mask"))
+    if table.patient_origin == ASSUMED and is_annotated and not table.patterns:
+        _join_by_folders([row for row in heads.values() if row.role == "image"], table)
     if table.patient_origin == ASSUMED and not has_own_patterns:
         _join_by_names(heads.values(), table)
     if table.patient_origin == ASSUMED:
@@ -101,6 +109,22 @@ def patients_in_names(names: Collection[str]) -> dict[str, str]:
             groupings.append((num_patients, patient_of))
     _, patient_of = min(groupings, key=lambda grouping: grouping[0], default=(0, {}))
     return {name: patient for name, patient in patient_of.items() if name != patient}
+
+
+def _join_by_folders(images: Sequence[FileRow], table: FileTable) -> None:
+    """Take folders for patients by their names, as the layouts of masks do."""
+    for level in zip_longest(*(row.path.split("/")[:-1] for row in images), fillvalue=""):
+        names = set(level) - {""}
+        if len(names) > 1 and are_patients(names) and not all(map(_BATCH.search, names)):
+            for row, name in zip(images, level, strict=True):
+                row.patient = name or row.patient
+            table.patient_origin = f"the folders' names, such as {min(names)}"
+            return
+    folders = {PART_NAME.sub("{part}", row.path.rpartition("/")[0]) for row in images}
+    if 1 < len(folders) < len(images):
+        text = f"the images are in {len(folders)} folders, which aren't taken for patients"
+        advice = "if they are, write a pattern for `images` with {patient} and {case}"
+        table.table_facts.append(Fact("warning", text, advice))
 
 
 def _join_by_names(heads: Collection[FileRow], table: FileTable) -> None:

@@ -7,6 +7,7 @@ from typing import NamedTuple, TypeAlias
 from quorum.core.errors import InputError
 from quorum.core.yaml_files import parse_yaml
 from quorum.folders.file_table import FileRow, FolderQuery
+from quorum.folders.files.formats.annotations import find_foreign_format
 from quorum.folders.files.offers import FolderOffers
 from quorum.folders.settings import (
     FolderSettings,
@@ -83,6 +84,9 @@ def with_offers(error: UnclearRolesError, query: FolderQuery, trial: Trial) -> U
             offers = [confirmation, *(offer for offer in sound if offer.paths - confirmation.paths)]
 
     advice = []
+    if foreign := find_foreign_format(query.root, query.paths):
+        known, path = foreign
+        advice += ["", f"{path} is in {known.name}, which isn't read. To use it, {known.fix}."]
     if groups := folder.group_lines():
         advice += ["", "The folder has these groups of similar files:", *groups]
     if offers:

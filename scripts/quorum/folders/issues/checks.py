@@ -18,12 +18,12 @@ from quorum.core.arrays import IntArray
 from quorum.core.errors import Dropped
 from quorum.folders.cases import Case, MaskSource
 from quorum.folders.file_table import FileTable
-from quorum.folders.files.file_tree import are_masks
+from quorum.folders.files.file_tree import find_masks
 from quorum.folders.files.formats.annotations import find_foreign_format
 from quorum.folders.files.listing import NO_ROLE
 from quorum.folders.files.patients import ASSUMED, patients_in_names
 from quorum.folders.masks.numbered_lesions import are_connected
-from quorum.folders.names import group_similar_paths, image_stem
+from quorum.folders.masks.structures import MANY_OBJECTS
 from quorum.folders.parsers.outlines import has_only_rectangles, has_outlines, read_outlines
 from quorum.folders.settings import OpenQuestionError
 from quorum.folders.voxels.reading import CaseMasks
@@ -51,7 +51,6 @@ _MAX_NESTED_DICE = 0.75
 _CLEAR_RATIO = 2
 _CASES_PER_SOURCE = 5
 _MIN_SYSTEMATIC_CASES = 3
-_MAX_READ_GROUPS = 10
 # ASSUME: at most a tenth of a mask is outside the field of view (choice).
 _MAX_SHARE_OUT_OF_VIEW = 0.1
 # ASSUME: skipping slices is systematic if a quarter of the cases show it. A single case may have
@@ -59,6 +58,8 @@ _MAX_SHARE_OUT_OF_VIEW = 0.1
 _MIN_SKIPPING_SHARE = 0.25
 _DICOM_CASES_FOR_SKIPPING = 8
 _CASES_FOR_TOUCHING = 20
+# ASSUME: labels may be incomplete if most images have a fifth of the fullest one's (choice).
+_MAX_OBJECTS_RATIO = 5
 _MAX_READ_OBJECTS = 50
 _MAX_NAMED_CASES = 20
 # ASSUME: a separately labelled collection has at least a seventh of all cases (choice).
@@ -84,17 +85,14 @@ def cached_reader(cases: Sequence[Case], read_masks: ReadMasks) -> ReadByReader:
 
 
 def check_masks(
-    cases: Sequence[Case], table: FileTable, root: Path, read_masks: ReadMasks, read: ReadByReader
+    cases: Sequence[Case], table: FileTable, read_masks: ReadMasks, read: ReadByReader
 ) -> list[str]:
     """Return a sentence for each sign that masks aren't what they were taken for.
 
     Only a few cases are read for this.
     """
-    compared = [read(case) for case in _cases_to_compare(cases)]
     warnings = [
-        *_unread_annotations(table, root),
-        *_disagreeing_readers(compared),
-        *_swapped_between_readers(compared),
+        *check_readers(cases, read),
         *_swapped_between_sites(cases, read),
         *_masks_out_of_view(cases, read_masks),
     ]
@@ -103,6 +101,12 @@ def check_masks(
     if not table.is_guessed and any(row.merge for row in table.rows):
         warnings += _merged_readings(cases, read_masks)
     return warnings
+
+
+def check_readers(cases: Sequence[Case], read: ReadByReader) -> list[str]:
+    """Return a sentence for each sign that the readers of a few cases marked different things."""
+    compared = [read(case) for case in _cases_to_compare(cases)]
+    return [*_disagreeing_readers(compared), *_swapped_between_readers(compared)]
 
 
 def check_skipped_slices(
@@ -230,6 +234,18 @@ def check_instances(cases: Sequence[Case], read_masks: ReadMasks) -> list[str]:
     return [SCATTERED_OBJECTS]
 
 
+def check_object_counts(surveys: Mapping[str, CaseSurvey]) -> Iterator[str]:
+    """Yield a sentence if only a few of the objects seem to be labelled in most images."""
+    files = (file for survey in surveys.values() for file in survey.masks.values())
+    counts = [len(file.labels) - 1 for file in files if len(file.labels) > 1] or [0]
+    usual, most = statistics.median_high(counts), max(counts)
+    if usual < MANY_OBJECTS <= most and most > _MAX_OBJECTS_RATIO * usual:
+        yield (
+            f"most masks have at most {usual} objects, but one has {most}; unlabelled objects are "
+            "learned as background, so use only the images in which all are labelled"
+        )
+
+
 def check_outlines(cases: Sequence[Case], read: ReadByReader) -> Iterator[str]:
     """Yield a hint if the outlines are rectangles, and one if those of a class touch."""
     outlined = [case for case in cases if any(map(has_outlines, case.mask_files))]
@@ -238,7 +254,7 @@ def check_outlines(cases: Sequence[Case], read: ReadByReader) -> Iterator[str]:
     for case in _sample_evenly(outlined, _CASES_FOR_TOUCHING):
         for source in case.masks:
             mask = read(case).get(source.reader, {}).get(source.structure)
-            if mask and _count_outlines(source) > len(split_components(mask)):
+            if mask and _count_outlines(source, mask.shape) > len(split_components(mask)):
                 yield (
                     "add the line `instances: true` to keep apart the outlines that touch, "
                     f"such as those of {case.name}"
@@ -274,11 +290,18 @@ def have_conflicting_masks(
 def unread_masks(table: FileTable, root: Path) -> Iterator[str]:
     """Yield a sentence if unused files look like masks."""
     unused = [row.path for row in table.rows if row.reason == NO_ROLE]
-    groups = group_similar_paths(path for path in unused if image_stem(Path(path)))[
-        :_MAX_READ_GROUPS
-    ]
-    if masks := [path for paths in groups if are_masks(root, paths) for path in paths]:
+    if masks := list(find_masks(root, unused)):
         yield f"{len(masks)} unused files look like masks, such as {masks[0]}"
+
+
+def unread_annotations(table: FileTable, root: Path) -> Iterator[str]:
+    """Yield a sentence if unused files look like annotations."""
+    paths = [row.path for row in table.with_role("unused")]
+    if foreign := find_foreign_format(root, paths):
+        known, path = foreign
+        yield f"{path} wasn't read, because it is in {known.name}"
+    elif not table.unused_boxes and (path := next(filter(_ANNOTATION_FILE.search, paths), "")):
+        yield f"some unused files look like annotations, such as {path}"
 
 
 def shared_patients(table: FileTable) -> Iterator[str]:
@@ -296,21 +319,12 @@ def without_example(warning: str) -> str:
     return warning.partition(", such as ")[0]
 
 
-def _count_outlines(source: MaskSource) -> int:
+def _count_outlines(source: MaskSource, shape: Sequence[int]) -> int:
     try:
-        objects = read_outlines(source.path, is_numbered=True).segments
+        objects = read_outlines(source.path, shape, is_numbered=True).segments
     except Dropped:
         return 0
     return sum(each.name == source.segment for each in objects)
-
-
-def _unread_annotations(table: FileTable, root: Path) -> Iterator[str]:
-    paths = [row.path for row in table.with_role("unused")]
-    if foreign := find_foreign_format(root, paths):
-        known, path = foreign
-        yield f"{path} wasn't read, because it is in {known.name}"
-    elif not table.unused_boxes and (path := next(filter(_ANNOTATION_FILE.search, paths), "")):
-        yield f"some unused files look like annotations, such as {path}"
 
 
 def _read_by_reader(case: Case, read_masks: ReadMasks) -> _MasksByReader:

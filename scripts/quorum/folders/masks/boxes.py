@@ -1,6 +1,7 @@
 """Put the boxes of all cases on their images' grids, and count those that don't fit."""
 
 import itertools
+import re
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -15,10 +16,11 @@ from quorum.core.errors import Dropped, InputError
 from quorum.folders.cases import BoxVox, Case, MaskSource
 from quorum.folders.facts import Fact, joined
 from quorum.folders.masks.readers import change_masks
-from quorum.folders.parsers.boxes import ImageBoxes
+from quorum.folders.parsers.boxes import Box, ImageBoxes
 from quorum.images.geometry import Geometry
 from quorum.images.legend import UNNAMED_STRUCTURE, BoxUnits
 from quorum.images.suffixes import LOSSY_SUFFIXES
+from quorum.images.usable_files import require_same_size
 
 _BoxesByClass: TypeAlias = dict[str, set[BoxVox]]
 
@@ -26,6 +28,7 @@ _BoxesByClass: TypeAlias = dict[str, set[BoxVox]]
 _MAX_OVERHANG_VOX = 1.5
 _MAX_COORDINATE = 1e9
 _MAX_CLASSES = 200
+_NO_FINDING = re.compile(r"no[\W_]?(finding|lesion|tumou?r|abnormality)s?", re.IGNORECASE)
 
 # Each issue, and what is done about it.
 _EMPTY = ("boxes without an area", "these boxes are left out")
@@ -34,6 +37,7 @@ _FLAT = (
     "these boxes are left out; zmax must be the slice after a box, and not its last one",
 )
 _OUTSIDE = ("boxes outside their image", "these boxes are left out")
+_PLACEHOLDER = ("boxes that stand for no finding", "these boxes are left out")
 _DUPLICATE = ("duplicate boxes", "each counts once")
 _CROPPED = ("boxes partly outside their image", "these boxes are cropped")
 _ROTATED = ("images with an EXIF rotation", "their boxes are put on the upright image; check them")
@@ -52,9 +56,16 @@ class BoxPlacer:
         Raises:
             Dropped: If they were drawn on another image, or none of them is usable.
         """
-        _require_same_image(file, Path(path).name, geometry)
+        depth, height, width = geometry.shape
+        stated_px = file.size_px if file.size_px and all(file.size_px) else (width, height)
+        is_2d = any(box.corners.shape[1] == 2 for box in file.boxes)
+        stated = (1 if is_2d else depth, *stated_px[::-1])
+        require_same_size(f"the image in {Path(path).name}", stated, "its file", geometry.shape)
+        boxes = [box for box in file.boxes if not _is_placeholder(box, file.units)]
+        if num_placeholders := len(file.boxes) - len(boxes):
+            self._cases_by_issue[_PLACEHOLDER] += [case.name] * num_placeholders
         placed: _BoxesByClass = defaultdict(set)
-        for name, corners in file.boxes:
+        for name, corners in boxes:
             if not (name and (np.abs(corners) < _MAX_COORDINATE).all()):
                 raise Dropped("incomplete box", f"a box in {path} lacks its class or a coordinate")
             edges = _to_edges(corners, file.units, geometry)
@@ -75,7 +86,7 @@ class BoxPlacer:
                 placed[name].add(box)
                 if np.abs(edges - inside).max() > _MAX_OVERHANG_VOX:
                     self._cases_by_issue[_CROPPED].append(case.name)
-        if file.boxes and not placed:
+        if boxes and not placed:
             raise Dropped("no usable box", f"all boxes in {path} are empty or outside the image")
         if placed and _is_rotated(case.images[0]):
             self._cases_by_issue[_ROTATED].append(case.name)
@@ -122,15 +133,10 @@ def add_negatives(cases: Sequence[Case]) -> list[Case]:
     return results
 
 
-def _require_same_image(file: ImageBoxes, name: str, geometry: Geometry) -> None:
-    depth, height, width = geometry.shape
-    if file.size_px and all(file.size_px) and file.size_px != (width, height):
-        stated = " x ".join(f"{side:g}" for side in file.size_px)
-        cause = "rotated, perhaps by its EXIF tag" if file.size_px == (height, width) else "resized"
-        detail = f"{name} is for {stated} pixels, but its image has {width} x {height}"
-        raise Dropped("other size", f"{detail}: it was {cause}")
-    if depth > 1 and any(box.corners.shape[1] < 3 for box in file.boxes):
-        raise Dropped("2D boxes", f"{name} has 2D boxes, but its image has {depth} slices")
+def _is_placeholder(box: Box, units: BoxUnits) -> bool:
+    """Return whether a box only says that there is none, as 0, 0, 1, 1 does."""
+    fillers = (-1, 0, 1) if units in ("pixels", "voxels") else (-1, 0)
+    return bool(_NO_FINDING.fullmatch(box.name) or np.isin(box.corners, fillers).all())
 
 
 def _to_edges(corners: FloatArray, units: BoxUnits, geometry: Geometry) -> FloatArray:

@@ -141,9 +141,12 @@ def _look_numbered(by_file: Sequence[set[int]], cases: Sequence[Case], root: Pat
     if most < 2 or not (most >= MANY_OBJECTS or has_readers or (are_counted and len(counts) > 2)):
         return False
     read = list(_read_cases(cases, root, _MAX_KEPT_CASES))
+    objects = [mask for case in read for _, masks in case.by_file for mask in masks.values()]
+    # In the frames of a film, cells keep their numbers and places as organs do.
+    if most >= MANY_OBJECTS and all(1 in mask.shape for mask in objects) and are_connected(objects):
+        return True
     if are_counted and len(counts) >= (2 if most >= MANY_OBJECTS else _MIN_OBJECT_COUNTS):
         return most > _MAX_COUNTED_ORGANS or not _have_fixed_places(read)
-    objects = [mask for case in read for _, masks in case.by_file for mask in masks.values()]
     if _have_fixed_places(read) or not are_connected(objects):
         return False
     # With one or two labels per mask, the second may be a lesion beside an organ.

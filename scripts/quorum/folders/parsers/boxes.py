@@ -5,6 +5,7 @@ whole file if one box is reversed. Unlike these readers, it has no 3D boxes, cla
 The readers raise an `OSError` or one of `MALFORMED` for a damaged file.
 """
 
+import math
 import posixpath
 from collections.abc import Mapping
 from pathlib import Path
@@ -19,11 +20,8 @@ from quorum.core.errors import InputError, reading
 from quorum.core.files import read_text
 from quorum.core.yaml_files import load_yaml
 from quorum.folders.parsers.declarations import MALFORMED, read_json_object
-from quorum.folders.parsers.outlines import CocoFile, is_crowd
+from quorum.folders.parsers.outlines import CocoFile, is_crowd, read_yolo
 from quorum.images.legend import BoxUnits
-
-SUFFIXES = (".xml", ".txt")
-"""Those of the formats with a file per image."""
 
 _MAX_FILE_MB = 16
 _VOC_CORNERS = (("xmin", "ymin"), ("xmax", "ymax"))
@@ -47,8 +45,8 @@ class ImageBoxes(NamedTuple):
 class YoloDeclaration(NamedTuple):
     """What YOLO's data.yaml or classes.txt says."""
 
-    names: dict[int, str]
-    """Those of the classes, by their numbers."""
+    names: dict[str, str]
+    """Those of `class 0`, `class 1` and so on."""
     test_sets: list[str]
     """How the paths of the test images' folders or lists end, such as `holdout/images`."""
 
@@ -74,19 +72,12 @@ def read_voc(path: Path) -> ImageBoxes:
     return ImageBoxes(boxes, size_px=size_px)
 
 
-def read_yolo(path: Path, names: Mapping[int, str]) -> ImageBoxes:
-    """Return the boxes in a text file of YOLO, given the classes' names if there are any."""
-    boxes = []
-    for line in filter(str.strip, read_text(path, _MAX_FILE_MB, "utf-8-sig").splitlines()):
-        number, *values = map(float, line.split())
-        if len(values) != 4:
-            raise ValueError("a line has a polygon, an oriented box or a score, and not a box")
-        if names and number not in names:
-            raise ValueError(f"the class {number:g} has no name")
-        center, size = np.reshape(values, (2, 2))
-        name = names.get(int(number), f"class {number:g}")
-        boxes.append(Box(name, np.array([center - size / 2, center + size / 2])))
-    return ImageBoxes(boxes, "fractions")
+def read_yolo_boxes(path: Path, names: Mapping[str, str]) -> ImageBoxes:
+    """Return the box of each shape in a text file of YOLO, given the classes' names if any."""
+    shapes = read_yolo(path)
+    if names and (unnamed := {name for name, _ in shapes} - names.keys()):
+        raise ValueError(f"{min(unnamed)} has no name")
+    return ImageBoxes([_around(names.get(name, name), xy) for name, xy in shapes], "fractions")
 
 
 def read_coco_boxes(file: CocoFile, image_id: str) -> ImageBoxes:
@@ -103,17 +94,17 @@ def read_coco_boxes(file: CocoFile, image_id: str) -> ImageBoxes:
 
 
 def read_labelme_boxes(path: Path) -> ImageBoxes:
-    """Return the rectangles in one of labelme's files, which may have no other shapes."""
+    """Return the box of each shape in one of labelme's files."""
     try:
         content = read_json_object(path)
     except InputError as error:
         raise ValueError(error.what) from error
     boxes = []
     for shape in content["shapes"]:
-        if shape.get("shape_type") != "rectangle":
-            raise ValueError("a shape isn't a rectangle")
         points = np.array(shape["points"], float).reshape(-1, 2)
-        boxes.append(Box(str(shape["label"]), np.array([points.min(axis=0), points.max(axis=0)])))
+        if shape.get("shape_type") == "circle":
+            points = points[0] + np.array([[-1], [1]]) * math.dist(*points)
+        boxes.append(_around(str(shape["label"]), points))
     return ImageBoxes(boxes, size_px=(float(content["imageWidth"]), float(content["imageHeight"])))
 
 
@@ -128,6 +119,8 @@ def read_yolo_declaration(path: Path) -> YoloDeclaration:
             content = load_yaml(path)
         else:
             content = {"names": read_text(path, _MAX_FILE_MB, "utf-8-sig").strip().splitlines()}
+        if "kpt_shape" in content:
+            raise ValueError("its labels are keypoints, which Quorum doesn't learn")
         names = content["names"]
         pairs = names.items() if isinstance(names, dict) else enumerate(names)
         test = content.get("test") or []
@@ -136,9 +129,13 @@ def read_yolo_declaration(path: Path) -> YoloDeclaration:
             test = []
         paths = [test] if isinstance(test, str) else test
         return YoloDeclaration(
-            names={int(number): str(name).strip() for number, name in pairs},
+            names={f"class {number}": str(name).strip() for number, name in pairs},
             test_sets=[_own_end(each, str(content.get("train"))) for each in paths],
         )
+
+
+def _around(name: str, points: FloatArray) -> Box:
+    return Box(name, np.array([points.min(axis=0), points.max(axis=0)]))
 
 
 def _own_end(path: str, training_path: str) -> str:

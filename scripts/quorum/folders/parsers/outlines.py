@@ -1,7 +1,6 @@
-"""Read the outlines in COCO's and labelme's JSON files as masks.
+"""Read the outlines in COCO's, labelme's and YOLO's files as masks.
 
-A labelme file belongs to one image. A COCO file has many, so the path of a mask ends with the
-image's id: `annotations.json#12`.
+A COCO file has many images, so the path of a mask ends with the image's id: `annotations.json#12`.
 """
 
 import base64
@@ -23,6 +22,7 @@ from PIL.PngImagePlugin import PngImageFile
 
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
 from quorum.core.errors import Dropped, InputError
+from quorum.core.files import read_text
 from quorum.core.yaml_files import Block
 from quorum.folders.parsers.declarations import MALFORMED, read_json_object
 from quorum.images.limits import BadFile
@@ -45,6 +45,7 @@ _POINT_RADIUS_PX = 5
 _MAX_SIDE_PX = 1 << 16
 _MAX_PIXELS = 8192 * 8192
 _MAX_OVERHANG = 10
+_MAX_YOLO_MB = 16
 # The rest count all outlines of an image together.
 _MAX_LENGTH_PX = 2_000_000
 _MAX_LABELME_POINTS = 100_000
@@ -89,8 +90,13 @@ class CocoFile:
 
 
 def has_outlines(path: str) -> bool:
-    """Return whether a mask's path is that of a JSON file, or of an image in one."""
-    return file_of(path).lower().endswith(".json")
+    """Return whether a mask's path is in one of the formats that can hold outlines."""
+    return file_of(path).lower().endswith(".json") or is_yolo(path)
+
+
+def is_yolo(path: str) -> bool:
+    """Return whether a mask's path is that of a YOLO file."""
+    return file_of(path).lower().endswith(".txt")
 
 
 def file_of(path: str) -> str:
@@ -109,8 +115,6 @@ def is_crowd(annotation: Block) -> bool:
 
 def has_only_rectangles(path: str) -> bool:
     """Return whether a mask is in a COCO or labelme file that only has upright rectangles."""
-    if not has_outlines(path):
-        return False
     with contextlib.suppress(InputError, *MALFORMED):
         if file_of(path) == path:
             shapes = read_json_object(Path(path))["shapes"]
@@ -121,30 +125,53 @@ def has_only_rectangles(path: str) -> bool:
     return False
 
 
-def read_outlines(path: str, *, is_numbered: bool = False) -> Outlines:
-    """Return the masks in a labelme file, or those of one image in a COCO file.
+def read_outlines(path: str, shape: Sequence[int] = (), *, is_numbered: bool = False) -> Outlines:
+    """Return the masks in a labelme or YOLO file, or those of one image in a COCO file.
 
-    There is a segment for each class or, if `is_numbered`, for each object.
+    There is a segment for each class or, if `is_numbered`, for each object. YOLO's files don't
+    state the `shape` (.., y, x) of their image.
 
     Raises:
         Dropped: If the file is damaged, or in another format.
     """
     file = file_of(path)
     try:
+        if is_yolo(path):
+            return _draw_yolo(Path(path), shape, is_numbered)
         if file == path:
             return _draw_labelme(read_json_object(Path(file)), is_numbered)
-        return _draw_coco(read_coco(Path(file)), path.removeprefix(f"{file}#"), is_numbered)
+        coco, image_id = read_coco(Path(file)), path.removeprefix(f"{file}#")
+        stated = _checked_shape(coco.images[image_id]["height"], coco.images[image_id]["width"])
+        return _draw_coco(coco.annotations.get(image_id, {}), stated, is_numbered)
     except InputError as error:
         raise Dropped("unreadable", error.what) from error
     # Pillow raises a SyntaxError for a damaged PNG.
     except (*MALFORMED, OSError, SyntaxError, BadFile) as error:
-        detail = f"{path} isn't a complete file of labelme or COCO ({error!r})"
+        detail = f"{path} isn't a complete file of labelme, COCO or YOLO ({error!r})"
         raise Dropped("unreadable", detail) from error
 
 
 def read_coco(path: Path) -> CocoFile:
     """Return a COCO file's content; raises an `InputError` or one of `MALFORMED`."""
     return _parse_coco(path, path.stat().st_mtime_ns)
+
+
+def read_yolo(path: Path) -> list[tuple[str, FloatArray]]:
+    """Return each shape's class, such as `class 0`, and its points (n, xy) as fractions.
+
+    A box has two opposite corners. A damaged file raises an `OSError` or one of `MALFORMED`.
+    """
+    shapes = []
+    for line in filter(str.strip, read_text(path, _MAX_YOLO_MB, "utf-8-sig").splitlines()):
+        number, *values = map(float, line.split())
+        if len(values) < 4 or len(values) % 2:
+            raise ValueError("a line has neither a box nor a polygon")
+        points = np.reshape(values, (-1, 2))
+        if len(points) == 2:
+            center, size = points
+            points = np.array([center - size / 2, center + size / 2])
+        shapes.append((f"class {number:g}", points))
+    return shapes
 
 
 @functools.lru_cache(maxsize=4)
@@ -169,14 +196,25 @@ def _parse_coco(path: Path, _version: int) -> CocoFile:
     return CocoFile(images, dict(annotations), {name for name, _ in named} - outlined, dict(boxes))
 
 
-def _draw_coco(file: CocoFile, image_id: str, is_numbered: bool) -> Outlines:
+def _draw_yolo(path: Path, shape: Sequence[int], is_numbered: bool) -> Outlines:
+    if not shape:
+        raise Dropped("no image", f"{path} doesn't state the size of its image")
+    height, width = shape[-2:]
+    by_category = defaultdict(list)
+    for name, points in read_yolo(path):
+        polygon = (points * (width, height)).ravel().tolist()
+        by_category[name].append({"segmentation": [polygon] if len(points) > 2 else []})
+    return _draw_coco(by_category, _checked_shape(height, width), is_numbered)
+
+
+def _draw_coco(
+    by_category: dict[str, list[Block]], shape: tuple[int, int], is_numbered: bool
+) -> Outlines:
     """Return numbered objects, or else a layer for each category. Categories may overlap."""
-    shape = _checked_shape(file.images[image_id]["height"], file.images[image_id]["width"])
-    by_category = file.annotations.get(image_id, {})
     check_size((max(len(by_category), 1), *shape))
     for name, annotations in by_category.items():
         if not all(annotation.get("segmentation") for annotation in annotations):
-            raise Dropped("no outline", f"a {name} in the image {image_id} only has a box")
+            raise Dropped("no outline", f"a {name} only has a box")
     by_layer = [[entry["segmentation"] for entry in group] for group in by_category.values()]
     _check_outlines([polygon for group in by_layer for polygon in _coco_polygons(group)], shape)
 

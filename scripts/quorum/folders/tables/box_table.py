@@ -1,8 +1,7 @@
-"""A spreadsheet with a row per box. Blank or zero coordinates say that an image has none."""
+"""A spreadsheet with a row per box. Blank coordinates say that an image has none."""
 
 import functools
-from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Literal, Self
 
@@ -10,19 +9,21 @@ import numpy as np
 import pandas as pd
 
 from quorum.core.arrays import FloatArray
+from quorum.folders.file_table import FileRow
 from quorum.folders.parsers.boxes import Box, ImageBoxes
 from quorum.folders.parsers.spreadsheets import Spreadsheet, column_name
 from quorum.folders.settings import FolderSettings, OpenQuestionError
 from quorum.folders.tables.cells import is_missing
 from quorum.folders.tables.columns import (
     CLASS_COLUMNS,
-    ID_COLUMNS,
     IMAGE_COLUMNS,
     find_column,
     find_columns,
     standard_columns,
 )
+from quorum.folders.tables.identifiers import Cases
 from quorum.folders.tables.labels import label_columns
+from quorum.folders.tables.table_join import Join, find_join
 from quorum.images.legend import UNNAMED_STRUCTURE, BoxUnits
 
 _Layout = Literal["corners", "corner", "centre", "unclear"]
@@ -36,6 +37,7 @@ _LAYOUTS: tuple[tuple[_Layout, tuple[str, ...], tuple[str, ...]], ...] = (
     ("corner", _START, _SIZE),
     ("centre", ("{a}c(ent(er|re))?|c(ent(er|re))?{a}",), _SIZE),
     ("unclear", ("(coord)?{a}",), _SIZE),
+    ("centre", ("(coord|c|cent(er|re))?{a}|{a}cent(er|re)",), ("diameter", "radius")),
 )
 _AXES = (
     {"a": "x", "start": "left", "stop": "right", "letter": "w", "size": "width"},
@@ -48,7 +50,7 @@ _CLASS_COLUMNS = (
     *CLASS_COLUMNS,
     "(class|category)id|(cell)?type|findinglabel",
 )
-_KEY_COLUMNS = (*IMAGE_COLUMNS, "(sop)?instanceuid", *ID_COLUMNS, "name")
+_IMAGE_SIZE = "(orig(inal)?)?(image|img|im)?({})(orig(inal)?|px)?"
 # A fraction may reach a little beyond its image.
 _MAX_FRACTION = 1.1
 
@@ -62,7 +64,6 @@ class BoxTable:
     layout: _Layout
     axes: list[tuple[str, str]]
     """The two columns of x, of y, and of z if the boxes are 3D."""
-    image_column: str
     reader_column: str | None
     class_column: str | None
 
@@ -71,21 +72,16 @@ class BoxTable:
         """Return a spreadsheet as a table of boxes, if its columns are those of one."""
         reader = find_column(file.columns, _READER_COLUMNS)
         classes = find_columns(file.columns, _CLASS_COLUMNS)
-        keys = [
-            key for key in find_columns(file.columns, _KEY_COLUMNS) if key not in (reader, *classes)
-        ]
-        if chosen := (settings.join_by or {}).get(file.name):
-            keys = [key for key in file.columns if key == column_name(chosen)]
         if settings.class_column and column_name(settings.class_column) in file.columns:
             classes = [column_name(settings.class_column)]
         # With a third corner, these are polygons or oriented boxes.
-        if not keys or find_column(file.columns, ["x3"]):
+        if find_column(file.columns, ["x3"]):
             return None
         for layout, *patterns in _LAYOUTS:
             pairs = [_axis_columns(file, patterns, axis) for axis in _AXES]
             if pairs[0] and pairs[1]:
                 axes = list(filter(None, pairs))
-                return cls(file, settings, layout, axes, keys[0], reader, next(iter(classes), None))
+                return cls(file, settings, layout, axes, reader, next(iter(classes), None))
         return None
 
     @functools.cached_property
@@ -93,46 +89,55 @@ class BoxTable:
         """Its cells as text, indexed by the rows' lines."""
         return self.file.read()
 
-    def list_groups(self) -> Iterator[tuple[str, str, dict[str, str]]]:
-        """Yield each image and reader's first line, image, and reader, patient, part and site."""
-        # Here, these number the boxes.
-        numbers = find_columns(self.cells, ["id|lesionid"])
-        column_of = standard_columns(self.cells.drop(columns=numbers), self.settings.patient_column)
-        column_of.pop("class", None)
-        column_of |= {"reader": self.reader_column} if self.reader_column else {}
-        firsts = self.cells.iloc[[positions[0] for positions in self._groups.values()]]
-        for line, cells in zip(self._groups, firsts.to_dict("records"), strict=True):
-            fields = {meaning: cells[column] for meaning, column in column_of.items()}
-            yield line, cells[self.image_column], fields
+    def join(self, cases: Cases) -> Join:
+        """Return which lines belong to which image, by the rules for all tables."""
+        unused = [*self._coordinates, *self._sizes, self.reader_column, self.class_column]
+        cells = self.cells.drop(columns=unused, errors="ignore")
+        return find_join(cases, self.file.name, cells, self.settings, has_boxes=True)
 
-    @property
-    def has_image_classes(self) -> bool:
-        """Whether it is as well a table of classes or findings, on which an image's rows agree."""
+    def list_groups(self, path: str, join: Join) -> Iterator[tuple[FileRow, list[int]]]:
+        """Yield the row and the lines of each reader's boxes in each image."""
+        # Here, these number the boxes.
+        numbers = find_columns(join.table, ["id|lesionid"])
+        column_of = standard_columns(join.table.drop(columns=numbers), self.settings.patient_column)
+        column_of.pop("class", None)
+        readers = self.cells[self.reader_column].to_dict() if self.reader_column else {}
+        for case, lines in join.lines.items():
+            fields = {name: self.cells.at[min(lines), column] for name, column in column_of.items()}
+            for reader in sorted({readers.get(line, "") for line in lines}):
+                own = sorted(line for line in lines if readers.get(line, "") == reader)
+                yield FileRow(f"{path}#{own[0]}", "mask", case, reader=reader, **fields), own
+
+    def has_image_classes(self, key: str) -> bool:
+        """Return whether the rows with the same `key` agree on a class or finding that varies."""
         # A list of images has each once, unlike a table that is joined by another ID.
-        lists_images = find_column([self.image_column], IMAGE_COLUMNS)
-        if lists_images and not self.cells[self.image_column].is_unique:
+        if find_column([key], IMAGE_COLUMNS) and not self.cells[key].is_unique:
             return False
-        others = self.cells.drop(columns=[self.image_column, *self._coordinates])
+        others = self.cells.drop(columns=[key, *self._coordinates])
         labels = others[label_columns(others.to_dict("list"), self.settings)]
-        are_constant = labels.groupby(self.cells[self.image_column]).nunique() == 1
+        are_constant = labels.groupby(self.cells[key]).nunique() == 1
         return bool((are_constant.all() & (labels.nunique() > 1)).any())
 
-    def read(self, line: str) -> ImageBoxes:
-        """Return the boxes of the image and reader that first appear in a line.
-
-        Raises:
-            OpenQuestionError: If the coordinates can be understood in several ways.
-        """
-        rows = (self._boxes[position] for position in self._groups[line])
-        return ImageBoxes([box for box in rows if box], self._units)
+    def read(self, lines: Sequence[int]) -> ImageBoxes:
+        """Return the boxes in some lines; raises an `OpenQuestionError` for unclear coordinates."""
+        boxes = [self._boxes[line] for line in lines if line in self._boxes]
+        is_in_pixels = self._units in ("pixels", "voxels")
+        size_px = tuple(self._sizes.loc[lines[0]]) if is_in_pixels else ()
+        return ImageBoxes(boxes, self._units, size_px)
 
     @functools.cached_property
-    def _groups(self) -> dict[str, list[int]]:
-        keys = self.cells[list(filter(None, [self.image_column, self.reader_column]))]
-        positions = defaultdict(list)
-        for position, key in enumerate(keys.itertuples(index=False)):
-            positions[key].append(position)
-        return {str(keys.index[group[0]]): group for group in positions.values()}
+    def _sizes(self) -> pd.DataFrame:
+        """The columns with the images' width and height, if there are both; 0 for a blank."""
+        others = self.cells.columns.difference(self._coordinates.columns)
+        sizes = {}
+        for number, side in enumerate(["width|w|col(umn)?s", "height|h|rows"]):
+            sides = self._values[:, 1, number] - self._values[:, 0, number]
+            for name in find_columns(others, [_IMAGE_SIZE.format(side)]):
+                values = pd.to_numeric(self.cells[name], errors="coerce")
+                # Beside two corners, it may be the size of the box.
+                if ((values - sides).abs() > 1).any():
+                    sizes[number] = values.fillna(0)
+        return pd.concat(sizes.values(), axis=1) if len(sizes) == 2 else self.cells[[]]
 
     @functools.cached_property
     def _coordinates(self) -> pd.DataFrame:
@@ -145,7 +150,7 @@ class BoxTable:
         return np.asarray(numbers, float).reshape(len(numbers), 2, len(self.axes))
 
     @functools.cached_property
-    def _boxes(self) -> list[Box | None]:
+    def _boxes(self) -> dict[int, Box]:
         layout = self.settings.box_anchor if self.layout == "unclear" else self.layout
         if layout is None:
             raise OpenQuestionError(
@@ -157,17 +162,18 @@ class BoxTable:
                 "boxes: false",
             )
         first, second = self._values.swapaxes(0, 1)
+        second = 2 * second if "radius" in self.axes[0][1] else second
         starts = first - second / 2 if layout == "centre" else first
         corners = np.stack([starts, second if layout == "corners" else starts + second], axis=1)
         names = (
             self.cells[self.class_column] if self.class_column else [UNNAMED_STRUCTURE] * len(first)
         )
         are_blank = self._coordinates.map(is_missing).all(axis=1)
-        are_zero = (self._values == 0).all(axis=(1, 2))
-        return [
-            None if is_negative else Box(f"class {name}" if name.isdecimal() else name, box)
-            for name, box, is_negative in zip(names, corners, are_blank | are_zero, strict=True)
-        ]
+        return {
+            line: Box(f"class {name}" if name.isdecimal() else name, box)
+            for (line, is_blank), name, box in zip(are_blank.items(), names, corners, strict=True)
+            if not is_blank
+        }
 
     @functools.cached_property
     def _units(self) -> BoxUnits:
@@ -189,8 +195,8 @@ class BoxTable:
         raise OpenQuestionError(
             f"the coordinates in {self.file.name}, from {values.min(initial=np.inf):g} to "
             f"{values.max(initial=-np.inf):g}, may not be in {pixels}",
-            "to be told their units",
-            *(f"box_units: {units}" for units in (pixels, *others)),
+            "to be told the unit of all positions and sizes",
+            *(f"box_units: {units}" for units in (others if says_mm else [pixels, *others])),
         )
 
 

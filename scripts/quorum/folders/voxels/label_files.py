@@ -1,7 +1,7 @@
 """Read and write masks in image files: label maps, palettes, colours, and 3D Slicer's segments."""
 
 import re
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import count
 from pathlib import Path
@@ -73,19 +73,22 @@ class NeedsThreshold(Dropped):
         self.soft_values = soft_values
 
 
-def read_labels(source: MaskSource, known: Collection[int] = ()) -> LabelFile:
+def read_labels(
+    source: MaskSource, known: Collection[int] = (), shape: Sequence[int] = ()
+) -> LabelFile:
     """Return the labels in a mask file.
 
     Args:
         source: The file, with its `coding` and `cut`.
         known: Values that are labels for sure, and not the grey levels of a soft edge.
+        shape: That of its image, for outlines whose coordinates are fractions of it.
 
     Raises:
         Dropped: If it is damaged, or isn't a mask; `NeedsThreshold` if its values are soft.
     """
     path = source.path
     if has_outlines(path):
-        layers, segments = read_outlines(path, is_numbered=source.is_numbered)
+        layers, segments = read_outlines(path, shape, is_numbered=source.is_numbered)
         geometry = Geometry.regular((1, *layers.shape[1:]), (1, 1, 1))
         return LabelFile(layers[:, None], geometry, segments, ignored=(IGNORED,))
     values, geometry = read_usable_image(path)

@@ -365,7 +365,7 @@ def _read_label_file(
     """Return for each source in one file a mask per label or object; and the ignored voxels."""
     first = sources[0]
     used_labels = {label for source in sources for label in source.values or ()}
-    file = read_labels(first, known_labels(legend) | used_labels)
+    file = read_labels(first, known_labels(legend) | used_labels, grid.geometry.shape)
     layers, _ = labels_on_grid(file, first.path, grid, legend.background[0])
     by_label = [split_labels(layer, set(legend.background) - used_labels) for layer in layers]
     ignored = () if first.is_model else (*legend.ignored, *file.ignored)

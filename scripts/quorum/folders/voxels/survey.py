@@ -339,7 +339,7 @@ class MaskSurveyor:
         sources = {source.path: source for source in case.masks if source.is_label_file}
         for path, source in sources.items():
             try:
-                file = read_labels(source, self.known)
+                file = read_labels(source, self.known, grid.geometry.shape)
                 layers, placement = labels_on_grid(file, path, grid, self.background)
             except Dropped as fault:
                 case = case.without_file(path, fault)

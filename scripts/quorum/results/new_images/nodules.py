@@ -26,6 +26,7 @@ from quorum.inference.classes import ClassifiedImage, Classifier
 from quorum.inference.clinical import clinical_columns
 from quorum.inference.description import clinical_constants
 from quorum.inference.masks import MaskFiles
+from quorum.inference.objects import enclosing_box_lps_mm
 from quorum.inference.page import draw_contours
 from quorum.inference.predictor import Outputs
 from quorum.inference.preparation import prepare_image
@@ -43,7 +44,6 @@ from quorum.results.prediction.ensembles import Ensemble, Kind
 from quorum.results.prediction.networks import load_classifier
 from quorum.results.prediction.quality import rating_agreement
 from quorum.screening.findings import Finding
-from quorum.screening.masks.segmenter import NoduleMask
 from quorum.screening.measurements.ratings import rate_nodule
 from quorum.screening.models.loading import load_models
 from quorum.screening.outputs.console import progress_bar
@@ -186,7 +186,8 @@ def _box(reading: ScanReading, finding: Finding) -> Prediction:
     }
     remark = f"{finding.rank}. {row['kind']}"
     if nodule := finding.segmentation:
-        row["box_lps_mm"] = _corners_lps_mm(nodule)
+        box_lps_mm = enclosing_box_lps_mm(Mask.of(nodule.mask), nodule.geometry)
+        row["box_lps_mm"] = box_lps_mm.round(1).tolist()
         row["diameter_mm"] = round(nodule.measurements.diameter_mm, 1)
         remark += f" of {row['diameter_mm']} mm"
     if finding.probability is not None:
@@ -201,13 +202,6 @@ def _box(reading: ScanReading, finding: Finding) -> Prediction:
         if several_runs(reading.models.segmentation):
             agreement = 0
     return Prediction("predicted_boxes", [row], agreement, [remark], {})
-
-
-def _corners_lps_mm(nodule: NoduleMask) -> list[float]:
-    """Return x0 y0 z0 x1 y1 z1 of the box around the outer faces of a mask's voxels."""
-    faces = [(side.start - 0.5, side.stop - 0.5) for side in Mask.of(nodule.mask).box]
-    corners = np.array([nodule.geometry.index_to_lps(index) for index in itertools.product(*faces)])
-    return [round(float(mm), 1) for mm in (*corners.min(0), *corners.max(0))]
 
 
 def _ratings(reading: ScanReading, finding: Finding) -> Prediction:

@@ -1,24 +1,24 @@
-"""Annotation tools' formats. COCO and labelme are read; of others, we name the export to choose."""
+"""Find the files of annotation tools. For a format that isn't read, name the export to choose."""
 
 import os
 import re
-from collections import ChainMap, Counter, defaultdict
+from collections import ChainMap, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path, PurePosixPath
 from typing import NamedTuple
 
 from quorum.core.errors import InputError, reading
-from quorum.core.logs import LOG
-from quorum.folders.file_table import FileRow, FileTable, FolderQuery
+from quorum.folders.file_table import FolderQuery
+from quorum.folders.files.layouts.name_clues import IMAGE_FOLDER
 from quorum.folders.names import PART_NAME, image_stem
 from quorum.folders.parsers.declarations import MALFORMED, read_json_object
-from quorum.folders.parsers.outlines import POINT_SHAPES, CocoFile, file_of, read_coco
-
-LABELME = re.compile(r'"shapes"\s*:\s*\[')
-"""What each of labelme's files has near its start."""
+from quorum.folders.parsers.outlines import POINT_SHAPES, CocoFile, read_coco
 
 _NUM_OPENED_FILES = 20
+# So many files are searched for a first annotation. Most images may have none.
+_NUM_SEARCHED_FILES = 300
 _HEAD_BYTES = 1 << 14
+_LABELME = re.compile(r'"shapes"\s*:\s*\[')
 _COCO = re.compile(r'"(?:file_name|category_id|supercategory|licenses)"\s*:')
 _TO_COCO = "convert it to COCO, for example with Datumaro"
 
@@ -47,12 +47,6 @@ FOREIGN_FORMATS = (
     ),
     ForeignFormat("MIT LabelMe's XML", (".xml",), r"<annotation>.*<(?:pt|nrows)>", _TO_COCO),
     ForeignFormat(
-        "YOLO's format for polygons or oriented boxes",
-        (".txt",),
-        r"\A\d+(?: +[01]\.\d+(?:e-\d+)?){6,}\s",
-        _TO_COCO,
-    ),
-    ForeignFormat(
         "the VGG Image Annotator's format",
         (".json", ".csv"),
         r'"_via_|shape_attributes',
@@ -79,7 +73,7 @@ FOREIGN_FORMATS = (
         "ImageJ's ROI format",
         (".roi", "roiset.zip"),
         "",
-        "save masks from ImageJ with Edit > Selection > Create Mask",
+        "convert the ROIs to a label image, in which each object has a number of its own",
     ),
     ForeignFormat(
         "3D Slicer's markups",
@@ -111,62 +105,30 @@ FOREIGN_FORMATS = (
 )
 
 
-def list_files(query: FolderQuery) -> FileTable | None:
-    """Return the images that COCO or labelme files annotate, and these files as their masks.
+def find_files(
+    query: FolderQuery, suffix: str | tuple[str, ...], signature: re.Pattern[str]
+) -> list[str]:
+    """Return the files that start with a signature, if any of a few hundred does."""
 
-    Several files that annotate one image are its readers', unless each has other categories.
+    def matches(path: str) -> bool:
+        return bool(signature.search(_read_head(query.root / path)))
 
-    Raises:
-        InputError: If a COCO file is damaged.
-    """
-    named = find_outlines(query)
-    if not named:
-        return None
-    _refuse_points(query.root, named)
-    index = ImageIndex(query.image_paths)
-    path_of = {mask: index.find(name, file_of(mask)) for mask, name in named.items()}
-    image_of = {mask: path_of[mask] or name for mask, name in named.items()}
-    images = dict.fromkeys(image_of.values())
-    stems = Counter(Path(image).stem for image in images)
-    has_readers = len(images) < len(image_of) and _share_categories(query.root, image_of)
-
-    rows: dict[str, FileRow] = {}
-    for mask, image in image_of.items():
-        stem = Path(image).stem
-        case = stem if stems[stem] == 1 else str(PurePosixPath(image).with_suffix(""))
-        words = words_of(mask, stem)
-        part = part_in(str(Path(image).parent)) or part_in(" ".join(words))
-        if path_of[mask]:
-            rows.setdefault(image, FileRow(image, "image", case, part=part))
-        reader = " ".join(word for word in words if not part_in(word)) if has_readers else ""
-        rows[mask] = FileRow(mask, "mask", case, reader=reader, merge=not has_readers)
-    formats = {"labelme" if file_of(mask) == mask else "COCO" for mask in named}
-    return FileTable(list(rows.values()), " and ".join(sorted(formats)))
+    paths = [path for path in query.paths if path.lower().endswith(suffix)]
+    searched = _sample_paths(paths, _NUM_SEARCHED_FILES)
+    return list(filter(matches, paths)) if any(map(matches, searched)) else []
 
 
-def find_outlines(query: FolderQuery) -> dict[str, str]:
-    """Return the masks in a folder's COCO and labelme files, each with its image as they name it.
-
-    Raises:
-        InputError: If a COCO file is damaged.
-    """
-    names = {path: _labelme_image(query.root / path) for path in _json_files(query, LABELME)}
-    for path, file in find_coco_files(query).items():
-        if not file.annotations:
-            continue
-        if file.boxed_categories:
-            boxed = ", ".join(sorted(file.boxed_categories))
-            LOG.warning("warning: %s has no outlines of %s, so these aren't used", path, boxed)
-        for number, image in file.images.items():
-            names[f"{path}#{number}"] = str(image.get("file_name"))
-    return {mask: name.replace("\\", "/") for mask, name in names.items()}
+def find_labelme_files(query: FolderQuery) -> dict[str, str]:
+    """Return a folder's labelme files, each with its image as it names it."""
+    paths = find_files(query, ".json", _LABELME)
+    return {path: _labelme_image(query.root / path) for path in paths}
 
 
 def find_coco_files(query: FolderQuery) -> dict[str, CocoFile]:
     """Return a folder's COCO files by their paths; raises an `InputError` for a damaged one."""
     files = {}
-    for path in _json_files(query, _COCO):
-        if LABELME.search(read_head(query.root / path)):
+    for path in find_files(query, ".json", _COCO):
+        if _LABELME.search(_read_head(query.root / path)):
             continue
         if {"images", "annotations", "categories"} <= read_json_object(query.root / path).keys():
             with reading(query.root / path, "COCO's format", "export it again", MALFORMED):
@@ -191,14 +153,6 @@ def _annotations_by_image(file: CocoFile) -> dict[str, object]:
     return {str(image.get("file_name")): file.boxes.get(key, []) for key, image in images}
 
 
-def words_of(mask: str, stem: str) -> list[str]:
-    """Return the words in an annotation's path that may name its part or its reader."""
-    file = PurePosixPath(file_of(mask))
-    # A file for one image is named after that, which says nothing of either.
-    file_name = file.stem.replace(stem, "") if str(file) == mask else file.stem
-    return re.findall(r"[^\W_]+", f"{file.parent} {file_name}")
-
-
 def stem_of(path: str) -> str:
     """Return a file's name without the extension of an image or of DICOM, if it has one."""
     return image_stem(Path(path)) or re.sub(r"(?i)\.(?:dcm|dicom)$", "", Path(path).name)
@@ -212,7 +166,9 @@ def find_foreign_format(root: Path, paths: Sequence[str]) -> tuple[ForeignFormat
         if path.lower().endswith(suffixes):
             by_suffix[path.rpartition(".")[2]].append(path)
     heads = {
-        path: read_head(root / path) for group in by_suffix.values() for path in sample_paths(group)
+        path: _read_head(root / path)
+        for group in by_suffix.values()
+        for path in _sample_paths(group)
     }
     for known in FOREIGN_FORMATS:
         for path, head in heads.items():
@@ -227,7 +183,7 @@ def refuse_foreign_format(query: FolderQuery) -> None:
         known, path = foreign
         raise InputError(
             f"{query.root / path} is in {known.name}, which Quorum doesn't read",
-            "masks as images, COCO, labelme, SEG or RTSTRUCT; or boxes in VOC, YOLO, COCO or a CSV",
+            "masks as images, SEG or RTSTRUCT; COCO, labelme, YOLO or VOC; or a CSV of boxes",
             f"{known.fix}; or, if the folder has masks too, name them with --images and --masks",
         )
 
@@ -238,7 +194,8 @@ class ImageIndex:
     def __init__(self, paths: Iterable[str]) -> None:
         self._by_stem = defaultdict(list)
         for path in paths:
-            self._by_stem[stem_of(path)].append(PurePosixPath(path))
+            for key in {stem_of(path), _numbered_folders(path) + stem_of(path)}:
+                self._by_stem[key].append(PurePosixPath(path))
 
     def find(self, name: str, annotation_path: str) -> str | None:
         """Return the image whose path fits best; None if there is none, or two fit equally."""
@@ -255,23 +212,21 @@ class ImageIndex:
                 # labels/val/1.txt annotates images/val/1.png.
                 len(set(image.parent.parts) & set(annotation.parent.parts)),
                 image.stem == annotation.stem,
+                # JPEGImages comes before Visualization.
+                bool(IMAGE_FOLDER.search(image.parent.name)),
             )
 
-        stems = (stem_of(name), named.stem, annotation.stem)
+        # The first saves time if hundreds of patients each have a slice1.png.
+        nearby = _numbered_folders(f"{annotation.parent}/{name}") + named.stem
+        stems = (nearby, stem_of(name), stem_of(named.stem), annotation.stem)
         candidates = next(filter(None, map(self._by_stem.get, stems)), [])
         ranked = sorted(candidates, key=fit, reverse=True)
         is_clear = len(ranked) == 1 or (len(ranked) > 1 and fit(ranked[0]) > fit(ranked[1]))
         return str(ranked[0]) if is_clear else None
 
 
-def _share_categories(root: Path, image_of: Mapping[str, str]) -> bool:
-    """Return whether two files that annotate one image have a category in common, in any image."""
-    categories = {}
-    for file in {file_of(mask) for mask in image_of} - image_of.keys():
-        categories[file] = set().union(*read_coco(root / file).annotations.values())
-    # A labelme file doesn't list the categories that it lacks.
-    pairs = ((image, categories.get(file_of(mask), {""})) for mask, image in image_of.items())
-    return max(Counter((image, name) for image, names in pairs for name in names).values()) > 1
+def _numbered_folders(path: str) -> str:
+    return "".join(dict.fromkeys(re.findall(r"(?<![^/])[^/\d]*\d[^/]*/", path)))
 
 
 def part_in(path: str) -> str:
@@ -279,7 +234,7 @@ def part_in(path: str) -> str:
     return next(filter(PART_NAME.fullmatch, re.findall("[a-z]+", path.lower())), "")
 
 
-def _refuse_points(root: Path, masks: Iterable[str]) -> None:
+def refuse_points(root: Path, masks: Iterable[str]) -> None:
     """Raise an `InputError` if all masks are labelme's files, and all their shapes are points."""
     num_points = 0
     for mask in masks:
@@ -300,35 +255,27 @@ def _refuse_points(root: Path, masks: Iterable[str]) -> None:
 
 def _labelme_image(path: Path) -> str:
     try:
-        return str(read_json_object(path).get("imagePath") or path.name)
+        return str(read_json_object(path).get("imagePath") or path.name).replace("\\", "/")
     except InputError:
         # Its image is found by the file's name, and its mask is reported as unusable.
         return path.name
 
 
-def _json_files(query: FolderQuery, signature: re.Pattern[str]) -> list[str]:
-    """Return the JSON files that start with a signature, if any of a few does."""
-
-    def matches(path: str) -> bool:
-        return bool(signature.search(read_head(query.root / path)))
-
-    paths = [path for path in query.paths if path.lower().endswith(".json")]
-    return list(filter(matches, paths)) if any(map(matches, sample_paths(paths))) else []
-
-
-def sample_paths(paths: Sequence[str]) -> list[str]:
+def _sample_paths(paths: Sequence[str], count: int = _NUM_OPENED_FILES) -> list[str]:
     """Return a few of many files: the highest in the folder, and others from all over it."""
     highest = sorted(paths, key=lambda path: path.count("/"))[:_NUM_OPENED_FILES]
-    return list(dict.fromkeys([*highest, *paths[:: len(paths) // _NUM_OPENED_FILES + 1]]))
+    return list(dict.fromkeys([*highest, *paths[:: len(paths) // count + 1]]))
 
 
-def read_head(path: Path) -> str:
+def _read_head(path: Path) -> str:
     """Return how a file starts; nothing if it can't be opened."""
     try:
         with open(path, "rb") as stream:
-            return stream.read(_HEAD_BYTES).decode(errors="replace")
+            # The start of a polygon's line would look like a box.
+            head = stream.read(_HEAD_BYTES) + stream.readline(_HEAD_BYTES)
     except OSError:
         return ""
+    return head.decode("utf-8-sig", errors="replace")
 
 
 def num_shared(parts: Sequence[str], others: Sequence[str]) -> int:
