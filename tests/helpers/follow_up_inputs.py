@@ -24,7 +24,7 @@ def years_earlier(scan: Scan, num_years: int) -> Scan:
         scan,
         raster=Raster(geometry),
         rows=scan.rows.assign(series_uid=f"{scan.series_uid}.{num_years}"),
-        info=replace(scan.info, study_date=date),
+        info=replace(scan.info, study_date=date, series_uid=f"{scan.series_uid}.{num_years}"),
     )
 
 

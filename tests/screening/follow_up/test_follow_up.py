@@ -241,7 +241,7 @@ def test_three_dates_give_a_timeline(present, record, segmenter, tmp_path):
     timeline = read_table(tmp_path / "timeline.csv", "nodule_timeline")
     # The rows are in the order of their dates: first, middle, last.
     assert timeline["nodule"].tolist() == [1, 1, 1], "the same nodule on all three dates"
-    assert datetime.date.fromisoformat(timeline["date"][2]) == record.examination.date
+    assert datetime.date.fromisoformat(timeline["date"][2]) == record.examination.study_date
     assert timeline["rank"].isna().tolist() == [True, True, False]
     assert timeline["doubling_time_days"].tolist()[1:] == pytest.approx([365, 365], rel=0.25)
     assert timeline["doubling_time_since_first_days"][2] == pytest.approx(365, rel=0.15)

@@ -137,7 +137,7 @@ def patient_labels(infos: Sequence[SeriesInfo]) -> list[str]:
     It is the PatientID. Anonymisers may give everybody the same, so people with one ID but
     different names, birth dates or sexes are numbered: `ANON+1`, `ANON+2`.
     """
-    traits = [(_plain_name(info), info.birth_date, _binary_sex(info)) for info in infos]
+    traits = [(_plain_name(info), info.birth_date, binary_sex(info)) for info in infos]
     known = defaultdict(set)
     for info, values in zip(infos, traits, strict=True):
         for kind, value in enumerate(values):
@@ -216,8 +216,8 @@ def age_years(text: str | None) -> float | None:
     return int(match[1]) * _YEARS_PER_UNIT[match[2]]
 
 
-def _binary_sex(info: SeriesInfo) -> str:
-    # Hospitals' systems also write "other" for unknown.
+def binary_sex(info: SeriesInfo) -> str:
+    """Return "female", "male" or "". Hospitals' systems also write "other" for unknown."""
     return "" if info.sex == "other" else info.sex
 
 

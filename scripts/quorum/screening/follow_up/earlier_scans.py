@@ -68,8 +68,8 @@ def compare_with_earlier(
         for scan, record in zip(earlier_scans, earlier_records, strict=True)
         for sentence in _doubts_about(scan, record, present)
     ]
-    if all(record.examination.date for record in earlier_records):
-        earlier_records.sort(key=lambda record: str(record.examination.date))
+    if all(record.examination.study_date for record in earlier_records):
+        earlier_records.sort(key=lambda record: str(record.examination.study_date))
     scans = PatientScans([*earlier_records, present])
 
     limitations = []
@@ -92,7 +92,7 @@ def compare_with_earlier(
 
 
 def _name(earlier: ScanRecord) -> str:
-    date = earlier.examination.date
+    date = earlier.examination.study_date
     return f"the earlier scan of {date}" if date else "the earlier scan"
 
 
@@ -103,7 +103,7 @@ def _doubts_about(scan: Scan, earlier: ScanRecord, present: ScanRecord) -> list[
         remarks.append(f"{scan.repairs}.")
     if np.array_equal(earlier.overview.image_hu, present.overview.image_hu):
         remarks.append("it has the same images as this one, so nothing can have changed.")
-    elif days_between(earlier.examination.date, present.examination.date) == 0:
+    elif days_between(earlier.examination.study_date, present.examination.study_date) == 0:
         remarks.append(
             "it has the same date as this one, so it can't show that a nodule is stable over time."
         )
@@ -111,7 +111,7 @@ def _doubts_about(scan: Scan, earlier: ScanRecord, present: ScanRecord) -> list[
 
 
 def _require_earlier(earlier: ScanRecord, present: ScanRecord) -> None:
-    days = days_between(earlier.examination.date, present.examination.date)
+    days = days_between(earlier.examination.study_date, present.examination.study_date)
     if days is not None and days < 0:
         raise InputError(
             f"the earlier scan was made {-days} days after this one",

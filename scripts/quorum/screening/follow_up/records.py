@@ -1,6 +1,5 @@
 """What is needed of a scan to follow its nodules."""
 
-import datetime
 from collections.abc import Sequence
 from dataclasses import dataclass
 
@@ -8,7 +7,7 @@ import numpy as np
 from numpy.typing import ArrayLike
 
 from quorum.chest.lungs import read_whole
-from quorum.core.settings import Settings
+from quorum.images.dicom.series_info import SeriesInfo
 from quorum.images.dicom_masks.exported_masks import Kind
 from quorum.images.geometry import flip_array
 from quorum.images.padding import OUTSIDE_HU
@@ -27,16 +26,6 @@ _MAX_CUBE_VOX = 96
 """Larger cubes, which hold masses, get larger voxels."""
 
 
-class Examination(Settings):
-    """Of whom and when a scan was made. What its header doesn't tell is empty."""
-
-    series_uid: str
-    patient_id: str = ""
-    birth_date: datetime.date | None = None
-    sex: str = ""
-    date: datetime.date | None = None
-
-
 @dataclass(frozen=True)
 class RecordedFinding:
     """A segmented finding, without its masks."""
@@ -52,7 +41,7 @@ class RecordedFinding:
 class ScanRecord:
     """A scan and its findings, as far as a timeline needs them."""
 
-    examination: Examination
+    examination: SeriesInfo
     findings: tuple[RecordedFinding, ...]
     lungs: Lungs
     overview: Volume
@@ -87,19 +76,7 @@ def record_scan(scan: Scan, lungs: Lungs, findings: Sequence[Lesion] = ()) -> Sc
         if finding.segmentation
     )
     overview = _overview(scan, whole.reconstruction).between(*lungs.box_lps_mm(_LUNG_MARGIN_MM))
-    return ScanRecord(_examination_of(scan), recorded_findings, lungs, overview, whole)
-
-
-def _examination_of(scan: Scan) -> Examination:
-    """Return of whom and when an opened scan was made."""
-    info = scan.info
-    return Examination(
-        series_uid=scan.series_uid,
-        patient_id=info.patient_id,
-        birth_date=info.birth_date,
-        sex=info.sex if info.sex in ("female", "male") else "",
-        date=info.study_date,
-    )
+    return ScanRecord(scan.info, recorded_findings, lungs, overview, whole)
 
 
 def _whole_volume(scan: Scan) -> Volume:

@@ -5,9 +5,10 @@ import datetime
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
+from quorum.images.dicom.series_info import SeriesInfo, binary_sex
 from quorum.images.points import Point
 from quorum.screening.follow_up.growth import Change, NoduleComparer, NotShown
-from quorum.screening.follow_up.records import Examination, RecordedFinding, ScanRecord
+from quorum.screening.follow_up.records import RecordedFinding, ScanRecord
 from quorum.screening.follow_up.registration import Registration
 from quorum.screening.follow_up.resolution import View
 from quorum.screening.masks.segmenter import RegionSegmenter
@@ -18,7 +19,7 @@ from quorum.screening.measurements.size import Measurements
 class Observation:
     """A nodule in one of the scans."""
 
-    examination: Examination
+    examination: SeriesInfo = field(repr=False)
     not_shown: NotShown | None = None
     """Why its location isn't known in this scan. Then nothing else is."""
     view: View | None = field(default=None, repr=False)
@@ -119,12 +120,12 @@ def days_between(earlier: datetime.date | None, later: datetime.date | None) -> 
     return (later - earlier).days if earlier and later else None
 
 
-def _header_differences(first: Examination, second: Examination) -> list[str]:
+def _header_differences(first: SeriesInfo, second: SeriesInfo) -> list[str]:
     """Return in what the patients differ, without the values, which may identify them."""
     pairs = {
         "patient IDs": (first.patient_id, second.patient_id),
         "birth dates": (first.birth_date, second.birth_date),
-        "sexes": (first.sex, second.sex),
+        "sexes": (binary_sex(first), binary_sex(second)),
     }
     return [
         f"their {label} differ"
@@ -204,7 +205,7 @@ def _compare(earlier: Observation, later: Observation, comparer: NoduleComparer)
 
     The change is "unclear" for an opacity, and if the nodule seems gone but was measured later.
     """
-    days = days_between(earlier.examination.date, later.examination.date)
+    days = days_between(earlier.examination.study_date, later.examination.study_date)
     if earlier.not_shown:
         return Change(earlier.not_shown, days)
     assert earlier.view is not None

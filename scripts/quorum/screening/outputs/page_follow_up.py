@@ -37,7 +37,7 @@ def caption_of(record: ScanRecord, follow_up: FollowUp) -> str:
     """Return what the pictures of one of the scans are labelled with."""
     if record is follow_up.scans.records[-1]:
         return "now"
-    date = record.examination.date
+    date = record.examination.study_date
     return f"earlier, {date}" if date else "earlier"
 
 

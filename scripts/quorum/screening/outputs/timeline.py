@@ -21,7 +21,7 @@ def _row(nodule: FollowedNodule, scan_index: int) -> Row:
     values: Row = {
         "nodule": nodule.number,
         "series_uid": examination.series_uid,
-        "date": examination.date.isoformat() if examination.date else None,
+        "date": examination.study_date.isoformat() if examination.study_date else None,
         "rank": observation.finding.rank if observation.finding else None,
         "side": nodule.latest_finding.side,
         "texture": nodule.latest_finding.texture,
