@@ -14,6 +14,7 @@ from quorum.folders.settings import FolderSettings
 from quorum.folders.voxels.reading import read_channels
 from quorum.images.image_files import read_image
 from quorum.images.legend import EIGHT_BIT, Channel, Legend, Structure
+from quorum.images.tiff_files import read_array
 from quorum.inference.batch import Batch
 from quorum.inference.description import SegmenterDescription
 from quorum.inference.domain import TrainingDomain
@@ -134,6 +135,19 @@ def test_an_image_for_which_memory_runs_out_is_named_and_the_others_are_predicte
     results, excluded = predict_folder(predictor_with(), tmp_path / "images")
     assert sorted(result.name for result in results) == ["a", "c"]
     assert "memory ran out; split it" in excluded["b"].detail
+
+
+def test_an_image_that_is_too_large_to_read_does_not_stop_the_listing(tmp_path, monkeypatch):
+    def read_small(path):
+        if "mosaic" in path.name:
+            raise MemoryError
+        return read_array(path)
+
+    monkeypatch.setattr("quorum.images.tiff_files.read_array", read_small)
+    for name in ("a", "b_mosaic", "c"):
+        save_imagej(tmp_path / f"images/{name}.tif", FIELD)
+    results, excluded = predict_folder(predictor_with(), tmp_path / "images")
+    assert (len(results), excluded["b_mosaic"].reason) == (2, "too large")
 
 
 def test_the_last_lines_count_the_removed_components(tmp_path, capsys):

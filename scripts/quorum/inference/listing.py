@@ -188,7 +188,8 @@ def _list_folder(query: FolderQuery, model: ModelDescription) -> list[Case]:
         return _to_cases(_with_cases(table, query), query, model)
     # What fits training's layout only in part, as two files for one image do, is read by its names.
     for find_table in (partial(_table_by_training_patterns, model=model), _table_with_masks):
-        with contextlib.suppress(InputError):
+        # So is a folder with an image that is too large to look into. Predicting it then says so.
+        with contextlib.suppress(InputError, MemoryError):
             table = find_table(query)
             cases = _to_cases(_with_cases(table, query), query, model) if table else []
             if any(not case.dropped for case in cases):
