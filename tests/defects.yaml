@@ -69,8 +69,8 @@
 
 - name: The majority of four readers needs three of them instead of two
   file: scripts/quorum/agreement/consensus.py
-  old: return math.ceil(level * num_readers - _ROUNDING)
-  new: return math.floor(level * num_readers) + 1
+  old: math.ceil(level * num_readers - _ROUNDING)
+  new: math.floor(level * num_readers) + 1
   tests: [tests/agreement/test_consensus.py::test_known_levels_of_four_readers]
 
 - name: A reader is compared with a majority that includes that same reader

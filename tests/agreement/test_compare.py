@@ -69,8 +69,9 @@ def test_lesions_say_who_missed_them_and_empty_masks_follow_the_rule(tmp_path):
     result = quorum.compare(folder, tmp_path / "out")
     assert result.lesions["missed_by"].tolist() == ["", "bob", "bob"]
     assert result.lesions["center_lps_mm"][1] == pytest.approx([20, 2.6, 18.5])
-    np.testing.assert_equal(
-        result.pairs[["dice", "hd95_mm"]][1:].values, [[0, np.nan], [np.nan] * 2]
+    diagonal_mm = np.linalg.norm(np.multiply(bar(0).shape, SPACING_XYZ_MM[::-1]))
+    np.testing.assert_allclose(
+        result.pairs[["dice", "hd95_mm"]][1:].values, [[0, diagonal_mm], [np.nan] * 2]
     )
     assert result.readers["num_lesions_missed"].tolist() == [0, 2]
 

@@ -8,6 +8,7 @@ import pandas as pd
 from quorum.agreement.rules import ScoringRules
 from quorum.agreement.scoring import ALL_SCORES, MODEL, score_case
 from quorum.agreement.structure import StructureMasks
+from quorum.cli.score_benchmark import summarize_scores
 from quorum.config.samples import SamplesConfig
 from quorum.core.tables import Row, read_table
 from quorum.data.datasets.lidc.nodules import Nodule
@@ -18,7 +19,6 @@ from quorum.images.geometry import Axis, Geometry
 from quorum.images.mask import Mask
 from quorum.images.scans import Raster, Scan
 from quorum.results.evaluation.benchmark import LIDC_BENCHMARK, Benchmark
-from quorum.results.evaluation.entries import summarize_scores
 
 _SLICE_SIDE_PX = 512
 _NUM_READERS = 4

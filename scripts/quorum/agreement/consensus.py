@@ -70,13 +70,9 @@ def share_of_readers(readers: ReaderBits, num_readers: int) -> NDArray[np.float3
     return count_readers(readers).astype(np.float32) / np.float32(num_readers)
 
 
-def level_mask(readers: ReaderBits, num_readers: int, level: float) -> BoolArray:
-    """Return the voxels that at least the share `level` of the readers segmented.
-
-    Raises:
-        ValueError: If `level` isn't in (0, 1], or there is no reader.
-    """
-    return count_readers(readers) >= _votes_at_level(num_readers, level)
+def level_mask(readers: ReaderBits, num_readers: int, level: str | float) -> BoolArray:
+    """Return the voxels that at least a share of the readers segmented; see `min_votes`."""
+    return count_readers(readers) >= min_votes(num_readers, level)
 
 
 def min_votes(num_readers: int, consensus: str | float) -> int:
@@ -87,13 +83,15 @@ def min_votes(num_readers: int, consensus: str | float) -> int:
     """
     try:
         level = MAJORITY_LEVEL if consensus == "majority" else float(consensus)
-        return _votes_at_level(num_readers, level)
     except ValueError:
+        level = math.nan
+    if not 0 < level <= 1:
         raise InputError(
             f"the consensus {consensus!r} is unknown",
             "majority, staple, a level above 0 and up to 1, or reader1, reader2, ..",
             "correct `consensus`",
-        ) from None
+        )
+    return max(math.ceil(level * num_readers - _ROUNDING), 1)
 
 
 def missing_reader_error(reader: int, num_readers: int) -> InputError:
@@ -145,7 +143,7 @@ def consensus_mask(
         return np.asarray(staple, dtype=np.float32) >= STAPLE_THRESHOLD
     if (number := single_reader(rule)) is not None:
         return reader_mask(readers, num_readers, number - 1)
-    return count_readers(readers) >= min_votes(num_readers, consensus)
+    return level_mask(readers, num_readers, consensus)
 
 
 def single_reader(consensus: str | float) -> int | None:
@@ -235,9 +233,3 @@ def staple_table(masks: LabelMap, labelled_by: ReaderBits, coverage: Array) -> F
             rows = np.isin(patterns, seen) & (patterns != 0)
             probabilities[rows, structure] = estimates[np.searchsorted(seen, patterns[rows])]
     return probabilities
-
-
-def _votes_at_level(num_readers: int, level: float) -> int:
-    if not 0 < level <= 1 or num_readers < 1:
-        raise ValueError(f"level {level} of {num_readers} readers; expected (0, 1] and at least 1")
-    return math.ceil(level * num_readers - _ROUNDING)

@@ -17,6 +17,7 @@ from quorum.core.tables import Row
 from quorum.images.instances import SAME_OUTLINE_IOU, Instance, match_instances, pairwise_iou
 from quorum.metrics.bootstrap import Bootstrap, Estimate
 from quorum.metrics.intervals import bounded_estimate
+from quorum.metrics.overlap import dice_of_counts
 
 OBJECT_COUNTS = ["num_objects_a", "num_objects_b", "num_matched", "num_other_class"]
 """The columns that the tables `object_pairs` and `objects` share."""
@@ -90,9 +91,10 @@ def estimate_agreement(pairs: pd.DataFrame, bootstrap: Bootstrap) -> dict[str, E
     # Further pairs of readers see the same objects again, so they don't narrow an interval.
     num_objects = by_case[["num_objects_a", "num_objects_b"]].max().max(axis="columns")
     groups = [patients.repeat(num_objects.to_numpy(int))]
+    f1, quality = dice_of_counts([num_matched, summed_panoptic_iou], num_a + num_b, if_empty=np.nan)
     with np.errstate(invalid="ignore"):
         return {
-            "f1": bounded_estimate(2 * num_matched / (num_a + num_b), groups),
+            "f1": bounded_estimate(f1, groups),
             "mean_iou": Estimate.from_resamples(summed_iou / num_matched),
-            "panoptic_quality": bounded_estimate(2 * summed_panoptic_iou / (num_a + num_b), groups),
+            "panoptic_quality": bounded_estimate(quality, groups),
         }

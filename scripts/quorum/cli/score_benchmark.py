@@ -1,18 +1,33 @@
 """The step of the command `quorum score benchmark`."""
 
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import numpy as np
+import pandas as pd
 
+from quorum.agreement.fifth_reader.wording import Statement
+from quorum.agreement.rules import ScoringRules
+from quorum.agreement.scoring import ALL_SCORES, MODEL, score_case
+from quorum.agreement.summarizing import (
+    separate_absent_structures,
+    split_measure,
+    summarize_cases,
+)
 from quorum.core.arrays import Array, BoolArray
 from quorum.core.errors import InputError
-from quorum.core.logs import LOG, log_counts
+from quorum.core.logs import LOG, log_counts, progress
+from quorum.core.output_folders import atomic_folder
 from quorum.core.provenance import step
+from quorum.core.tables import Row, make_table, write_table
 from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import TEST_PART
 from quorum.images.geometry import Geometry, flip_array
 from quorum.images.image_files import read_image
+from quorum.images.mask import Mask
 from quorum.images.volume_files import warn_of_conflict
+from quorum.metrics.bootstrap import Bootstrap
+from quorum.pages.formatting import python_rows
 from quorum.results.evaluation.benchmark import (
     LIDC_BENCHMARK,
     Benchmark,
@@ -20,7 +35,10 @@ from quorum.results.evaluation.benchmark import (
     indices_of,
     read_patient_ids,
 )
-from quorum.results.evaluation.entries import Entry, score_masks
+from quorum.results.evaluation.comparison import NO_CLAIM, counted_rows, untruncated
+from quorum.results.evaluation.fifth_reader import StructureTest
+from quorum.results.evaluation.scores import ScoredSample
+from quorum.results.prediction.prediction_files import ENSEMBLE
 
 # NIfTI stores positions in single precision.
 _MAX_DEVIATION_MM = 0.01
@@ -69,25 +87,72 @@ def score_benchmark(
     dropped = {"not in the shards": num_absent}
     log_counts("test nodules", came_in=len(test_nodules), dropped=dropped, went_out=len(indices))
     trained_patients = read_patient_ids(trained_on, frozen.nodules)
-    num_seen_test_patients: int | None = len(trained_patients & set(test_nodules["patient_id"]))
+    num_seen: int | None = len(trained_patients & set(test_nodules["patient_id"]))
     unknown = find_unknown_patients(trained_patients, frozen.nodules)
-    if unknown and not other_collections and not num_seen_test_patients:
+    if unknown and not other_collections and not num_seen:
         LOG.warning(
             "%d listed patients, such as %s, could be LIDC-IDRI's under other names; "
             "if they aren't, add --other-collections True",
             len(unknown),
             min(unknown),
         )
-        num_seen_test_patients = None
+        num_seen = None
 
-    def mask_of(index: int) -> BoolArray:
-        return _read_entry(_mask_file(masks, samples, index), samples.geometry(index))
+    name = masks.resolve().name
+    run: Row = {"experiment": name, "fold": ENSEMBLE, "seed": ENSEMBLE, "part": TEST_PART}
+    run |= {"data_kind": samples.data_kind, "benchmark": frozen.name, "num_seen_patients": num_seen}
+    scores, votes = _score_masks(masks, samples, indices, frozen.plan.rules(), run)
+    summary = [row | run for row in summarize_scores(scores, frozen.plan.bootstrap)]
+    obstacle = "; ".join(_obstacles(num_seen, samples.data_kind, num_absent)) or None
+    tests = StructureTest.all_of(votes, frozen.plan)
+    rows = [row | run for test in tests for row in test.judge(obstacle)[0]]
+    verdict = make_table(rows, "benchmark_verdict")
+    with atomic_folder(out_folder) as temporary:
+        write_table(scores, temporary / "scores.csv", "scores")
+        write_table(summary, temporary / "summary.csv", "benchmark_summary")
+        write_table(verdict, temporary / "verdict.csv", "benchmark_verdict")
+    if rows:
+        LOG.info("\n".join(Statement.of(name, python_rows(verdict)).lines()))
+    else:
+        LOG.info("no verdict: no nodule has two readers")
 
-    scores, votes = score_masks(
-        masks.resolve().name, samples, indices, mask_of, frozen.plan.rules()
-    )
-    entry = Entry(frozen.name, scores, votes, num_seen_test_patients, num_absent)
-    entry.write(out_folder, frozen.plan)
+
+def summarize_scores(scores: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
+    """Return each measure's mean over the untruncated nodules, as rows of `benchmark_summary`."""
+    scores = separate_absent_structures(counted_rows(untruncated(scores)))
+    rows = []
+    for row in summarize_cases(scores, bootstrap, bootstrap):
+        if row["num_samples"] and row["reference"] in ("others", "readers"):
+            side, measure = split_measure(str(row["measure"]))
+            rows.append(row | {"measure": measure, "side": side})
+    return rows
+
+
+def _score_masks(
+    folder: Path, samples: SampleSet, indices: Sequence[int], rules: ScoringRules, run: Row
+) -> tuple[pd.DataFrame, pd.DataFrame]:
+    """Return the tables `scores` and `votes` of a folder's masks and the readers'."""
+    rows = []
+    votes = []
+    for index in progress(indices, "masks"):
+        mask = _read_entry(_mask_file(folder, samples, index), samples.geometry(index))
+        sample = ScoredSample(samples, index)
+        scored = score_case(sample.masks(0, {MODEL: Mask.of(mask)}), rules, ALL_SCORES)
+        key = run | sample.key(0) | {"offset_mm": 0.0}
+        rows += [row | key for row in scored.rows()]
+        votes.append(scored.votes().as_row() | key)
+    return make_table(rows, "scores"), pd.DataFrame(votes)
+
+
+def _obstacles(num_seen_patients: int | None, data_kind: str, num_absent: int) -> Iterator[str]:
+    if num_seen_patients is None:
+        yield "it isn't known which patients the model learned from"
+    elif num_seen_patients:
+        yield f"the model saw {num_seen_patients} of the test patients"
+    if data_kind in NO_CLAIM:
+        yield NO_CLAIM[data_kind]
+    if num_absent:
+        yield f"the shards lack {num_absent} of the test nodules"
 
 
 def _mask_file(folder: Path, samples: SampleSet, index: int) -> Path:

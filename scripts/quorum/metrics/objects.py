@@ -5,6 +5,7 @@ import pandas as pd
 
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.metrics.froc import Detections, sensitivities
+from quorum.metrics.overlap import dice_of_counts
 
 _RECALLS = np.linspace(0, 1, 101)
 
@@ -24,9 +25,8 @@ def measure_instances(counts: pd.DataFrame, weights: IntArray) -> dict[str, Floa
     """
     columns = ["summed_iou", "num_found", "num_lesions", "num_predicted"]
     summed_iou, num_found, num_true, num_predicted = (weights @ counts[columns].to_numpy(float)).T
-    mean_count = (num_true + num_predicted) / 2
-    with np.errstate(invalid="ignore"):
-        return {"panoptic_quality": summed_iou / mean_count, "f1": num_found / mean_count}
+    quality, f1 = dice_of_counts([summed_iou, num_found], num_true + num_predicted, if_empty=np.nan)
+    return {"panoptic_quality": quality, "f1": f1}
 
 
 def measure_boxes(boxes: Detections, weights: IntArray) -> dict[str, FloatArray]:

@@ -21,6 +21,8 @@ def dice(first: Array, second: Array, *, if_empty: float) -> float:
 def dice_of_counts(num_shared: ArrayLike, num_total: ArrayLike, *, if_empty: float) -> FloatArray:
     """Return the Dice of pairs of masks: float64, in the shape that the counts broadcast to.
 
+    With counts of objects, this is their F1; with the matches' summed IoU, their panoptic quality.
+
     Args:
         num_shared: The number of voxels in both masks.
         num_total: The sum of both masks' sizes.

@@ -169,9 +169,8 @@ class AnalysisPlan(Settings):
 
     def rules(self, consensus: str | float = "majority") -> ScoringRules:
         """Return the rules by which it has all masks scored, given the study's consensus."""
-        return ScoringRules(
-            consensus, BOTH_TIES if self.version > 1 else ("inside",), self.min_lesion
-        )
+        ties = BOTH_TIES if self.version > 1 else ("inside",)
+        return ScoringRules(consensus, ties, self.min_lesion)
 
     def require_possible_verdict(
         self, experiment: str, num_seeds: int | None, num_patients: int | None = None

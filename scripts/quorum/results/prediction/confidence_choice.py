@@ -23,6 +23,7 @@ from quorum.inference.objects import CONFIDENCE_DECIMALS, PredictedObject
 from quorum.learning.planning.fingerprint import MIN_CASES_OF_EACH_KIND, has_both_kinds
 from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
 from quorum.learning.training.model_files import TrainedModel
+from quorum.metrics.overlap import dice_of_counts
 from quorum.results.prediction.predict import WholeImageSegmenter
 
 # ASSUME: this many cases with a structure, and as many without, cost little to predict (choice).
@@ -261,7 +262,7 @@ def _panoptic_quality(classes: Iterable[_Evidence]) -> float:
         threshold = choose_min_confidence(of_hits, of_false, is_counted=True)
         summed_iou += np.sum(seen.ious, where=of_hits > threshold)
         num_objects += seen.num_lesions + np.sum(np.append(of_hits, of_false) > threshold)
-    return float(2 * summed_iou / max(num_objects, 1))
+    return float(dice_of_counts(summed_iou, num_objects, if_empty=0))
 
 
 def _max_cases(samples: SampleSet) -> int:

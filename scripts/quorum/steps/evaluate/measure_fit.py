@@ -21,6 +21,7 @@ from quorum.inference.objects import PredictedObject
 from quorum.learning.planning.fingerprint import spread_out
 from quorum.learning.training.model_files import load_model
 from quorum.learning.training.run_spec import RunSpec
+from quorum.metrics.overlap import dice_of_counts
 from quorum.results.evaluation.object_scores import instance_scorer
 from quorum.results.prediction.predict import WholeImageSegmenter
 from quorum.results.prediction.prediction_files import PredictionAttributes, PredictionsWriter
@@ -148,7 +149,8 @@ def _object_fits(
     """Yield each class that a case has, with its F1."""
     for row in pd.DataFrame(scorer.count(scorer.match(predicted))).itertuples():
         if row.num_lesions:
-            yield row.structure, 2 * row.num_found / (row.num_lesions + row.num_predicted)
+            f1 = dice_of_counts(row.num_found, row.num_lesions + row.num_predicted, if_empty=0)
+            yield row.structure, float(f1)
 
 
 def _mask_fits(

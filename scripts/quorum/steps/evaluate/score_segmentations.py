@@ -101,11 +101,9 @@ def score_segmentations(
     samples = open_shards(shards)
     split_table = read_table(splits, "splits") if splits else make_table([], "splits")
     run = Predictions(predictions)
-    rules = (
-        read_frozen_plan(frozen_plan).plan.rules(consensus)
-        if frozen_plan
-        else ScoringRules(consensus)
-    )
+    rules = ScoringRules(consensus)
+    if frozen_plan:
+        rules = read_frozen_plan(frozen_plan).plan.rules(consensus)
     if run.part == TEST_PART:
         frozen = read_frozen_plan(frozen_plan)
         frozen.check_predictions(run.attributes.get("analysis_plan_sha256"))

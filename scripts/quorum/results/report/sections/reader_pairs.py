@@ -45,9 +45,8 @@ class ReaderPairs(Section):
 
     def _label(self, pairs: pd.DataFrame) -> pd.Series:
         """Return who is compared in each row. Repeated readings count as their reader's."""
-        repeats = self.inputs.require_samples().legend.repeats
-        reader_of = {reading: reader for reading, (reader, _) in repeats.items()}
-        first, second = (pairs[column].replace(reader_of) for column in ("reader_a", "reader_b"))
+        reader_of = self.inputs.require_samples().legend.reader_of
+        first, second = (pairs[column].map(reader_of) for column in ("reader_a", "reader_b"))
         return (first + " and " + second).mask(first == second, "within " + first)
 
     def _draw(self, name: str, pairs: pd.DataFrame) -> list[Figure]:
