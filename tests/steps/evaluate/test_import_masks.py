@@ -89,6 +89,7 @@ def test_the_folds_for_nnunet_have_its_names_and_no_test_case(study):
 def test_masks_on_the_files_grid_arrive_unchanged_in_any_axis_order(study, masks, tmp_path):
     path = masks["fold1"][0]
     sitk.WriteImage(sitk.DICOMOrient(sitk.ReadImage(path), "AIR"), path)
+    path.rename(str(path).replace(".nii", "_0000.nii"))  # as its image is called
     (tmp_path / "fold1/summary.json").write_text("{}")
     run = imported(study, tmp_path / "fold1")
     assert (run.fold, run.part, len(run.sample_id)) == (1, "fold1", 2)
@@ -150,6 +151,8 @@ def test_overlapping_structures_have_a_file_each(tmp_path):
         save(tmp_path / f"data/images/c{number}.nii.gz", ct(number))
         save(tmp_path / f"data/masks/c{number}/liver.nii.gz", ORGAN)
         save(tmp_path / f"data/masks/c{number}/tumour.nii.gz", CORE)
+    patterns = "images: images/{case}.nii.gz\nmasks: masks/{case}/{structure}.nii.gz"
+    (tmp_path / "data/quorum.yaml").write_text(patterns)
     samples = make_single_shard(tmp_path, kind="folder", root=tmp_path / "data")
     write_mask(tmp_path, samples, 0, np.stack([ORGAN, CORE]), samples.geometry(0))
     assert np.array_equal(read_image_masks(tmp_path / "c0", samples, 0).to_readers(), [ORGAN, CORE])

@@ -11,7 +11,7 @@ from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import current_provenance, step
 from quorum.core.tables import read_table
 from quorum.core.walking import is_hidden
-from quorum.data.datasets.folder.splits_file import SPLITS_FILE, case_name
+from quorum.data.datasets.folder.splits_file import SPLITS_FILE, case_names
 from quorum.data.samples.clicks import click_points
 from quorum.data.samples.listing import read_listing
 from quorum.data.samples.mask_files import read_cube_mask, read_image_masks
@@ -42,7 +42,7 @@ def import_masks(
     """Store an external model's masks of a held-out fold, or of the test set, as predictions.
 
     They are placed by their world coordinates, and aren't post-processed. A mask is named after its
-    sample, or after its case in the user's folder. So a whole scan's mask serves all its cubes.
+    sample, its case or its image's file. So a whole scan's mask serves all its cubes.
 
     Args:
         masks: The folder, named after its part of the split: `fold0` and so on, or `test`.
@@ -76,11 +76,15 @@ def import_masks(
         attributes["analysis_plan_sha256"] = read_frozen_plan(frozen_plan).plan_sha256
 
     listing = {sample.sample_id: sample for sample in read_listing(listed)}
-    case_of = {sample_id: case_name(sample) for sample_id, sample in listing.items()}
+    names_of = {sample_id: case_names(sample) for sample_id, sample in listing.items()}
+    case_of = {sample_id: names[0] for sample_id, names in names_of.items()}
+    # Images in different folders may have one name, which then stands for no case.
+    stems = pd.Series({names[0]: names[-1] for names in names_of.values()})
+    case_of_stem = {stem: case for case, stem in stems.drop_duplicates(keep=False).items()}
     patient_of = {case_of[sample_id]: sample.patient_id for sample_id, sample in listing.items()}
     patient_of.update(zip(samples.sample_id, samples.patient_id, strict=True))
     part_of = pd.Series(patient_of).map(split_table.set_index("patient_id")["part"])
-    files = _list_masks(masks, part_of.to_dict())
+    files = _list_masks(masks, part_of.to_dict(), case_of_stem)
     sample_ids = samples.sample_id[scored].tolist()
     names = [each if each in files else case_of.get(each, each) for each in sample_ids]
     if missing := sorted(set(names) - set(files)):
@@ -110,7 +114,9 @@ def import_masks(
     log_counts("masks", came_in=len(files), dropped=unused, went_out=len(set(names)))
 
 
-def _list_masks(folder: Path, part_of: Mapping[str, str]) -> dict[str, Path]:
+def _list_masks(
+    folder: Path, part_of: Mapping[str, str], case_of_stem: Mapping[str, str]
+) -> dict[str, Path]:
     """Return each case's file or folder. Refuse those that `part_of` puts into another part."""
     with reading(folder, "a folder of masks", "check its permissions"):
         paths = sorted(folder.iterdir())
@@ -120,6 +126,8 @@ def _list_masks(folder: Path, part_of: Mapping[str, str]) -> dict[str, Path]:
         if not stem or is_hidden(stem):
             continue
         name = stem if stem in part_of else plain_name(stem)
+        if name not in part_of:
+            name = case_of_stem.get(name, name)
         if name in files:
             raise InputError(f"both {files[name]} and {path} exist", "one mask", "remove one")
         if part_of.get(name, folder.name) != folder.name:

@@ -129,7 +129,7 @@ def write_splits_file(
     usable = [sample for sample in samples if not sample.dropped]
     labelled = [sample for sample in usable if not sample.is_unsegmented] or usable
     parts = {
-        sample.sample_id if sample.original_patient_id else case_name(sample): part
+        sample.sample_id if sample.original_patient_id else case_names(sample)[0]: part
         for sample in labelled
         if (part := part_of[sample.patient_id]) != "test"
     }
@@ -140,15 +140,16 @@ def write_splits_file(
     write_text(path, json.dumps(folds, indent=1) + "\n")
 
 
-def case_name(sample: ListedSample) -> str:
-    """Return the name of a sample's image in the user's folder; for other data sets, its ID."""
+def case_names(sample: ListedSample) -> list[str]:
+    """Return the names of a sample's case and first image file; without a case, the sample's ID."""
     try:
-        return sample.recipe_as(Case).name
+        case = sample.recipe_as(Case)
     except ValidationError:
-        return sample.sample_id
+        return [sample.sample_id]
+    stems = [image_stem(Path(path)) for path in case.images[:1]]
+    return [case.name, *(plain_name(stem) for stem in stems if stem)]
 
 
 def _names_of(sample: ListedSample) -> list[str]:
     """Return what a file may call a sample: by its case, its first image file, or its patient."""
-    stems = [image_stem(Path(path)) for path in sample.recipe_as(Case).images[:1]]
-    return [sample.sample_id, *(plain_name(stem) for stem in stems if stem), sample.patient_id]
+    return [sample.sample_id, *case_names(sample), sample.patient_id]
