@@ -206,7 +206,7 @@ metrics:
     {% elif facts.segmentations %}
     Masks were compared by Dice, IoU, the 95th percentile of surface distances (HD95, the larger
     direction), their pooled mean (ASSD), surface Dice and volume error, on the grid of
-    {{ 'the original masks' if facts.samples.is_whole and not facts.samples.lacks_native_masks else 'training' }}.
+    {{ 'the original masks' if facts.samples.is_whole else 'training' }}.
     If one of two masks was empty, their Dice was 0, and their distance the image's diagonal.
     If both were empty, they had no Dice.
     {% endif %}

@@ -31,6 +31,7 @@ from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_volume
 from quorum.images.legend import Legend, Structure
 from quorum.jobs.study import Study
+from quorum.learning.planning.resolution import Resolution
 from quorum.results.evaluation.analysis_plan import read_frozen_plan
 from quorum.results.prediction.prediction_files import Predictions
 from quorum.steps.evaluate.import_masks import import_masks
@@ -161,7 +162,12 @@ def test_overlapping_structures_have_a_file_each(tmp_path):
         read_image_masks(tmp_path / "c0", samples, 0)
 
 
-def test_2d_images_of_several_sizes_take_masks_on_either_grid(tmp_path):
+def test_2d_images_of_several_sizes_take_masks_on_either_grid(tmp_path, monkeypatch):
+    resized = Resolution((1, 2, 2), "for a test", common_size_px=(72, 160))
+    monkeypatch.setattr(
+        "quorum.steps.filter.list_samples.plan_resolution", lambda *_, **__: resized
+    )
+
     def enlarged(image, number):
         return image.repeat(number + 2, axis=0).repeat(number + 2, axis=1)
 
