@@ -35,7 +35,7 @@ from quorum.folders.issues.checks import check_instances
 from quorum.folders.masks import boxes, matching
 from quorum.folders.masks.mask_facts import conflict_warnings, preprocessing_facts
 from quorum.folders.masks.matching import MaskKey, Matches
-from quorum.folders.masks.segments import match_segment
+from quorum.folders.masks.segments import fill_absent, match_segment
 from quorum.folders.names import UNSUPPORTED_SUFFIXES, image_stem
 from quorum.folders.parsers.declarations import read_declaration
 from quorum.folders.settings import (
@@ -223,21 +223,19 @@ class _Model:
         masks = [*case.masks, *self._sources(model_case, self.matches | invented)]
         # Where any model invented a label, everybody else has an empty mask of it. And whoever
         # marked a case's objects has looked for all classes.
-        present = {(source.reader, source.structure) for source in masks}
         in_use = {source.structure for source in masks}
-        masks += [
-            replace(source, structure=structure.name, values=(), boxes=())
-            for source in {source.reader: source for source in masks}.values()
+        sought = [
+            structure
             for structure in case.legend.structures
             if case.legend.object_kind or (structure.is_invented and structure.name in in_use)
-            if (source.reader, structure.name) not in present
         ]
+        case = fill_absent(replace(case, masks=tuple(masks)), sought)
         unusable = [
             file._replace(structure=name)
             for file in model_case.unusable
             for name in self._structures_of(file.structure)
         ]
-        return replace(case, masks=tuple(masks), unusable=(*case.unusable, *unusable))
+        return replace(case, unusable=(*case.unusable, *unusable))
 
     def facts(self, cases: Sequence[Case]) -> Iterator[Fact]:
         topic = f"model {self.name}"

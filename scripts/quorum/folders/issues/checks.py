@@ -24,7 +24,7 @@ from quorum.folders.files.listing import NO_ROLE
 from quorum.folders.files.patients import ASSUMED, patients_in_names
 from quorum.folders.masks.numbered_lesions import are_connected
 from quorum.folders.masks.structures import MANY_OBJECTS
-from quorum.folders.parsers.outlines import has_only_rectangles, has_outlines, read_outlines
+from quorum.folders.parsers.outlines import has_outlines, read_outlines, shape_kinds
 from quorum.folders.settings import OpenQuestionError
 from quorum.folders.voxels.reading import CaseMasks
 from quorum.folders.voxels.survey import CaseSurvey
@@ -249,7 +249,7 @@ def check_object_counts(surveys: Mapping[str, CaseSurvey]) -> Iterator[str]:
 def check_outlines(cases: Sequence[Case], read: ReadByReader) -> Iterator[str]:
     """Yield a hint if the outlines are rectangles, and one if those of a class touch."""
     outlined = [case for case in cases if any(map(has_outlines, case.mask_files))]
-    if outlined and has_only_rectangles(outlined[0].mask_files[0]):
+    if outlined and set(shape_kinds(outlined[0].mask_files[0])) == {"rectangle"}:
         yield "the outlines are rectangles; if they stand for boxes, add the line `boxes: true`"
     for case in _sample_evenly(outlined, _CASES_FOR_TOUCHING):
         for source in case.masks:

@@ -113,16 +113,15 @@ def is_crowd(annotation: Block) -> bool:
     return bool(annotation.get("iscrowd")) and "attributes" not in annotation
 
 
-def has_only_rectangles(path: str) -> bool:
-    """Return whether a mask is in a COCO or labelme file that only has upright rectangles."""
+def shape_kinds(path: str) -> Iterator[str]:
+    """Yield the kind of each shape in a mask's file, such as `rectangle`; none for YOLO."""
     with contextlib.suppress(InputError, *MALFORMED):
         if file_of(path) == path:
-            shapes = read_json_object(Path(path))["shapes"]
-            return {shape.get("shape_type") for shape in shapes} == {"rectangle"}
-        entries = chain.from_iterable(read_coco(Path(file_of(path))).boxes.values())
-        outlines = [entry["segmentation"] for _, entry in entries if entry.get("segmentation")]
-        return bool(outlines) and all(map(_is_rectangle, outlines))
-    return False
+            yield from (shape.get("shape_type") for shape in read_json_object(Path(path))["shapes"])
+            return
+        for _, entry in chain.from_iterable(read_coco(Path(file_of(path))).boxes.values()):
+            if entry.get("segmentation"):
+                yield "rectangle" if _is_rectangle(entry["segmentation"]) else "polygon"
 
 
 def read_outlines(path: str, shape: Sequence[int] = (), *, is_numbered: bool = False) -> Outlines:

@@ -30,9 +30,8 @@ from quorum.folders.tables.table_join import Join
 from quorum.images.suffixes import IMAGE_SUFFIXES
 
 _VOC = re.compile(r"<annotation\b.*<bndbox>", re.DOTALL)
-_YOLO = re.compile(r"\A\s*(?=.*\.\d)\d+(?:\.0+)?(?:[ \t]+-?[01][\d.e+-]*){4}")
+_YOLO = re.compile(r"\A\s*(?=.*\.\d)[\d.]+(?:(?:[ \t]+-?[01][\d.e+-]*){2}){2,}[ \t\r]*$", re.M)
 _YOLO_BOX = re.compile(r"^[ \t]*[\d.]+(?:[ \t]+[\d.e+-]+){4}[ \t\r]*$", re.MULTILINE)
-_YOLO_POLYGON = re.compile(r"\A\s*\d+(?:(?:[ \t]+[\d.e+-]+){2}){3,}[ \t\r]*$", re.MULTILINE)
 _YOLO_CLASSES = ("classes.txt", ".names", "_darknet.labels")
 _YAML_NAMES = re.compile(r"^names\s*:", re.MULTILINE)
 # YOLO writes its plots and predictions here, and a prediction looks just like a label.
@@ -126,7 +125,7 @@ class AnnotatedImages:
         ):
             return True
         # Files of boxes are often sorted into folders that aren't classes, such as batches.
-        if any(self._formats.values()):
+        if any(self._image_of.values()):
             return False
         return bool(layouts.list_masks_or_classes(replace(query, needs_images=True))) or all(
             self._tables[path].has_image_classes(join.column) for path, join in self._joins.items()
@@ -187,17 +186,16 @@ class AnnotatedImages:
             for path, file in self._coco_files.items()
             for number, image in file.images.items()
         }
-        is_yolo_known = self._has_yolo_boxes or find_files(self._query, ".txt", _YOLO_POLYGON)
         return {
             "Pascal VOC": self._files_per_image(".xml", _VOC),
             "COCO": coco,
-            "YOLO": self._files_per_image(".txt", _YOLO) if is_yolo_known else {},
+            "YOLO": self._files_per_image(".txt", _YOLO),
             "labelme": annotations.find_labelme_files(self._query),
         }
 
     def _files_per_image(self, suffix: str, signature: re.Pattern[str]) -> dict[str, str]:
         """Return the files that have a signature or an image's name, if any has both."""
-        signed = set(find_files(self._query, suffix, signature))
+        signed = set(find_files(self._query.root, self._paths, suffix, signature))
         if not signed:
             return {}
         paths = [path for path in self._paths if path.lower().endswith(suffix)]
@@ -222,11 +220,13 @@ class AnnotatedImages:
 
     @functools.cached_property
     def _has_yolo_boxes(self) -> bool:
-        return not set(find_files(self._query, ".txt", _YOLO_BOX)).isdisjoint(self._paths)
+        paths = self._formats["YOLO"] or filter(is_yolo, self._paths)
+        heads = (annotations.read_head(self._query.root / path) for path in paths)
+        return any(map(_YOLO_BOX.search, heads))
 
     @functools.cached_property
     def _yolo_declarations(self) -> dict[str, boxes.YoloDeclaration]:
-        yamls = find_files(self._query, (".yaml", ".yml"), _YAML_NAMES)
+        yamls = find_files(self._query.root, self._paths, (".yaml", ".yml"), _YAML_NAMES)
         paths = yamls + [path for path in self._paths if path.endswith(_YOLO_CLASSES)]
         return {path: boxes.read_yolo_declaration(self._query.root / path) for path in paths}
 

@@ -12,7 +12,7 @@ from quorum.folders.file_table import FolderQuery
 from quorum.folders.files.layouts.name_clues import IMAGE_FOLDER
 from quorum.folders.names import PART_NAME, image_stem
 from quorum.folders.parsers.declarations import MALFORMED, read_json_object
-from quorum.folders.parsers.outlines import POINT_SHAPES, CocoFile, read_coco
+from quorum.folders.parsers.outlines import POINT_SHAPES, CocoFile, read_coco, shape_kinds
 
 _NUM_OPENED_FILES = 20
 # So many files are searched for a first annotation. Most images may have none.
@@ -106,29 +106,30 @@ FOREIGN_FORMATS = (
 
 
 def find_files(
-    query: FolderQuery, suffix: str | tuple[str, ...], signature: re.Pattern[str]
+    root: Path, paths: Iterable[str], suffix: str | tuple[str, ...], signature: re.Pattern[str]
 ) -> list[str]:
     """Return the files that start with a signature, if any of a few hundred does."""
 
     def matches(path: str) -> bool:
-        return bool(signature.search(_read_head(query.root / path)))
+        return bool(signature.search(read_head(root / path)))
 
-    paths = [path for path in query.paths if path.lower().endswith(suffix)]
-    searched = _sample_paths(paths, _NUM_SEARCHED_FILES)
+    paths = [path for path in paths if path.lower().endswith(suffix)]
+    highest = sorted(paths, key=lambda path: path.count("/"))[:_NUM_OPENED_FILES]
+    searched = highest + paths[:: len(paths) // _NUM_SEARCHED_FILES + 1]
     return list(filter(matches, paths)) if any(map(matches, searched)) else []
 
 
 def find_labelme_files(query: FolderQuery) -> dict[str, str]:
     """Return a folder's labelme files, each with its image as it names it."""
-    paths = find_files(query, ".json", _LABELME)
+    paths = find_files(query.root, query.paths, ".json", _LABELME)
     return {path: _labelme_image(query.root / path) for path in paths}
 
 
 def find_coco_files(query: FolderQuery) -> dict[str, CocoFile]:
     """Return a folder's COCO files by their paths; raises an `InputError` for a damaged one."""
     files = {}
-    for path in find_files(query, ".json", _COCO):
-        if _LABELME.search(_read_head(query.root / path)):
+    for path in find_files(query.root, query.paths, ".json", _COCO):
+        if _LABELME.search(read_head(query.root / path)):
             continue
         if {"images", "annotations", "categories"} <= read_json_object(query.root / path).keys():
             with reading(query.root / path, "COCO's format", "export it again", MALFORMED):
@@ -160,20 +161,9 @@ def stem_of(path: str) -> str:
 
 def find_foreign_format(root: Path, paths: Sequence[str]) -> tuple[ForeignFormat, str] | None:
     """Return the format of some annotation files that aren't read, and one of these files."""
-    suffixes = tuple({suffix for known in FOREIGN_FORMATS for suffix in known.suffixes})
-    by_suffix = defaultdict(list)
-    for path in paths:
-        if path.lower().endswith(suffixes):
-            by_suffix[path.rpartition(".")[2]].append(path)
-    heads = {
-        path: _read_head(root / path)
-        for group in by_suffix.values()
-        for path in _sample_paths(group)
-    }
     for known in FOREIGN_FORMATS:
-        for path, head in heads.items():
-            if path.lower().endswith(known.suffixes) and re.search(known.signature, head, re.S):
-                return known, path
+        if found := find_files(root, paths, known.suffixes, re.compile(known.signature, re.DOTALL)):
+            return known, found[0]
     return None
 
 
@@ -236,16 +226,8 @@ def part_in(path: str) -> str:
 
 def refuse_points(root: Path, masks: Iterable[str]) -> None:
     """Raise an `InputError` if all masks are labelme's files, and all their shapes are points."""
-    num_points = 0
-    for mask in masks:
-        try:
-            kinds = [shape.get("shape_type") for shape in read_json_object(root / mask)["shapes"]]
-        except (InputError, *MALFORMED):
-            return
-        if any(kind not in POINT_SHAPES for kind in kinds):
-            return
-        num_points += len(kinds)
-    if num_points:
+    kinds = (kind for mask in masks for kind in shape_kinds(str(root / mask)))
+    if next(kinds, None) in POINT_SHAPES and all(kind in POINT_SHAPES for kind in kinds):
         raise InputError(
             f"the labelme files in {root} only have points, and points aren't outlines",
             "shapes that show how far each object reaches",
@@ -261,13 +243,7 @@ def _labelme_image(path: Path) -> str:
         return path.name
 
 
-def _sample_paths(paths: Sequence[str], count: int = _NUM_OPENED_FILES) -> list[str]:
-    """Return a few of many files: the highest in the folder, and others from all over it."""
-    highest = sorted(paths, key=lambda path: path.count("/"))[:_NUM_OPENED_FILES]
-    return list(dict.fromkeys([*highest, *paths[:: len(paths) // count + 1]]))
-
-
-def _read_head(path: Path) -> str:
+def read_head(path: Path) -> str:
     """Return how a file starts; nothing if it can't be opened."""
     try:
         with open(path, "rb") as stream:
@@ -280,5 +256,4 @@ def _read_head(path: Path) -> str:
 
 def num_shared(parts: Sequence[str], others: Sequence[str]) -> int:
     """Return how many parts two paths start with alike."""
-    pairs = enumerate(zip(parts, others, strict=False))
-    return next((k for k, (part, other) in pairs if part != other), min(len(parts), len(others)))
+    return len(os.path.commonprefix([list(parts), list(others)]))  # noqa: RUF071

@@ -4,14 +4,12 @@ from pathlib import Path
 
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
 from quorum.folders.files import layouts
-from quorum.folders.files.file_tree import are_masks
-from quorum.folders.names import PART_NAME, group_similar_paths, image_stem, is_mask_name
+from quorum.folders.files.file_tree import find_masks
+from quorum.folders.names import PART_NAME, image_stem, is_mask_name
 from quorum.folders.parsers.spreadsheets import Spreadsheet
 from quorum.folders.tables.identifiers import Cases
 from quorum.folders.tables.labels import label_columns
 from quorum.folders.tables.table_join import find_join
-
-_NUM_CHECKED_GROUPS = 8
 
 
 def list_files(query: FolderQuery) -> FileTable | None:
@@ -22,7 +20,7 @@ def list_files(query: FolderQuery) -> FileTable | None:
     if not query.image_paths or any(map(is_mask_name, query.image_paths)):
         return None
     files = [file for file in query.spreadsheets if len(file.columns) > 1]
-    if not files or _has_masks(query):
+    if not files or any(find_masks(query.root, query.image_paths)):
         return None
     rows = [FileRow(path, "image") for path in query.image_paths]
     _name_cases(rows)
@@ -40,11 +38,6 @@ def _labels_folders(file: Spreadsheet, cases: Cases, query: FolderQuery) -> bool
         return False
     join = find_join(cases, file.name, table, query.settings)
     return bool(join.folders) or any(key.names.source.startswith("folder") for key in join.keys)
-
-
-def _has_masks(query: FolderQuery) -> bool:
-    groups = group_similar_paths(query.image_paths)[:_NUM_CHECKED_GROUPS]
-    return any(are_masks(query.root, paths) for paths in groups)
 
 
 def _name_cases(rows: list[FileRow]) -> None:
