@@ -6,6 +6,7 @@ import re
 
 import pytest
 from dicom_factory import ct_dataset, write_series, write_volume
+from image_folders import make_seg
 from labelled_folders import LESION, SLICE, ct, describe, follow_advice, made, photo, save, sizes_of
 from PIL import Image
 
@@ -613,6 +614,14 @@ def test_negatives_are_counted_and_can_be_left_out(tmp_path, write_labels, insta
     description = describe_folder(tmp_path, FolderSettings(instances=instances))
     assert [case.name for case in description.cases] == ["a", "b"]
     assert [case.name for case in description.excluded] == ["c"]
+
+
+def test_an_empty_dicom_seg_is_a_negative(tmp_path):
+    for number, mask in enumerate([LESION, LESION & False]):
+        tags = {"SeriesInstanceUID": f"1.9.{number}", "FrameOfReferenceUID": "1.2.4"}
+        paths = write_series(tmp_path / f"p{number}", range(8), ct(number), **tags)
+        make_seg(paths, mask, f"1.2.5.{number}").save_as(tmp_path / f"{number}.dcm")
+    assert describe(tmp_path).negatives == {"1.9.1"}
 
 
 @pytest.mark.parametrize("columns", ["width,height", "img_w,img_h", "Columns,Rows"])

@@ -103,8 +103,11 @@ def test_a_channel_that_is_rounded_or_clipped_away_stops_the_run(data, unit, pea
 def test_what_is_unlabelled_or_ignored_is_neither_learned_nor_validated(data):
     one_slice = np.full(SHAPE, 9, np.uint8)
     one_slice[SLICE] = LABELS[SLICE]
-    save_pairs(data, [ORGAN, 0 * LABELS, one_slice])
-    samples, _ = make(data, ignore=9, missing="not_drawn")
+    for case, labels in enumerate([LABELS, 0 * LABELS, one_slice]):
+        save(data / f"c{case}/ct.nii", ct(case))
+        for label, name in enumerate(["liver", "tumour"] if case else ["liver"], start=1):
+            save(data / f"c{case}/{name}.nii", np.where(labels == 9, labels, labels == label))
+    samples, _ = make(data, ignore=9, images="{case}/ct.nii", masks="{case}/{structure}.nii")
     run = tiny_run_spec(crop_vox=SHAPE, training_crop_vox=None, target="soft")
     run = run.replace(structures=samples.structures)
     store = load_store(samples, range(3), columns=["places"])

@@ -5,6 +5,7 @@ from pathlib import Path
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
 from quorum.folders.files import layouts
 from quorum.folders.files.file_tree import find_masks
+from quorum.folders.files.formats.annotations import find_foreign_format
 from quorum.folders.names import PART_NAME, image_stem, is_mask_name
 from quorum.folders.parsers.spreadsheets import Spreadsheet
 from quorum.folders.tables.identifiers import Cases
@@ -20,6 +21,7 @@ def list_files(query: FolderQuery) -> FileTable | None:
     if not query.image_paths or any(map(is_mask_name, query.image_paths)):
         return None
     files = [file for file in query.spreadsheets if len(file.columns) > 1]
+    files = [file for file in files if not find_foreign_format(query.root, [file.path.name])]
     if not files or any(find_masks(query.root, query.image_paths)):
         return None
     rows = [FileRow(path, "image") for path in query.image_paths]
