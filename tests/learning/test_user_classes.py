@@ -25,6 +25,7 @@ from quorum.jobs.study import Study
 from quorum.learning.training.model_files import load_model, pretrained_path
 from quorum.learning.training.monitoring import extension_states
 from quorum.learning.training.records import load_record
+from quorum.results.prediction.explanations.heat_maps import PooledLogit, grad_cam
 from quorum.steps.train.plan_experiment import plan_experiment
 from quorum.study_config import StudyConfig
 
@@ -172,6 +173,20 @@ def test_ignored_voxels_add_no_loss_and_get_no_gradient(reduction, share):
     torch.testing.assert_close(loss, share * expected)
     loss.backward()
     assert torch.equal(logits.grad != 0, counted > 0)
+
+
+def test_a_network_that_works_in_place_gets_the_grad_cam_of_one_that_does_not():
+    from monai.visualize import GradCAM
+
+    nn = torch.nn
+    network = nn.Sequential(nn.Conv3d(1, 8, 2, 2), nn.ReLU(True), nn.ConvTranspose3d(8, 1, 2, 2))
+    inputs = 10 * torch.randn(1, 1, 8, 8, 8)
+    mask = (inputs[0, 0] > 0).numpy()
+    heat_map = grad_cam(network, inputs, mask)
+    network[1].inplace = False
+    monai = GradCAM(PooledLogit(network, mask), "network.0", postprocessing=lambda values: values)
+    assert heat_map.any()
+    assert heat_map == pytest.approx(monai(inputs, class_idx=0)[0, 0].numpy(force=True), abs=1e-7)
 
 
 def test_losses_replace_the_defaults_and_the_studys_and_can_be_swept():

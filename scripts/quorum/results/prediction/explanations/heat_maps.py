@@ -3,7 +3,7 @@
 All methods explain the same quantity: the mean logit over the nodule that the trained network
 segmented. A classifier's logit is the mean of its map over the crop.
 
-    grad_cam   Grad-CAM at the network's coarsest convolution (MONAI)
+    grad_cam   Grad-CAM at the network's coarsest convolution
     cam        class activation map, if the head is a single 1 x 1 x 1 convolution: its weights
                times its input features, without the bias
     occlusion  the decrease of that logit when a patch is replaced by its mean (MONAI)
@@ -20,7 +20,7 @@ Source: Selvaraju 2017 (doi 10.1109/ICCV.2017.74); Zhou 2016 (doi 10.1109/CVPR.2
 
 import copy
 import functools
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from typing import NamedTuple, Protocol, TypeAlias, runtime_checkable
 
 import numpy as np
@@ -30,6 +30,7 @@ from torch import Tensor, nn
 
 from quorum.config.evaluation import ExplanationMethod
 from quorum.core.arrays import BoolArray, FloatArray
+from quorum.core.depth_axis import add_depth
 from quorum.core.tables import Row
 from quorum.learning.networks import HasClassMap, HasIntrinsicMap
 from quorum.learning.networks.blocks.tensors import resize_to, spread_like
@@ -179,20 +180,24 @@ def grad_cam(network: nn.Module, inputs: Tensor, mask: BoolArray) -> FloatArray 
 
     `inputs` is one crop, (1, channel, z, y, x), and `mask` is (z, y, x).
     """
-    from monai.visualize import GradCAM
-
     layer = coarsest_layer(network, inputs)
     if layer is None:
         return None
-    # MONAI never removes the hooks that it registers, so it gets a copy of the network.
-    pooled = copy.deepcopy(PooledLogit(network, mask))
-    explain = GradCAM(
-        pooled, f"network.{layer}", upsampler=_upsampler, postprocessing=lambda values: values
-    )
+    outputs: list[Tensor] = []
+
+    def keep(module: nn.Module, arguments: object, output: Tensor) -> Tensor:
+        outputs.append(output)
+        # The next layer may work in place, on which MONAI's GradCAM fails.
+        return output.clone()
+
+    hook = network.get_submodule(layer).register_forward_hook(keep)
     # cuDNN has no gradients for a recurrent layer in evaluation mode.
-    with torch.backends.cudnn.flags(enabled=False):
-        heat_maps: Tensor = explain(inputs, class_idx=0)
-    return heat_maps[0, 0].numpy(force=True)
+    with hook, torch.backends.cudnn.flags(enabled=False):
+        logit = PooledLogit(network, mask)(inputs)
+        (gradient,) = torch.autograd.grad(logit, outputs[-1], materialize_grads=True)
+    weights = add_depth(gradient).mean((2, 3, 4), keepdim=True)
+    heat_maps = (weights * add_depth(outputs[-1])).sum(1, keepdim=True).relu()
+    return resize_to(heat_maps, inputs.shape[2:])[0, 0].numpy(force=True)
 
 
 def cam(network: nn.Module, inputs: Tensor) -> FloatArray | None:
@@ -364,16 +369,6 @@ def _intrinsic_map(network: nn.Module, inputs: Tensor) -> FloatArray | None:
         return None
     with torch.no_grad():
         return resize_to(classifier.intrinsic_map(inputs), inputs.shape[2:])[0, 0].numpy(force=True)
-
-
-def _upsampler(shape_vox: Sequence[int]) -> Callable[[Tensor], Tensor]:
-    """Return a function that resizes 2D or 3D maps to (batch, channel, *shape_vox), for MONAI."""
-
-    def upsample(maps: Tensor) -> Tensor:
-        is_2d = maps.ndim == 4
-        return resize_to(maps[:, :, None] if is_2d else maps, shape_vox)
-
-    return upsample
 
 
 def _scaled(maps: HeatMaps) -> HeatMaps:
