@@ -24,7 +24,7 @@ from quorum.folders.files.formats.annotated_images import AnnotatedImages
 from quorum.folders.files.grouping import NO_MASK, to_cases
 from quorum.folders.files.listing import list_files
 from quorum.folders.files.unreadable import exclude_unreadable
-from quorum.folders.issues import checks
+from quorum.folders.issues import checks, folder_faults
 from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
 from quorum.folders.issues.shortcuts import find_shortcuts, with_acquisition
 from quorum.folders.masks import boxes, channels, numbered_lesions, readers, segments, structures
@@ -77,6 +77,8 @@ class FolderDescription:
     """The role of each file."""
     warnings: tuple[str, ...]
     """The signs that some roles are wrong."""
+    bias: str
+    """The one of these that says that many annotations are unusable, if they are."""
     cases: tuple[Case, ...]
     """Those that can be used."""
     excluded: tuple[Case, ...]
@@ -247,7 +249,11 @@ def describe_folder(
     query = FolderQuery(root, settings, needs_images, trusts_patient_ids, tuple(skipped_folders))
     unreadable = query.unreadable
     try:
-        return _describe_or_advise(query, threads)
+        description = _describe_or_advise(query, threads)
+        if description.bias and not settings.skips_unusable:
+            expected = "corrected annotations, or to be told to go on without these"
+            raise OpenQuestionError(description.bias, expected, "skips_unusable: true")
+        return description
     except InputError:
         # That may be the cause, and no summary will say so.
         warn_of_unreadable(root, unreadable)
@@ -380,6 +386,7 @@ class _Draft:
         self.query = query
         self.annotated = AnnotatedImages(query)
         self.images = images
+        self.placer = boxes.BoxPlacer()
         self.needs_images = query.needs_images is not False and bool(self.table.with_role("image"))
         self.settings = query.settings
         listed = exclude_unreadable(to_cases(self.table, query), query)
@@ -430,6 +437,11 @@ class _Draft:
         self.decide_grid_channel(threads)
         self.decide_spacing()
         self.decide_planes()
+        if self.needs_images:
+            cases = self.described_cases()
+            folder_faults.refuse_mask_as_channel(
+                cases, self.surveys, self.query.root, self.read_masks
+            )
 
     def described_cases(self) -> tuple[Case, ...]:
         return tuple(replace(case, legend=self.legend) for case in self.cases)
@@ -487,7 +499,6 @@ class _Draft:
 
     def read_boxes(self) -> None:
         root = self.query.root
-        placer = boxes.BoxPlacer()
         relative = {str(root / row.path): row.path for row in self.table.with_role("mask")}
 
         def place(case: Case) -> Case:
@@ -495,17 +506,18 @@ class _Draft:
             geometry = read_grid(case, image.scans, image.headers).geometry
             for path in case.mask_files:
                 try:
-                    placer.place(self.annotated.read_boxes(relative[path]), path, case, geometry)
+                    self.placer.place(
+                        self.annotated.read_boxes(relative[path]), path, case, geometry
+                    )
                 except Dropped as fault:
                     case = case.without_file(path, fault)
-            case.require_a_usable_mask()
             return case
 
         self._refine(place)
         if self.settings.missing == "absent":
             self.cases = boxes.add_negatives(self.cases)
-        self.cases = placer.assign(self.cases)
-        self.table.table_facts += placer.facts()
+        self.cases = self.placer.assign(self.cases)
+        self.table.table_facts += self.placer.facts()
         self.legend = replace(self.legend, object_kind="boxes")
 
     def decide_masks(self) -> None:
@@ -602,11 +614,18 @@ class _Draft:
             if len(name) > _MAX_NAME_LENGTH:
                 expected = f"at most {_MAX_NAME_LENGTH} characters"
                 raise InputError(f"the name {name[:20]}... is too long", expected, "shorten it")
+        bias = ""
+        # A collection is described in batches, which say little about the whole.
+        if self.cases and not self.query.trusts_patient_ids:
+            cases = folder_faults.with_dicom_faults(self.described_cases(), self.read_masks)
+            lost = [case for case in self.excluded if case.unusable]
+            bias = folder_faults.describe_bias([*cases, *lost], self.placer.outside)
         return FolderDescription(
             root=self.query.root,
             settings=self.settings,
             files=self.table,
-            warnings=tuple(warnings),
+            warnings=tuple(filter(None, [*warnings, bias])),
+            bias=bias,
             cases=self.described_cases(),
             excluded=tuple(self.excluded),
             unreadable=tuple(self.query.unreadable),
@@ -731,7 +750,8 @@ class _Draft:
                 unused.add(source.structure)
         self.unused_segments.update(unused)
         case = segments.name_unusable(replace(case, masks=tuple(masks)), self.rules)
-        case.require_a_usable_mask()
+        if case.unusable:
+            return case
         if unused and not masks and not case.category:
             names = ", ".join(sorted(unused))
             raise Dropped("no mask", f"its masks are called {names}, not {', '.join(self.rules)}")
@@ -778,7 +798,9 @@ class _Draft:
 
         def attempt(case: Case) -> Case:
             try:
-                return refine(case)
+                case = refine(case)
+                case.require_a_usable_mask()
+                return case
             except Dropped as dropped:
                 return replace(case, dropped=DropReason(dropped.reason, dropped.detail))
 

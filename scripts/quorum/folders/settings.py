@@ -180,6 +180,8 @@ class FolderSettings(Settings):
 
     With `{other: [normal, benign]}`, the probabilities of these two are added.
     """
+    skips_unusable: bool | None = None
+    """Whether to go on if over a fifth of the annotations are unreadable or outside the images."""
     joins_copies: bool | None = None
     """Whether cases with the same image stay in one part of the split; by default they do."""
 

@@ -15,7 +15,7 @@ from quorum.folders.facts import Fact, counted, joined
 from quorum.folders.file_table import FileRow
 from quorum.folders.files.grouping import FOR_PREDICTION, NO_MASK
 from quorum.folders.files.listing import NOT_AN_IMAGE
-from quorum.folders.issues.checks import without_example
+from quorum.folders.issues.checks import LEAK_ADVICE, without_example
 from quorum.folders.issues.shortcut_baseline import SHORTCUT_ADVICE
 from quorum.folders.masks.mask_facts import preprocessing_facts
 from quorum.folders.masks.readers import UNMATCHED
@@ -97,8 +97,15 @@ def list_facts(
 
 
 def label_warnings(description: FolderDescription) -> list[Fact]:
-    """Return a warning if duplicates of an image have conflicting labels or masks."""
+    """Return a warning if duplicates of an image leak into the test set, or conflict."""
     warnings = []
+    test = {case.name for case in description.cases if case.published_part == "test"}
+    mixed = [group for group in description.duplicates if not test.issuperset(group)]
+    if leaked := [name for group in mixed for name in group if name in test]:
+        text = f"the test set leaks: {len(leaked)} of its images are duplicates of training images"
+        text += f", {LEAK_ADVICE}"
+        text += "" if description.is_private else f", such as {joined(leaked)}"
+        warnings.append(Fact("warning", text, "their texture"))
     if label_conflicts := description.label_conflicts:
         text = f"{len(label_conflicts)} groups of duplicates have conflicting labels"
         examples = [

@@ -7,7 +7,7 @@ from quorum.core.walking import ACCESS_ADVICE
 
 _SAME_GRID = "save each mask on the grid of its image"
 _NAME_STRUCTURES = "list the `structures` in the folder's quorum.yaml"
-_REMEDY_BY_REASON = {
+REMEDY_BY_REASON = {
     "2D labels of a stack": (
         "if the stack's planes are channels, name its axes, as ImageJ and `tifffile.imwrite(path, "
         "array, metadata={'axes': 'CYX'})` do; if they are slices, label the volume in 3D"
@@ -42,5 +42,5 @@ def no_samples_error(dropped: pd.DataFrame) -> InputError:
         f"0 of {len(dropped)} cases can be used; the commonest reason, in {len(cases)} of them, "
         f"is {reason!r} (for example, {example['sample_id']}: {example['detail']})",
         "at least one usable case",
-        _REMEDY_BY_REASON.get(reason, "correct this in the files, or in the block source"),
+        REMEDY_BY_REASON.get(reason, "correct this in the files, or in the block source"),
     )

@@ -32,6 +32,7 @@ from quorum.images.lesions import split_components
 from quorum.images.mask import Mask
 from quorum.images.sparse_masks import are_strokes, skipped_in_structures
 
+LEAK_ADVICE = "which inflates the scores; remove these from the test set, or from training"
 SCATTERED_OBJECTS = (
     "many objects consist of separate parts, as if the masks' labels were classes; each label "
     "counts as one object, so give every object a number of its own"
@@ -307,7 +308,11 @@ def unread_annotations(table: FileTable, root: Path) -> Iterator[str]:
 def shared_patients(table: FileTable) -> Iterator[str]:
     """Yield a sentence for each way in which a patient may be in training and test."""
     if names_in_parts := table.patients_in_several_parts:
-        yield f"{len(names_in_parts)} patients' names are in several published parts, which stay"
+        yield (
+            f"the published split leaks, unless each part numbers its cases anew: "
+            f"{len(names_in_parts)} patients or copies of an image are in several parts, "
+            f"{LEAK_ADVICE}, such as {min(names_in_parts)}"
+        )
     names = dict.fromkeys(row.patient for row in table.rows if row.role != "unused")
     if table.patient_origin == ASSUMED and (patient_of := patients_in_names(names)):
         name, patient = next(iter(patient_of.items()))

@@ -113,6 +113,11 @@ class BoxPlacer:
 
         return change_masks(cases, split)
 
+    @property
+    def outside(self) -> list[str]:
+        """The case of each box that is outside its image."""
+        return self._cases_by_issue.get(_OUTSIDE, [])
+
     def facts(self) -> Iterator[Fact]:
         """Yield a warning for each kind of issue, with its count and its cases."""
         for (issue, effect), names in self._cases_by_issue.items():

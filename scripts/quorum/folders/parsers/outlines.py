@@ -45,6 +45,7 @@ _POINT_RADIUS_PX = 5
 _MAX_SIDE_PX = 1 << 16
 _MAX_PIXELS = 8192 * 8192
 _MAX_OVERHANG = 10
+_MAX_SHARE_OUTSIDE = 0.2
 _MAX_YOLO_MB = 16
 # The rest count all outlines of an image together.
 _MAX_LENGTH_PX = 2_000_000
@@ -441,7 +442,12 @@ def _checked_shape(height: float, width: float) -> tuple[int, int]:
 
 
 def _check_outlines(outlines: Sequence[FloatArray], shape: tuple[int, int]) -> None:
-    """Raise a `ValueError` if outlines of points (n, 2) leave their image, or are too long."""
+    """Raise an error if outlines of points (n, 2) leave their image, or are too long."""
+    outside = [
+        (xy.max(axis=0) < 0).any() or (xy.min(axis=0) > shape[::-1]).any() for xy in outlines
+    ]
+    if sum(outside) > _MAX_SHARE_OUTSIDE * len(outlines):
+        raise Dropped("other position", f"{sum(outside)} outlines are outside their image")
     length_px = 0.0
     for points in outlines:
         # Written so that nan fails too.

@@ -16,12 +16,12 @@ _FILE = "(file)?(path|name)?s?"
 
 IMAGE_COLUMNS = ("image", f"(image|img|scan){_FILE}", f"(?=[fp]){_FILE}", "(image|img)(id|index)")
 MASK_COLUMNS = (f"(mask|label|seg|segmentation|gt|annotation){_FILE}",)
-_PERSON = (
+PERSON_COLUMNS = (
     "patient(id)?",
     f"(anon)?(patient(en)?|subject|subj|participant|person){_ID}?",
     f"(pat|pt|sub){_ID}|{_ID}patient|pid|mrn|medicalrecordnumber",
 )
-PATIENT_COLUMNS = (*_PERSON, "lesionid", "(patient|subject)name")
+PATIENT_COLUMNS = (*PERSON_COLUMNS, "lesionid", "(patient|subject)name")
 ID_COLUMNS = (*PATIENT_COLUMNS, "id|case|study|accession|folder|record", f".+{_ID}")
 KEY_COLUMNS = (*IMAGE_COLUMNS, *ID_COLUMNS, "(case|folder|sample)?name|sample|uid")
 """Only these join a table without the setting `join_by`."""
@@ -151,5 +151,7 @@ def _patient_column(table: pd.DataFrame) -> str | None:
         return next((name for name, cells in filled.items() if not cells.is_unique), None)
     # Beside `MRN`, a column `Patient No` may merely count the rows.
     row_numbers = {str(number + 1) for number in range(len(table))}
-    others = (name for name in find_columns(named, _PERSON) if set(filled[name]) != row_numbers)
+    others = (
+        name for name in find_columns(named, PERSON_COLUMNS) if set(filled[name]) != row_numbers
+    )
     return next(others, named[0])

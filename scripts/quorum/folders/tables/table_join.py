@@ -274,7 +274,7 @@ def _possible_joins(join: Join, table: pd.DataFrame) -> list[Join]:
 
     def rank(key: Key) -> tuple[int, ...]:
         name = key.cells.source
-        is_named = bool(find_column([name], columns.PATIENT_COLUMNS + columns.IMAGE_COLUMNS))
+        is_named = bool(find_column([name], columns.PERSON_COLUMNS + columns.IMAGE_COLUMNS))
         is_id = key.is_spelled_out or bool(find_column([name], columns.KEY_COLUMNS))
         num_signs = is_id + is_named + (not _counts_rows(table[name]))
         score = _num_distinct(key.lines) * 3**num_signs

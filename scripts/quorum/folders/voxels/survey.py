@@ -71,6 +71,7 @@ _MIN_FAT_SHARE = 0.01
 # ASSUME: without its intercept, a CT has a tenth of its values near 1024, as soft tissue (choice).
 _STORED_TISSUE_RANGE = (824, 1224)
 _MIN_STORED_TISSUE_SHARE = 0.1
+_NUM_SAMPLED = 4096
 _MIN_FRAMES_DICE = 0.5
 # ASSUME: a model writes soft values if a tenth of its files show it. In the others, it may have
 # found nothing (choice).
@@ -90,6 +91,8 @@ class ChannelValues:
     are_whole: bool
     lacks_intercept: bool
     """Whether it has a CT's padding, but is 1024 too high."""
+    num_sampled_values: int
+    """The number of different values in a sample of its voxels."""
     digest: bytes = b""
     """Its `channel_digest`, if the image has other channels too."""
 
@@ -117,6 +120,7 @@ class ChannelValues:
             has_fat=bool(has_fat),
             lacks_intercept=bool(lacks_intercept),
             are_whole=not is_float or np.array_equal(values, np.rint(values)),
+            num_sampled_values=len(np.unique(values.flat[:: values.size // _NUM_SAMPLED | 1])),
             digest=digest,
         )
 
@@ -400,6 +404,8 @@ def _open_case(
         grid = read_grid(case, image.scans, headers)
         return case, grid, _case_survey(case, image, grid)
     except Dropped as fault:
+        for path in [] if case.images else case.mask_files:
+            case = case.without_file(path, fault)
         return replace(case, dropped=DropReason(fault.reason, fault.detail)), None, None
 
 

@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+from quorum.folders.facts import joined
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
 from quorum.folders.files import layouts
 from quorum.folders.files.file_tree import find_masks
@@ -30,7 +31,7 @@ def list_files(query: FolderQuery) -> FileTable | None:
     by_layout = layouts.list_masks_or_classes(query)
     if by_layout and not any(_labels_folders(file, cases, query) for file in files):
         return by_layout
-    return FileTable(rows, "the images beside your table")
+    return FileTable(rows, f"your table {joined(file.name for file in files)}")
 
 
 def _labels_folders(file: Spreadsheet, cases: Cases, query: FolderQuery) -> bool:
