@@ -24,7 +24,8 @@ class Ranking(Section):
     def build(self) -> Content | None:
         """Return each ensemble's verdict and curves, or else what it takes to get them."""
         if not len(self.tables.get("rankings", ())):
-            has_models = any(name in self.tables for name in _SCORE_TABLES)
+            has_scores = any(name in self.tables for name in _SCORE_TABLES)
+            has_models = has_scores and self.inputs.study.experiments
             return Content(gist="not measured", values={"verdicts": {}}) if has_models else None
         rankings = self.inputs.ordered("rankings")
         by_experiment = rankings.groupby("experiment", sort=False)
