@@ -5,7 +5,7 @@ import math
 import statistics
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from itertools import combinations, product
+from itertools import chain, combinations, product
 from typing import NamedTuple, TypeAlias
 
 from quorum.agreement.consensus import single_reader
@@ -25,6 +25,9 @@ LATENT: Reference = "latent"
 # ASSUME: a nodule is hit if the IoU with the reference is at least 0.1 (the overlap at which
 # nnDetection, arXiv 2106.00817, counts a nodule as found on LUNA16).
 HIT_IOU = 0.1
+
+_OF_MODELS: tuple[Reference, ...] = (CONSENSUS, "readers", "others", LATENT)
+_OF_READERS: tuple[Reference, ...] = ("others", CONSENSUS, "readers", "repeats")
 
 Measurer: TypeAlias = Callable[[MaskPair, EmptyMasks], dict[str, float]]
 """Returns some measures of two masks, by their columns."""
@@ -116,13 +119,15 @@ def score_case(
         return measurer(pair, empty)
 
     scores = []
-    for is_model, comparisons in ((True, _model_comparisons), (False, _reader_comparisons)):
-        for reference, measurer in measurers.items():
-            empty = rules.empty_masks(masks, reference)
-            for subject, reader, compared in comparisons(masks, rules, reference):
-                pairs = [masks.pair(*two, rules.readers_distance_mm) for two in compared]
-                values = mean_values([measure(measurer, pair, empty) for pair in pairs])
-                scores.append(Score(subject, is_model, reference, reader, pairs, values))
+    for is_model, reference in chain(product([True], _OF_MODELS), product([False], _OF_READERS)):
+        if reference not in measurers:
+            continue
+        comparisons = _model_comparisons if is_model else _reader_comparisons
+        empty = rules.empty_masks(masks, reference)
+        for subject, reader, compared in comparisons(masks, rules, reference):
+            pairs = [masks.pair(*two, rules.readers_distance_mm) for two in compared]
+            values = mean_values([measure(measurers[reference], pair, empty) for pair in pairs])
+            scores.append(Score(subject, is_model, reference, reader, pairs, values))
     return CaseScores(masks, rules, scores)
 
 
@@ -139,12 +144,7 @@ def all_measures(
     return values | {"volume_mm3": pair.subject.volume_mm3}
 
 
-ALL_SCORES: Mapping[Reference, Measurer] = {
-    CONSENSUS: all_measures,
-    "readers": all_measures,
-    "others": all_measures,
-    LATENT: all_measures,
-}
+ALL_SCORES: Mapping[Reference, Measurer] = dict.fromkeys(_OF_MODELS, all_measures)
 
 
 def mean_values(rows: Sequence[Mapping[str, float]]) -> dict[str, float]:

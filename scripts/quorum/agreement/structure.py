@@ -15,7 +15,7 @@ from quorum.agreement.consensus import (
 )
 from quorum.agreement.settings import Ties
 from quorum.agreement.staple import PADDING_VOX, estimate_staple
-from quorum.core.arrays import BoolArray, FloatArray
+from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.images.geometry import Geometry, tight_box
 from quorum.images.legend import Legend
 from quorum.images.mask import Mask
@@ -131,7 +131,7 @@ class StructureMasks:
             if number not in self._by_number:
                 raise missing_reader_error(number - 1, len(readings))
             return self._by_number[number]
-        votes = np.sum([reading.mask for reading in readings], axis=0, dtype=np.int16)
+        votes: IntArray = np.sum([reading.mask for reading in readings], axis=0, dtype=np.int16)
         return self._on_grid(votes >= min_votes(len(readings), rule))
 
     def others(self, ties: Sequence[Ties]) -> dict[str, list[GridMask]]:

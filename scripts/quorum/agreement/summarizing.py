@@ -156,11 +156,12 @@ def pair_with_readers(rows: pd.DataFrame, measures: Sequence[str]) -> dict[str, 
     is_alone = is_model.groupby(cases).transform("all")
     of_model = run_means(rows[is_model & ~is_alone], measures)
     both = of_model.merge(of_readers, on=keys, suffixes=("", "_reader"))
+    names = dict(both[keys].items())
     paired = {}
     for measure in measures:
         model, reader = both[measure], both[f"{measure}_reader"]
-        sides = both[keys].assign(model=model, reader=reader, difference=model - reader)
-        paired[measure] = sides.dropna(subset="difference")
+        sides = {"model": model, "reader": reader, "difference": model - reader}
+        paired[measure] = pd.DataFrame(names | sides)[sides["difference"].notna()]
     return paired
 
 

@@ -213,6 +213,12 @@ def both_ways(pairs: pd.DataFrame) -> pd.DataFrame:
     return pd.concat([pairs, _of_readers(pairs).rename(columns=swaps)], ignore_index=True)
 
 
+def where_present(pairs: pd.DataFrame) -> pd.DataFrame:
+    """Return a structure's `pairs` without the cases that no reader marked, as in a study."""
+    present = both_ways(pairs).query("volume_b_mm3 > 0")["case"]
+    return pairs[pairs["case"].isin(present)]
+
+
 class _StructureTables:
     """The rows of one structure in the `CASE_TABLES`."""
 
@@ -220,14 +226,10 @@ class _StructureTables:
         def rows_of(name: str) -> pd.DataFrame:
             return tables[name][tables[name]["structure"] == structure]
 
-        # As in a study, a case in which no reader marked it only counts for the specificity.
-        pairs = both_ways(rows_of("pairs"))
-        present = pairs.loc[pairs["volume_b_mm3"] > 0, "case"]
-        self.pairs = pairs[pairs["case"].isin(present)]
+        self.pairs = both_ways(where_present(rows_of("pairs")))
         masks = rows_of("masks")
-        self.masks = masks.assign(
-            dice_others=masks["dice_others"].where(masks["case"].isin(present))
-        )
+        is_present = masks["case"].isin(self.pairs["case"])
+        self.masks = masks.assign(dice_others=masks["dice_others"].where(is_present))
         self.scores = rows_of("scores")
         self.repeats = rows_of("repeats")
         self.votes = read_cases(rows_of("votes"), "case")

@@ -10,7 +10,7 @@ from matplotlib.patches import Rectangle
 from quorum.agreement.fifth_reader.wording import ENDPOINT_LABELS, format_advantage
 from quorum.agreement.page.styles import Units
 from quorum.agreement.summarizing import estimate_mean
-from quorum.agreement.tables import both_ways
+from quorum.agreement.tables import both_ways, where_present
 from quorum.pages import charts
 from quorum.pages.figures import INK, WIDTH, Figure, open_canvas, series_color
 from quorum.pages.formatting import Record, format_number
@@ -26,6 +26,7 @@ def reader_charts(
     name: str, pairs: pd.DataFrame, masks: pd.DataFrame, colors: Mapping[str, str], units: Units
 ) -> list[Figure]:
     """Return the charts that a structure's rows of the tables `pairs` and `masks` allow."""
+    pairs = where_present(pairs)
     figures = []
     if pairs.groupby(["reader_a", "reader_b"]).ngroups > 1:
         figures.append(dice_matrix(f"{name}-pairs", pairs, colors))

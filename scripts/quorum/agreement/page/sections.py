@@ -181,6 +181,8 @@ class StructureSection:
         return ""
 
     def _scores(self, row: Record) -> str:
+        if row["dice"] is None:
+            return "no mean Dice"
         dice = f"a mean Dice of {_estimate(row, 'dice', 3)}"
         if row["hd95_mm"] is None:
             return dice

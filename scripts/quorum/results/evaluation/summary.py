@@ -154,7 +154,8 @@ def pool_calibration(calibration: pd.DataFrame) -> list[Row]:
 
 def _subsets(rows: pd.DataFrame) -> Iterator[tuple[str, pd.DataFrame]]:
     yield "whole", untruncated(rows)
-    yield _TRUNCATED, rows[rows["is_truncated"].astype(bool)]
+    if rows["is_truncated"].any():
+        yield _TRUNCATED, rows[rows["is_truncated"].astype(bool)]
     if rows["structure"].nunique() > 1:
         yield from untruncated(rows).groupby("structure", sort=False)
 
