@@ -76,5 +76,6 @@ def _require_same_code(record: RunRecord) -> None:
             "the model was trained with different code "
             f"(digest {trained_digest}, now {current_digest})",
             "the code that trained the model, so that its network is the same",
-            "train it again, or pass --other-code True if the network's code hasn't changed",
+            "pass --other-code True if the network's code hasn't changed, or else train it again "
+            "with a higher train_model.repetition",
         )

@@ -3,6 +3,7 @@
 import json
 import shutil
 from pathlib import Path
+from unittest.mock import Mock
 
 import h5py
 import pytest
@@ -13,9 +14,9 @@ from model_factory import QUICK, Cohort, history_of, make_cohort, tiny_experimen
 from quorum.cli import workflow
 from quorum.config.experiment import Experiment, Plan
 from quorum.core.errors import InputError
-from quorum.core.files import remove
+from quorum.core.files import remove, write_text
 from quorum.data.samples.native_masks import digest_native_masks
-from quorum.jobs import snakemake_internals
+from quorum.jobs import hooks, snakemake_internals
 from quorum.jobs.display import Warnings
 from quorum.learning.training import restoring
 from quorum.learning.training.model_files import load_model, load_models
@@ -136,6 +137,8 @@ def test_a_model_of_version_1_4_is_saved_and_can_be_kept(job):
     shutil.rmtree(SAVED)
     record = json.loads((OUT / "record.json").read_text())
     del record["digests"], record["run"]["experiment"]["settings"]["repetition"]
+    # That version didn't record this, so a difference says nothing.
+    record["run"]["legend"]["is_stated_organ"] = True
     (OUT / "record.json").write_text(json.dumps(record))
     old = outputs()
     save_outputs(RESULTS)
@@ -184,6 +187,14 @@ def test_one_voxel_of_an_original_mask_changes_its_digest(tmp_path):
 def test_the_console_shows_every_replacement(capsys):
     Warnings().show([f"{REPLACING} of {name}" for name in "abcde"], rule="train_model")
     assert capsys.readouterr().err.count(REPLACING) == 5
+
+
+def test_a_cluster_jobs_replacement_reaches_snakemakes_console(tmp_path, monkeypatch, capsys):
+    write_text(tmp_path / "train_model/unet/fold0_seed0.log", f"train: 9 samples\n{REPLACING}\n")
+    monkeypatch.setattr(hooks, "time", Mock(sleep=Mock(side_effect=[None, SystemExit])))
+    with pytest.raises(SystemExit):
+        hooks._show_replacements([tmp_path])
+    assert capsys.readouterr().err == f"{REPLACING}\n"
 
 
 def test_the_next_major_version_of_snakemake_is_refused(monkeypatch):

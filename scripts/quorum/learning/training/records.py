@@ -23,6 +23,8 @@ _DIGEST_CHANGES = {
     "own_code": "your own code has changed",
 }
 _MAX_NAMED_CHANGES = 8
+# Facts of the study and its data that a record without `digests` lacks too.
+_UNKNOWN_TO_1_4 = {"min_lesion", "name_in_file", "is_stated_organ"}
 
 
 class CalibrationSummary(Settings):
@@ -162,10 +164,9 @@ class ModelKey(Settings):
         unknown = {name for name, value in (*self.digests, *new.digests) if value is None}
         if self.run.settings.start_from.weights != new.run.settings.start_from.weights:
             unknown.discard("start")
-        if self.digests.sources is None:
-            # Version 1.4 didn't record it either.
-            unknown |= {"min_lesion.diameter_mm", "min_lesion.has_voxel_limit"}
         names = differing_keys(self.entries(), new.entries())
+        if "sources" in unknown:
+            names = [name for name in names if _UNKNOWN_TO_1_4.isdisjoint(name.split("."))]
         return [name for name in names if name not in unknown]
 
     def differs_only_in_code(self, new: "ModelKey") -> bool:

@@ -145,7 +145,10 @@ class RunSpec(Settings):
     def effective_values(self) -> Block:
         """Return all of it that can change its model's predictions, by dotted keys."""
         values = self.model_dump(mode="json", exclude={"experiment", "domain", "clinical"})
-        del values["legend"]["image_patterns"]
+        legend = values["legend"]
+        del legend["image_patterns"]
+        for name in ("channels", "structures"):
+            legend[name] = {str(number): item for number, item in enumerate(legend[name])}
         values["consensus"] = self.consensus
         if self.structures and self.legend.lesions and not self.legend.object_kind:
             values["min_lesion"] = self.experiment.min_lesion.to_dict()
