@@ -186,3 +186,12 @@ def test_another_format_is_named_with_what_to_export(tmp_path, file, content, ad
     made(tmp_path / file).write_text(content)
     with pytest.raises(InputError, match=advice):
         describe_folder(tmp_path)
+
+
+def test_many_emptied_labelme_files_stop_the_folder(tmp_path):
+    for seed in range(7):
+        save(tmp_path / f"c{seed}.png", photo(seed))
+        (tmp_path / f"c{seed}.json").touch()
+    save_labelme(tmp_path / "c0.json", rectangle("organ", ORGAN))
+    with pytest.raises(InputError, match="6 of 7 annotations are unusable"):
+        describe_folder(tmp_path)

@@ -130,6 +130,28 @@ def test_numbers_ask_and_each_line_does_what_it_says(
     assert true_classes(patient_of, listed) in outcomes
 
 
+@pytest.mark.parametrize("cells", [["L", "R"], ["OD", "OS"], ["baseline", "follow-up 1"]])
+def test_sides_and_visits_are_asked_about_under_any_header(tmp_path, cells):
+    save_images(tmp_path, "P1/x.png", "P1/y.png", "P2/x.png", "P2/y.png")
+    save_table(tmp_path, {"patient": ["P1", "P2"], "which": cells, "class": ["a", "b"]})
+    follow_advice(tmp_path, "the column which")
+    assert [case.category for case in describe(tmp_path).cases] == list("aabb")
+
+
+def test_an_id_under_two_sites_of_a_table_is_asked_about(tmp_path):
+    save_images(tmp_path, "P1.png", "P2.png")
+    columns = {"id": ["P1", "P2", "P2"], "site": list("AAB"), "class": ["a", "", "b"]}
+    save_table(tmp_path, columns)
+    with pytest.raises(OpenQuestionError, match="differ in site"):
+        describe(tmp_path)
+
+
+def test_a_table_that_contradicts_the_class_folders_gets_a_warning(tmp_path):
+    save_images(tmp_path, "benign/c1.png", "cancer/c2.png")
+    save_table(tmp_path, {"id": ["c1", "c2"], "class": ["Benign", "benign"]})
+    assert "1 cases have another class" in str(summarize(describe(tmp_path)))
+
+
 @pytest.mark.parametrize("header", ["id", "image", "patient_id", "Proband"])
 @pytest.mark.parametrize("spelling", ["{}", "01-{:03}", "{}/21"])
 def test_the_first_line_passes_over_a_row_counter(tmp_path, header, spelling):

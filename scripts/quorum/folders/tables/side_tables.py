@@ -129,6 +129,12 @@ def _label_facts(join: Join, used: Sequence[str]) -> Iterator[Fact]:
     if unused := [column for column in labels if column not in used]:
         advice = "the cases have masks or classes already; see `class_column` and `findings`"
         yield Fact("unused labels", f"{joined(unused)} in {join.name}", advice)
+    classes = (
+        [join.cases[case].category, row.get("class", "")] for case, row in join.cells.items()
+    )
+    if count := sum(all(pair) and merge_cells(pair) == CONFLICT for pair in classes):
+        what = f"{count} cases have another class in {join.name} than in their path"
+        yield Fact("warning", what, "the path counts; correct whichever is wrong")
     names = [case for case, cells in join.cells.items() if CONFLICT in map(cells.get, labels)]
     if names and not unused:
         what = f"{len(names)} cases have several rows in {join.name} with different labels"

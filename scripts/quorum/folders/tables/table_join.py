@@ -202,6 +202,9 @@ def _doubt(join: Join) -> str:
         return ""
     if column := _telling_column(join):
         return f"the column {column} may say which of a patient's images a row is about"
+    for column in find_columns(join.other_columns, columns.SITE_COLUMNS + columns.PART_COLUMNS):
+        if not join.has_boxes and any(cells[column] == CONFLICT for cells in join.cells.values()):
+            return f"rows with the same {join.column} differ in {column}"
     if not join.shared:
         return ""
     namesakes = _namesakes(join)
@@ -221,6 +224,7 @@ def _telling_column(join: Join) -> str:
     """Return a column of sides, visits or sites that the join would wrongly pass over."""
     others = [name for name in join.other_columns if not (join.has_boxes or name in join.labels)]
     details = find_columns(others, columns.SIDE_OR_VISIT_COLUMNS)
+    details += (name for name in others if columns.has_sides_or_visits(join.table[name]))
     if details and join.shared:
         return details[0]
     words_of = {case: words_in(row.path) for case, row in join.cases.items()}

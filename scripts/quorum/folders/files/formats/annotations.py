@@ -122,6 +122,11 @@ def find_files(
 def find_labelme_files(query: FolderQuery) -> dict[str, str]:
     """Return a folder's labelme files, each with its image as it names it."""
     paths = find_files(query.root, query.paths, ".json", _LABELME)
+    # A damaged file may lack the signature, but lies among the others and has an image's name.
+    folders = set(map(os.path.dirname, paths))
+    names = {f"{stem_of(image)}.json" for image in query.image_paths} if paths else ()
+    beside = (path for path in query.paths if os.path.dirname(path) in folders)
+    paths = sorted({*paths, *(path for path in beside if os.path.basename(path) in names)})
     return {path: _labelme_image(query.root / path) for path in paths}
 
 
