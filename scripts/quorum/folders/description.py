@@ -28,7 +28,7 @@ from quorum.folders.issues import checks, folder_faults
 from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
 from quorum.folders.issues.shortcuts import find_shortcuts, with_acquisition
 from quorum.folders.masks import boxes, channels, numbered_lesions, readers, segments, structures
-from quorum.folders.masks.lesion_structures import LesionStructures, find_lesion_structures
+from quorum.folders.masks.lesion_structures import find_lesion_structures
 from quorum.folders.masks.mask_facts import conflict_warnings
 from quorum.folders.names import natural_order
 from quorum.folders.parsers.declarations import Declaration, read_declaration
@@ -593,19 +593,14 @@ class _Draft:
     def decide_lesions(self) -> None:
         if not self.legend.structures:
             return
-        names = [structure.name for structure in self.legend.structures]
-        lesions, self.origins["lesions"] = (
-            LesionStructures(tuple(names), f"they are the classes of {self.legend.object_kind}")
-            if self.legend.object_kind
-            else find_lesion_structures(
-                names, self.settings.lesions, self.described_cases(), self.read_masks
-            )
+        lesions, self.origins["lesions"] = find_lesion_structures(
+            self.legend, self.settings.lesions, self.described_cases(), self.read_masks
         )
         decided = tuple(
             replace(structure, is_lesion=structure.name in lesions)
             for structure in self.legend.structures
         )
-        is_organ = len(names) == 1 and not lesions and self.settings.lesions is not None
+        is_organ = len(decided) == 1 and not lesions and self.settings.lesions is not None
         self.legend = replace(self.legend, structures=decided, is_stated_organ=is_organ)
 
     def finish(self, warnings: Sequence[str]) -> FolderDescription:

@@ -3,35 +3,28 @@
 import contextlib
 import math
 from collections.abc import Callable, Sequence
-from typing import NamedTuple
 
 from quorum.core.errors import Dropped, check_name
 from quorum.folders.cases import Case
 from quorum.folders.settings import SETTINGS_FILE
 from quorum.folders.voxels.reading import CaseMasks
+from quorum.images.legend import Legend
 from quorum.images.lesions import LesionEvidence, is_lesion_by_masks, is_lesion_by_name
 
 # This many cases show how a structure varies, also if half of them lack it.
 _MAX_READ_CASES = 30
 
 
-class LesionStructures(NamedTuple):
-    """The names of the structures that are lesions, and how that is known."""
-
-    names: tuple[str, ...]
-    origin: str
-
-
 def find_lesion_structures(
-    names: Sequence[str],
+    legend: Legend,
     declared: Sequence[str] | None,
     cases: Sequence[Case],
     read_masks: Callable[[Case], CaseMasks],
-) -> LesionStructures:
-    """Return the structures that are lesions: as declared, or by their names, or by their masks.
+) -> tuple[Sequence[str], str]:
+    """Return the structures that are lesions, and how that is known: declared, or guessed.
 
     Args:
-        names: Those of all structures.
+        legend: It has all structures.
         declared: The setting `lesions`.
         cases: All cases. Some of them are read if a structure's name doesn't tell.
         read_masks: Reads one of them.
@@ -39,10 +32,13 @@ def find_lesion_structures(
     Raises:
         InputError: If a declared name isn't that of a structure.
     """
+    names = [structure.name for structure in legend.structures]
+    if legend.object_kind:
+        return names, f"they are the classes of {legend.object_kind}"
     if declared is not None:
         for name in declared:
             check_name(name, names, "structure", f"correct `lesions` in {SETTINGS_FILE}")
-        return LesionStructures(tuple(declared), "your settings")
+        return declared, "your settings"
 
     is_lesion = {name: is_lesion_by_name(name) for name in names}
     unclear = [name for name in names if is_lesion[name] is None]
@@ -52,7 +48,7 @@ def find_lesion_structures(
         for name, evidence in _measure(unclear, cases, read_masks).items():
             is_lesion[name] = is_lesion_by_masks(evidence)
     origin = f"a guess from {basis}; to correct it, list them as `lesions` in {SETTINGS_FILE}"
-    return LesionStructures(tuple(name for name in names if is_lesion[name]), origin)
+    return [name for name in names if is_lesion[name]], origin
 
 
 def _measure(

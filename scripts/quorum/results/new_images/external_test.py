@@ -35,9 +35,8 @@ from quorum.results.evaluation.analysis_plan import AnalysisPlan, read_frozen_pl
 from quorum.results.new_images.lesions import LesionPredictor
 from quorum.results.new_images.many_images import for_whole_images, refuse_options
 from quorum.results.new_images.predictors import (
-    exported_files,
-    ignore_pydicom_warnings,
-    load_exported,
+    find_models,
+    open_predictor,
 )
 
 if TYPE_CHECKING:
@@ -82,26 +81,11 @@ def load_models(
     Raises:
         InputError: If they hold neither models of whole images nor one segmenter of cubes.
     """
-    ignore_pydicom_warnings()
-    if files := exported_files(locations):
-        predictor = load_exported(files, threads, _OUTPUTS.dicom)
-        if isinstance(predictor, LesionPredictor):
-            refuse_options(keep_all=keep_all, scale=scale)
-            return Models(predictor, files)
-        return Models(predictor.with_options(keep_all=keep_all, scale=scale), files)
-    import torch
-
-    from quorum.results.new_images.trained_predictor import to_lesion_predictor, to_predictor
-    from quorum.results.prediction.ensembles import load_ensembles, segments_cubes
-
-    torch.set_num_threads(threads)
-    ensembles = load_ensembles(locations)
-    files = [path for ensemble in ensembles for path in ensemble.files]
-    first, *others = ensembles
-    if segments_cubes(first.models[0]) and not others:
+    files, ensembles = find_models(locations, threads)
+    predictor = open_predictor(files, ensembles, threads, _OUTPUTS.dicom)
+    if isinstance(predictor, LesionPredictor):
         refuse_options(keep_all=keep_all, scale=scale)
-        return Models(to_lesion_predictor(first, _OUTPUTS.dicom), files, ensembles)
-    predictor = to_predictor(ensembles)
+        return Models(predictor, files, ensembles)
     return Models(predictor.with_options(keep_all=keep_all, scale=scale), files, ensembles)
 
 

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from quorum.core.errors import DropReason, InputError
 from quorum.core.logs import LOG
@@ -18,10 +18,12 @@ from quorum.inference.results import CaseResult
 from quorum.inference.scale import Scale
 from quorum.results.new_images.lesions import LesionPredictor
 from quorum.results.new_images.predictors import (
-    exported_files,
-    ignore_pydicom_warnings,
-    load_exported,
+    find_models,
+    open_predictor,
 )
+
+if TYPE_CHECKING:
+    from quorum.results.prediction.ensembles import Ensemble
 
 
 class LoadedModels(NamedTuple):
@@ -88,17 +90,16 @@ def load_for_many_images(
     Raises:
         InputError: If no model can be applied, or none gives one of the outputs.
     """
-    ignore_pydicom_warnings()
-    if files := exported_files(locations):
-        predictor = load_exported(files, threads, outputs.dicom)
-        if isinstance(predictor, LesionPredictor):
-            refuse_options(keep_all=keep_all, scale=scale, threshold=threshold)
-            return _for_points(predictor, files, outputs)
-        predictor = predictor.with_options(keep_all=keep_all, scale=scale, threshold=threshold)
-        return for_whole_images(predictor, files, outputs)
-    return _load_with_torch(
-        locations, outputs, threads, keep_all=keep_all, scale=scale, threshold=threshold
-    )
+    files, ensembles = find_models(locations, threads)
+    if ensembles and ensembles[0].reads_chest_cts:
+        refuse_options(keep_all=keep_all, scale=scale, threshold=threshold)
+        return _for_chest_cts(ensembles, files, outputs, threads)
+    predictor = open_predictor(files, ensembles, threads, outputs.dicom)
+    if isinstance(predictor, LesionPredictor):
+        refuse_options(keep_all=keep_all, scale=scale, threshold=threshold)
+        return _for_points(predictor, files, outputs)
+    predictor = predictor.with_options(keep_all=keep_all, scale=scale, threshold=threshold)
+    return for_whole_images(predictor, files, outputs)
 
 
 def for_whole_images(predictor: Predictor, files: Sequence[Path], outputs: Outputs) -> LoadedModels:
@@ -150,34 +151,10 @@ def refuse_options(
         )
 
 
-def _load_with_torch(
-    locations: Sequence[Path],
-    outputs: Outputs,
-    threads: int,
-    *,
-    keep_all: bool,
-    scale: Scale,
-    threshold: Threshold | None,
+def _for_chest_cts(
+    ensembles: "Sequence[Ensemble]", files: Sequence[Path], outputs: Outputs, threads: int
 ) -> LoadedModels:
-    # These take seconds to import, and exported files need none of them.
-    import torch
-
     from quorum.results.evaluation.ensemble_cards import make_card
-    from quorum.results.new_images.trained_predictor import to_lesion_predictor, to_predictor
-    from quorum.results.prediction.ensembles import is_for_nodules, is_for_own_cubes, load_ensembles
-
-    torch.set_num_threads(threads)
-    ensembles = load_ensembles(locations)
-    files = [path for ensemble in ensembles for path in ensemble.files]
-    if not is_for_nodules(ensembles[0].models[0]):
-        adjusted = to_predictor(ensembles).with_options(
-            keep_all=keep_all, scale=scale, threshold=threshold
-        )
-        return for_whole_images(adjusted, files, outputs)
-    refuse_options(keep_all=keep_all, scale=scale, threshold=threshold)
-    if is_for_own_cubes(ensembles[0].models[0]):
-        return _for_points(to_lesion_predictor(ensembles[0], outputs.dicom), files, outputs)
-
     from quorum.results.new_images.nodules import NodulePredictor
 
     has_classifier = any(ensemble.kind == "classes" for ensemble in ensembles)

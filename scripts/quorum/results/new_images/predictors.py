@@ -4,6 +4,7 @@ import os
 import warnings
 from collections.abc import Sequence
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from quorum.core.errors import InputError
 from quorum.core.logs import collecting_warnings
@@ -12,6 +13,9 @@ from quorum.inference.onnx_file import ENSEMBLE_SUFFIX, OnnxNetworks, onnx_predi
 from quorum.inference.point_segmenting import PointSegmenter
 from quorum.inference.predictor import Predictor
 from quorum.results.new_images.lesions import LesionPredictor
+
+if TYPE_CHECKING:
+    from quorum.results.prediction.ensembles import Ensemble
 
 
 def load_predictor(*models: str | os.PathLike[str], threads: int = 0) -> Predictor:
@@ -48,24 +52,41 @@ def load_predictor(*models: str | os.PathLike[str], threads: int = 0) -> Predict
         return to_predictor(load_ensembles(locations))
 
 
-def load_exported(
-    paths: Sequence[Path], threads: int, dicom: DicomFormat
-) -> Predictor | LesionPredictor:
-    """Open exported files: those for whole images, or one that segments at points.
+def find_models(locations: Sequence[Path], threads: int) -> tuple[list[Path], "list[Ensemble]"]:
+    """Return the files of a command's models and, unless these are exported, their ensembles.
 
     Raises:
-        InputError: If a file is damaged or unsafe, or the files don't go together.
+        InputError: As `exported_files` and `load_ensembles` do.
     """
-    first, *others = (OnnxNetworks(path, threads) for path in paths)
+    # pydicom remarks on harmless faults, such as a long ID. `catch_warnings` isn't thread-safe.
+    warnings.filterwarnings("ignore", category=UserWarning, module="pydicom")
+    if files := exported_files(locations):
+        return files, []
+    import torch
+
+    from quorum.results.prediction.ensembles import load_ensembles
+
+    torch.set_num_threads(threads)
+    ensembles = load_ensembles(locations)
+    return [path for ensemble in ensembles for path in ensemble.files], ensembles
+
+
+def open_predictor(
+    files: Sequence[Path], ensembles: "Sequence[Ensemble]", threads: int, dicom: DicomFormat
+) -> Predictor | LesionPredictor:
+    """Return what applies the models of `find_models`: to whole images, or at points.
+
+    Raises:
+        InputError: If they are for neither, or a file is damaged or unsafe.
+    """
+    if ensembles:
+        from quorum.results.new_images.trained_predictor import to_lesion_predictor, to_predictor
+
+        return to_lesion_predictor(ensembles, dicom) or to_predictor(ensembles)
+    first, *others = (OnnxNetworks(path, threads) for path in files)
     if (model := first.metadata.point_segmenter) and not others:
         return LesionPredictor(PointSegmenter(model, first), first.metadata.card, dicom)
     return onnx_predictor([first, *others])
-
-
-def ignore_pydicom_warnings() -> None:
-    """Keep pydicom from printing its remarks on harmless faults of headers, such as a long ID."""
-    # Only for commands, which own their process. `catch_warnings` isn't safe with threads.
-    warnings.filterwarnings("ignore", category=UserWarning, module="pydicom")
 
 
 def exported_files(locations: Sequence[Path]) -> list[Path]:

@@ -7,7 +7,7 @@ from quorum.inference.masks import DicomFormat
 from quorum.inference.predictor import Predictor
 from quorum.results.evaluation.ensemble_cards import make_card
 from quorum.results.new_images.lesions import LesionPredictor
-from quorum.results.prediction.ensembles import Ensemble, is_for_nodules
+from quorum.results.prediction.ensembles import Ensemble, is_for_nodules, segments_cubes
 from quorum.results.prediction.networks import (
     load_classifier,
     load_point_segmenter,
@@ -37,6 +37,11 @@ def to_predictor(ensembles: Sequence[Ensemble]) -> Predictor:
     )
 
 
-def to_lesion_predictor(ensemble: Ensemble, dicom: DicomFormat) -> LesionPredictor:
-    """Return the predictor of an ensemble that segments cubes, which runs it in torch."""
+def to_lesion_predictor(
+    ensembles: Sequence[Ensemble], dicom: DicomFormat
+) -> LesionPredictor | None:
+    """Return the predictor of a single ensemble that segments cubes; None for any others."""
+    ensemble, *others = ensembles
+    if others or not segments_cubes(ensemble.models[0]):
+        return None
     return LesionPredictor(load_point_segmenter(ensemble.models), make_card(ensemble), dicom)

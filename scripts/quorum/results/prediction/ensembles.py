@@ -53,6 +53,11 @@ class Ensemble:
         return folder if (folder / "list_samples" / "description.json").is_file() else None
 
     @property
+    def reads_chest_cts(self) -> bool:
+        """Whether `quorum predict` applies it through the CT reader."""
+        return is_for_nodules(self.models[0]) and not is_for_own_cubes(self.models[0])
+
+    @property
     def kind(self) -> Kind:
         """What it predicts."""
         kind = kind_of(self.models[0])
