@@ -201,6 +201,14 @@ def test_a_stated_join_is_checked_too(tmp_path, table):
     assert classes_in(tmp_path) == {"P1/a.png": "ill", "P1/b.png": "ill"}
 
 
+def test_a_score_is_not_offered_as_the_number_of_a_slice(tmp_path):
+    patient_of = save_patients(tmp_path, "A{patient}B_2020/{view}.png")
+    table = {"patient": [f"A{number}B" for number in PATIENTS], "date": "May", "score": [1, 2] * 6}
+    save_table(tmp_path, table | {"class": diagnoses(PATIENTS)})
+    paste_first(tmp_path)
+    assert classes_in(tmp_path) == true_classes(patient_of)
+
+
 def test_a_blank_cell_does_not_contradict_a_filled_one(tmp_path):
     patient_of = save_patients(tmp_path, "images/{patient}_{side}.png")
     table = {"record_id": SHUFFLED * 2, "redcap_event_name": ["baseline"] * 12 + ["later"] * 12}

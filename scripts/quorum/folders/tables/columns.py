@@ -27,7 +27,7 @@ KEY_COLUMNS = (*IMAGE_COLUMNS, *ID_COLUMNS, "(case|folder|sample)?name|sample|ui
 """Only these join a table without the setting `join_by`."""
 SIDE_OR_VISIT_COLUMNS = (
     ".*(side|seite|laterality|eye|leftorright.*)|(image)?view(position)?|breast|knee",
-    f".*(visit|session|timepoint).*|(event|week|phase|slice)({_ID}|name)?",
+    f".*(visit|session|timepoint).*|(event|tp|time|day|week|month|phase|slice)({_ID}|name)?",
     f"(scan|exam|series|accession){_ID}?|(scan|exam|study|acquisition)?date",
     *IMAGE_COLUMNS,
 )

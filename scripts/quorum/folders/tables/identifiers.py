@@ -146,7 +146,7 @@ def _tails(path: str) -> list[str]:
 
 
 def _pieces(name: str) -> Iterator[tuple[str, str]]:
-    words = _WORD.findall(name)
+    words = re.findall(r"[^\W_]+", name)
     if "/" in name:
         yield "end", name.rpartition("/")[2]
     for count, number in enumerate(re.findall(r"\d+", name)[:_MAX_WORDS], start=1):
@@ -155,3 +155,5 @@ def _pieces(name: str) -> Iterator[tuple[str, str]]:
         yield f"word {count}", word
         if count > 1:
             yield f"first {count} words", " ".join(words[:count])
+    if side := re.search(r"\d([a-z]+)$", name):
+        yield "last letters", side[1]

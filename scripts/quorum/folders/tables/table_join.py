@@ -24,6 +24,8 @@ from quorum.folders.tables.labels import label_columns
 _FOR_ALL = " for all images"
 _CHOICE = re.compile(f"(?P<keys>.*?)(?: in (?P<folders>[^=]+/))?(?P<all>{_FOR_ALL})?", re.DOTALL)
 _MAX_OFFERS = 4
+_MAX_KEYS = 3
+_FURTHER_KEYS = columns.KEY_COLUMNS + columns.SIDE_OR_VISIT_COLUMNS + columns.CATEGORY_COLUMNS
 
 
 @dataclass(frozen=True, eq=False)
@@ -306,8 +308,12 @@ def _settled(join: Join) -> Iterator[Join]:
     if not _doubt(join):
         yield join
         return
-    keys = matching_keys(join.cases, join.table[join.other_columns], tries_pieces=True)
-    keys = (key for key in keys if key.is_spelled_out or key.cells.source not in join.labels)
+    further = find_columns(join.other_columns, _FURTHER_KEYS)
+    further += filter(None, [_telling_column(join)])
+    table = join.table[sorted(set(further)) if len(join.keys) < _MAX_KEYS else []]
+    keys = matching_keys(join.cases, table, tries_pieces=True)
+    values = [*join.labels, *find_columns(table, columns.CLINICAL_COLUMNS)]
+    keys = (key for key in keys if key.is_spelled_out or key.cells.source not in values)
     narrower = [replace(join, keys=(*join.keys, key)) for key in keys if not key.cells.piece]
     narrower = [each for each in narrower if each.lines != join.lines]
     if not join.folders:
