@@ -209,6 +209,19 @@ def test_a_score_is_not_offered_as_the_number_of_a_slice(tmp_path):
     assert classes_in(tmp_path) == true_classes(patient_of)
 
 
+def test_an_images_blank_row_does_not_contradict_its_other_row(tmp_path):
+    save_images(tmp_path, "a.png", "b.png")
+    (tmp_path / "labels.csv").write_text("filename,class\na.png,\na.png,x\nb.png,y")
+    assert classes_in(tmp_path) == {"a.png": "x", "b.png": "y"}
+
+
+def test_numbered_folders_with_a_row_each_are_no_classes(tmp_path):
+    patient_of = save_patients(tmp_path, "{patient}/{view}.png")
+    save_table(tmp_path, {"Proband": SHUFFLED, "histology": diagnoses(SHUFFLED)})
+    paste_first(tmp_path)
+    assert classes_in(tmp_path) == true_classes(patient_of)
+
+
 def test_a_blank_cell_does_not_contradict_a_filled_one(tmp_path):
     patient_of = save_patients(tmp_path, "images/{patient}_{side}.png")
     table = {"record_id": SHUFFLED * 2, "redcap_event_name": ["baseline"] * 12 + ["later"] * 12}

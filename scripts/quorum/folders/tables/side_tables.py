@@ -127,14 +127,10 @@ def _field_columns(join: Join) -> dict[str, str]:
 def _label_facts(join: Join, used: Sequence[str]) -> Iterator[Fact]:
     labels = join.labels
     if unused := [column for column in labels if column not in used]:
-        advice = "the cases have masks or classes already; see `class_column` and `findings`"
-        yield Fact("unused labels", f"{joined(unused)} in {join.name}", advice)
-    classes = (
-        [join.cases[case].category, row.get("class", "")] for case, row in join.cells.items()
-    )
-    if count := sum(all(pair) and merge_cells(pair) == CONFLICT for pair in classes):
-        what = f"{count} cases have another class in {join.name} than in their path"
-        yield Fact("warning", what, "the path counts; correct whichever is wrong")
+        what = f"the labels {joined(unused)} in {join.name} aren't used, as there are others"
+        has_classes = any(row.category for row in join.cases.values())
+        advice = f"to learn them, add `class_column: {unused[0]}`, or list them as `findings`"
+        yield Fact("warning" if has_classes else "unused labels", what, advice)
     names = [case for case, cells in join.cells.items() if CONFLICT in map(cells.get, labels)]
     if names and not unused:
         what = f"{len(names)} cases have several rows in {join.name} with different labels"

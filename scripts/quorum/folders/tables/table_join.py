@@ -282,8 +282,8 @@ def _possible_joins(join: Join, table: pd.DataFrame) -> list[Join]:
         name = key.cells.source
         is_named = bool(find_column([name], columns.PERSON_COLUMNS + columns.IMAGE_COLUMNS))
         is_id = key.is_spelled_out or bool(find_column([name], columns.KEY_COLUMNS))
-        num_signs = is_id + is_named + (not _counts_rows(table[name]))
-        score = _num_distinct(key.lines) * 3**num_signs
+        weight = (1 + 2 * is_id) * (2 + is_named) * (1 if _counts_rows(table[name]) else 3)
+        score = weight * _num_distinct(key.lines)
         return score, not key.cells.piece, len(key.lines), not key.names.piece
 
     skipped = [*join.labels, *find_columns(table, columns.CATEGORY_COLUMNS)]
@@ -316,6 +316,8 @@ def _settled(join: Join) -> Iterator[Join]:
     keys = (key for key in keys if key.is_spelled_out or key.cells.source not in values)
     narrower = [replace(join, keys=(*join.keys, key)) for key in keys if not key.cells.piece]
     narrower = [each for each in narrower if each.lines != join.lines]
+    # A side that is coded as 1 or 2 also matches one of each patient's many slices.
+    narrower = [each for each in narrower if 10 * len(each.lines) > len(join.lines)]
     if not join.folders:
         folders = sorted({_parent_folder(join, case) for case in _namesakes(join)} - {""})
         folders.sort(key=lambda path: (path.split("/")[-2] not in join.name, "train" not in path))

@@ -62,7 +62,10 @@ def list_files(query: FolderQuery) -> FileTable | None:
     file = next(iter(tables))
     other_columns = _other_columns(table.columns)
     images = [files.find(cell) for cell in table["image"]]
-    if any(map(files.is_ambiguous, images)):
+    repeated = table[table["image"].duplicated(keep=False)]
+    has_gaps = (repeated == "").any(axis=None) and not _mask_columns(table)
+    if has_gaps or any(map(files.is_ambiguous, images)):
+        # `find_join` merges such rows, and asks about such names.
         return None
     _check_rows(table, file.path)
     names = [image_stem(Path(image)) or Path(image).stem for image in images]

@@ -37,7 +37,11 @@ def list_files(query: FolderQuery) -> FileTable | None:
 def _labels_folders(file: Spreadsheet, cases: Cases, query: FolderQuery) -> bool:
     """Return whether a table of labels is joined by the folders, which then are no classes."""
     table = file.read()
-    if not label_columns(table.to_dict("list"), query.settings):
+    folders = {Path(row.path).parent.name for row in cases.values()}
+    has_row_per_folder = any(
+        cells.is_unique and folders <= set(cells) for _, cells in table.items()
+    )
+    if not (has_row_per_folder or label_columns(table.to_dict("list"), query.settings)):
         return False
     join = find_join(cases, file.name, table, query.settings)
     return bool(join.folders) or any(key.names.source.startswith("folder") for key in join.keys)
