@@ -70,6 +70,13 @@ def test_a_cube_is_cropped_at_the_click_and_its_label_is_the_readers_vote(result
     assert len(clicks) > 1, "they aren't the cubes' centres"
 
 
+def test_an_item_says_which_structures_nobody_has_labelled(results, samples, monkeypatch):
+    data = SampleDataset(results, target="readers")
+    assert data[0]["is_labelled"].tolist() == [True]
+    monkeypatch.setattr(type(samples), "drawn_by", np.zeros_like(samples.drawn_by))
+    assert data[0]["is_labelled"].tolist() == [False]
+
+
 def test_the_soft_target_is_the_share_of_the_readers_bits(results):
     soft = SampleDataset(results, target="soft")[0]["label"]
     bits = SampleDataset(results, target="readers")[0]["label"]

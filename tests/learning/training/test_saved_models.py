@@ -110,6 +110,10 @@ def test_starting_weights_count_by_their_content(job, caplog):
     torch.save(weights_of(OUT), "b.pt")
     assert job(start_from={"weights": "b.pt"}, keep_models=True)
     assert "the starting weights have changed" in caplog.text
+    job(start_from={"weights": "b.pt"}, seed=1)
+    torch.save(weights_of(OUT), "b.pt")
+    job(start_from={"weights": "b.pt"}, seed=2)
+    assert len(list(list_saved(SAVED, "fold0_seed1")[0].folder.parent.iterdir())) == 2
 
 
 def test_a_model_of_other_code_is_kept_on_request_with_its_record(job, monkeypatch, caplog):

@@ -38,6 +38,8 @@ class SampleDataset(torch.utils.data.Dataset[Item]):
     x), and `sample_id` and `patient_id`. In 2D, z has the length 1. `label` has a channel per
     structure, and `coverage` is 0 where a voxel has no data or is ignored. The arrays are MONAI's
     `MetaTensor`s with their affine, so `Spacingd` works, with its spacing along z, y and x.
+    `is_labelled` (structure,) is false where no reader has looked for a structure, so that its
+    empty channel doesn't mean background.
 
     While the test set is locked, its items have no `label`. For MONAI's random transforms, use
     `monai.data.DataLoader`, or all workers draw the same numbers.
@@ -112,6 +114,9 @@ class SampleDataset(torch.utils.data.Dataset[Item]):
             arrays["label"] = paste(label, [0, *-start], [len(label), *size])
         geometry = samples.geometry(index).continued(start, size)
         item: Item = {name: _to_meta_tensor(array, geometry) for name, array in arrays.items()}
+        if not self._is_locked:
+            is_labelled = np.broadcast_to(samples.drawn_by[index], len(self.structures)) > 0
+            item["is_labelled"] = torch.from_numpy(is_labelled)
         for name in ("sample_id", "patient_id", *self.columns):
             item[name] = samples.columns[name][index]
         return self.transform(item) if self.transform else item

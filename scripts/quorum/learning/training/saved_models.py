@@ -175,6 +175,10 @@ class ModelStore:
         shared = [inputs[name] for name in sorted(inputs) if not name.startswith("start:")]
         digests = record.get("digests") or {}
         shared += [digests.get("code"), digests.get("own_code")]
+        # Only another experiment's weights differ from run to run.
+        start = record["run"]["experiment"]["settings"]["start_from"]["weights"]
+        if not str(start).startswith("experiment:"):
+            shared.append(digests.get("start"))
         for attempt in itertools.count():
             digest = sha256_text(f"{shared} {attempt}")[:8]
             yield self.root / f"{self.experiment}-{digest}" / self.run
