@@ -5,6 +5,7 @@ cases. Unlike in `lesion_scores`, neither side is the reference, and a poor outl
 match. The panoptic quality is that of Kirillov 2019 (arXiv 1801.00868), and the same as there.
 """
 
+import math
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
@@ -55,7 +56,7 @@ class CaseObjects:
                 "num_objects_b": num_b,
                 "num_matched": len(ious),
                 "num_other_class": sum({structure} < both for both in classes),
-                "f1": 2 * len(ious) / (num_a + num_b) if num_a + num_b else None,
+                "f1": float(dice_of_counts(len(ious), num_a + num_b, if_empty=math.nan)),
                 "summed_iou": sum(ious),
                 "summed_panoptic_iou": sum(iou for iou in ious if iou > SAME_OUTLINE_IOU),
             }

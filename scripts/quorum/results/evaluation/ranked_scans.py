@@ -10,6 +10,7 @@ from quorum.data.datasets.luna16.tables import COORDINATES
 from quorum.learning.tasks.detection.calibration import DetectionCalibration
 from quorum.learning.tasks.detection.froc import Luna16Tables, hit_matrix
 from quorum.learning.tasks.detection.measures import as_luna16, of_first_run
+from quorum.metrics.overlap import dice_of_counts
 from quorum.results.prediction.quality import SAME_LESION_MM, f1_between_runs
 
 
@@ -63,4 +64,4 @@ def _f1(marks: pd.DataFrame, reference: Luna16Tables) -> float:
     num_detected = int(hits.any(axis=0).sum())
     num_false = int((~hits.any(axis=1) & ~is_ignored).sum())
     num_errors = num_false + len(reference.nodules) - num_detected
-    return 2 * num_detected / (2 * num_detected + num_errors) if num_errors else 1.0
+    return float(dice_of_counts(num_detected, 2 * num_detected + num_errors, if_empty=1))

@@ -13,6 +13,7 @@ import scipy  # loads its parts on first use
 from quorum.chest.rating_scales import SCALES
 from quorum.core.files import sha256_file, sha256_text
 from quorum.images.points import Point
+from quorum.metrics.overlap import dice_of_counts
 
 # ASSUME: two runs mean the same lesion if their marks are within 1 cm, as two peaks do (choice).
 SAME_LESION_MM = 10
@@ -33,7 +34,7 @@ def f1_between_runs(marks_by_run: Sequence[Sequence[Point]]) -> float:
         is_near = distances_mm <= SAME_LESION_MM
         num_matched = is_near[scipy.optimize.linear_sum_assignment(is_near, maximize=True)].sum()
         num_marks = len(first) + len(second)
-        scores.append(2 * num_matched / num_marks if num_marks else 1)
+        scores.append(dice_of_counts(num_matched, num_marks, if_empty=1))
     return round(float(np.mean(scores)), 3)
 
 

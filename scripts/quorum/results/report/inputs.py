@@ -2,6 +2,7 @@
 
 import functools
 import json
+import math
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -25,6 +26,7 @@ from quorum.images.label_map import LabelMap
 from quorum.images.legend import UNNAMED_STRUCTURE
 from quorum.images.resampling import resample_all
 from quorum.learning.networks.dinov2_probe import Dinov2ProbeConfig
+from quorum.metrics.overlap import dice_of_counts
 from quorum.pages.formatting import python_rows
 from quorum.results.evaluation.object_scores import object_summary_rows
 from quorum.results.prediction.explanations.files import Explanations
@@ -292,8 +294,9 @@ class ReportInputs:
             return pd.Series(dtype=float)
         images = self._lesion_scores.where("experiment", [experiment]).images
         sums = images[images["seed"] != ENSEMBLE].groupby("sample_id").sum(numeric_only=True)
-        f1 = 2 * sums["num_found"] / (sums["num_lesions"] + sums["num_predicted"])
-        return f1.dropna()
+        num_objects = sums["num_lesions"] + sums["num_predicted"]
+        f1 = dice_of_counts(sums["num_found"], num_objects, if_empty=math.nan)
+        return pd.Series(f1, sums.index).dropna()
 
     def shown_run(self, experiment: str, sample_id: str) -> Predictions | None:
         """Return the run whose mask of a sample the report shows: the first seed's, or None."""
