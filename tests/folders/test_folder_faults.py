@@ -1,13 +1,16 @@
 """A fault of the whole folder stops it, and a leak is named."""
 
 import json
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
 from labelled_folders import LABELS, SLICE, describe, follow_advice, photo, save, save_pairs
 
-from quorum.core.errors import InputError
+from quorum.core.errors import Dropped, InputError
+from quorum.folders.cases import Case, MaskSource
 from quorum.folders.description import describe_folder
+from quorum.folders.issues.folder_faults import describe_bias, with_dicom_faults
 from quorum.folders.summary import to_yaml
 
 MASK = LABELS[SLICE]
@@ -77,3 +80,14 @@ def test_a_copy_in_the_test_set_is_called_a_leak(tmp_path, name, seed, leak):
     (warning,) = (line for line in to_yaml(describe(tmp_path)).splitlines() if "leaks" in line)
     assert leak in warning
     assert "remove these" in warning
+
+
+def test_dicom_masks_count_although_the_survey_does_not_read_them():
+    cases = [Case(name, name, masks=(MaskSource(name, coding="RTSTRUCT"),)) for name in "abcdefgh"]
+
+    def read_masks(case):
+        if case.name <= "e":
+            raise Dropped("contours without image", "its slices are missing")
+        return SimpleNamespace(unusable=())
+
+    assert describe_bias(with_dicom_faults(cases, read_masks), []).startswith("5 of 8 annotations")

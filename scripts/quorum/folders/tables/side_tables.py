@@ -131,6 +131,12 @@ def _label_facts(join: Join, used: Sequence[str]) -> Iterator[Fact]:
         has_classes = any(row.category for row in join.cases.values())
         advice = f"to learn them, add `class_column: {unused[0]}`, or list them as `findings`"
         yield Fact("warning" if has_classes else "unused labels", what, advice)
+    classes = (
+        [join.cases[case].category, row.get("class", "")] for case, row in join.cells.items()
+    )
+    if count := sum(all(pair) and merge_cells(pair) == CONFLICT for pair in classes):
+        what = f"{count} cases have another class in {join.name} than in their path"
+        yield Fact("warning", what, "the path counts; correct whichever is wrong")
     names = [case for case, cells in join.cells.items() if CONFLICT in map(cells.get, labels)]
     if names and not unused:
         what = f"{len(names)} cases have several rows in {join.name} with different labels"

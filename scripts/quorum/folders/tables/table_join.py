@@ -284,7 +284,8 @@ def _possible_joins(join: Join, table: pd.DataFrame) -> list[Join]:
         is_id = key.is_spelled_out or bool(find_column([name], columns.KEY_COLUMNS))
         weight = (1 + 2 * is_id) * (2 + is_named) * (1 if _counts_rows(table[name]) else 3)
         score = weight * _num_distinct(key.lines)
-        return score, not key.cells.piece, len(key.lines), not key.names.piece
+        is_group = key.names.source.startswith(("patient", "folder"))
+        return score, not key.cells.piece, len(key.lines), is_group
 
     skipped = [*join.labels, *find_columns(table, columns.CATEGORY_COLUMNS)]
     keys = matching_keys(join.cases, table[table.columns.difference(skipped)], tries_pieces=True)
