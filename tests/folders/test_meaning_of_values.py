@@ -77,7 +77,7 @@ def save_crowd(root, has_drawn):
 def test_seven_numbered_folders_are_offered_as_seven_readers(tmp_path):
     save_crowd(tmp_path, lambda *_: True)
     offers = offers_for(tmp_path)
-    assert "readers: 1, 2, 3, 4, 5 and 2 more" in offers[0]
+    assert "readers: 1, 2, 3, 4, 5, 6, 7" in offers[0]
     assert not any("merge" in offer for offer in offers)
 
 

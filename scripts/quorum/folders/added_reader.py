@@ -36,7 +36,7 @@ from quorum.folders.masks import boxes, matching
 from quorum.folders.masks.mask_facts import conflict_warnings, preprocessing_facts
 from quorum.folders.masks.matching import MaskKey, Matches
 from quorum.folders.masks.segments import fill_absent, match_segment
-from quorum.folders.names import UNSUPPORTED_SUFFIXES, image_stem
+from quorum.folders.names import UNSUPPORTED_SUFFIXES, image_stem, natural_order
 from quorum.folders.parsers.declarations import read_declaration
 from quorum.folders.settings import (
     SETTINGS_FILE,
@@ -56,9 +56,7 @@ _NUM_COMPARED_CASES = 12
 _MAX_INVENTED_LABELS = 10
 
 
-def add_reader(
-    description: FolderDescription, name: str, folder: Path, threads: int = 2
-) -> FolderDescription:
+def add_reader(description: FolderDescription, name: str, folder: Path) -> FolderDescription:
     """Return a description in which the masks in a folder are those of one more reader.
 
     The masks are SEG or RTSTRUCT files of the cases' series, label maps that are named like the
@@ -73,18 +71,16 @@ def add_reader(
 
     def trial(more: FolderSettings) -> trials.Outcome:
         settings = description.settings.overridden_by(more)
-        added = _add_reader(replace(description, settings=settings), name, folder, threads)
+        added = _add_reader(replace(description, settings=settings), name, folder)
         return trials.Outcome(added.files.rows, bool(added.cases), added.warnings)
 
     try:
-        return _add_reader(description, name, folder, threads)
+        return _add_reader(description, name, folder)
     except OpenQuestionError as question:
         raise trials.with_tried_answers(question, trial) from None
 
 
-def _add_reader(
-    description: FolderDescription, name: str, folder: Path, threads: int
-) -> FolderDescription:
+def _add_reader(description: FolderDescription, name: str, folder: Path) -> FolderDescription:
     cases = description.cases
     if name in description.readers:
         raise InputError(
@@ -97,7 +93,7 @@ def _add_reader(
     if kind == "boxes":
         model.read_boxes(cases)
     else:
-        model.read(cases, _find_masks(description, folder) if folder.is_dir() else {}, threads)
+        model.read(cases, _find_masks(description, folder) if folder.is_dir() else {})
     model.match(cases)
     invented = [
         Structure(label_name(label), (label,), label, is_invented=True) for label in model.invented
@@ -136,9 +132,7 @@ class _Model:
         self.unused: set[MaskKey] = set()
         self._placer = boxes.BoxPlacer()
 
-    def read(
-        self, cases: Sequence[Case], masks_of: Mapping[str, Sequence[MaskSource]], threads: int
-    ) -> None:
+    def read(self, cases: Sequence[Case], masks_of: Mapping[str, Sequence[MaskSource]]) -> None:
         masks_of = self._needed_files(masks_of)
         is_numbered = self.description.legend.object_kind == "instances"
         grids = {}
@@ -159,7 +153,7 @@ class _Model:
         listed = (rule for rule in self.rules.values() if isinstance(rule, tuple))
         known = known_labels(legend).union(*listed)
         scales = self.description.settings.scale_of or {}
-        surveyor = MaskSurveyor(known, legend.background[0], scales, threads)
+        surveyor = MaskSurveyor(known, legend.background[0], scales, threads=2)
         for surveyed in surveyor.survey(model_cases, grids):
             self.cases[surveyed.case.name] = surveyed.case
             self.files |= surveyed.files
@@ -270,7 +264,7 @@ class _Model:
             origin = f"scored as its mistakes; {remedy}"
             yield Fact(f"{topic}, labels that no reader has", labels, origin)
         if self.unused:
-            unused = joined(matching.format_keys(sorted(self.unused, key=_in_order)))
+            unused = joined(sorted(matching.format_keys(self.unused), key=natural_order))
             yield Fact(f"{topic}, not used", unused, remedy)
         if lacking := [
             structure.name for structure in self.structures if structure.name not in self.matches
@@ -436,7 +430,7 @@ class _Model:
         return structures, {key_of[name]: mask for name, mask in first.items() if name in key_of}
 
     def _no_match_error(self, keys: Iterable[MaskKey]) -> InputError:
-        listed = joined(matching.format_keys(sorted(keys, key=_in_order)))
+        listed = joined(sorted(matching.format_keys(keys), key=natural_order))
         return InputError(
             f"the masks of {self.name} have {listed}",
             f"the readers' structures: {joined(structure.name for structure in self.structures)}",
@@ -453,10 +447,6 @@ class _Model:
                 matching.structures_line(self.name, self.matches, settings),
                 matching.structures_line(self.name, {}, settings),
             )
-
-
-def _in_order(key: MaskKey) -> tuple[str, int]:
-    return (key, 0) if isinstance(key, str) else ("", key)
 
 
 def _find_masks(description: FolderDescription, folder: Path) -> dict[str, list[MaskSource]]:

@@ -50,6 +50,7 @@ from quorum.folders.voxels.survey import (
     ImageSurveyor,
     MaskSurveyor,
     MaskValues,
+    mask_values,
     survey_cases,
 )
 from quorum.images.exclusions import no_samples_error
@@ -523,7 +524,7 @@ class _Draft:
     def decide_masks(self) -> None:
         if not any(case.masks for case in self.cases):
             return
-        files = self._mask_files()
+        files = mask_values(self.surveys[case.name] for case in self.cases)
         self._split_into_segments(files)
         if self.legend.object_kind == "instances":
             if self.settings.ignore is None:
@@ -784,10 +785,6 @@ class _Draft:
     def _reader_rules(self, source: MaskSource) -> dict[str, StructureRule]:
         return (self.settings.structures_of or {}).get(source.reader, {})
 
-    def _mask_files(self) -> dict[str, MaskValues]:
-        surveys = (self.surveys[case.name] for case in self.cases)
-        return {path: file for survey in surveys for path, file in survey.masks.items()}
-
     def _refine(self, refine: Callable[[Case], Case]) -> None:
         """Replace each case by what a function makes of it; exclude it if that raises `Dropped`."""
 
@@ -811,5 +808,4 @@ def _as_segments(rule: StructureRule) -> StructureRule:
 
 def _header_warnings(surveys: Collection[CaseSurvey]) -> list[str]:
     images = {path: conflict for survey in surveys for path, conflict in survey.conflicts.items()}
-    masks = {path: file for survey in surveys for path, file in survey.masks.items()}
-    return conflict_warnings(images, masks)
+    return conflict_warnings(images, mask_values(surveys))

@@ -42,6 +42,12 @@ def image_suffix(path: Path) -> str:
     return next((suffix for suffix in IMAGE_SUFFIXES if path.name.lower().endswith(suffix)), "")
 
 
+def stems_or_paths(paths: list[str]) -> list[str]:
+    """Return the files' names without extensions or, if two of these are equal, their paths."""
+    stems = [image_stem(Path(path)) or Path(path).stem for path in paths]
+    return stems if len(set(stems)) == len(stems) else paths
+
+
 def is_mask_name(name: str) -> bool:
     """Return whether a name has a word that says that its file is a mask."""
     return bool(_MASK_NAME.search(name))
@@ -109,16 +115,12 @@ def unique_plain_names(texts: Iterable[str]) -> list[str]:
     return unique_names
 
 
-def find_patient(name: str, pattern: str | None) -> str:
+def find_patient(name: str, pattern: str) -> str:
     """Return the patient in an image's name: what the pattern or its first group matches.
-
-    Without a pattern, it is the whole name.
 
     Raises:
         InputError: If the pattern doesn't match.
     """
-    if pattern is None:
-        return name
     with matching_in_time(pattern):
         match = re.search(pattern, name)
     patient = match and match[1 if match.re.groups else 0]

@@ -24,6 +24,7 @@ from quorum.folders.parsers.findings import split_findings
 from quorum.folders.parsers.outlines import has_outlines
 from quorum.folders.settings import PATTERN_KEYS, SETTINGS_FILE, FolderSettings, pattern_lines
 from quorum.folders.tables.class_names import class_order, find_disease, positive_last
+from quorum.folders.voxels.survey import mask_values
 from quorum.images.legend import UNNAMED_STRUCTURE, Structure, format_label
 from quorum.images.lesions import is_lesion_by_name
 from quorum.images.orientation import plane_name, slice_axis
@@ -170,9 +171,7 @@ def final_rows(description: FolderDescription) -> list[FileRow]:
     """
     reasons = {case.name: case.dropped.reason for case in description.excluded if case.dropped}
     faults = {file.path: file.reason for case in description.cases for file in case.unusable}
-    files = {
-        path: file for survey in description.surveys.values() for path, file in survey.masks.items()
-    }
+    files = mask_values(description.surveys.values())
     in_use = {(mask.path, mask.segment) for case in description.cases for mask in case.masks}
     rows = []
     for row in description.files.rows:
@@ -297,9 +296,7 @@ def _mask_facts(description: FolderDescription) -> list[Fact]:
         meaning = "absent" if description.is_missing_absent else unlabelled
         facts.append(Fact("missing structures", meaning, origins["missing"]))
     facts.append(_negatives(description))
-    files = {
-        path: file for survey in description.surveys.values() for path, file in survey.masks.items()
-    }
+    files = mask_values(description.surveys.values())
     everyone = {file.reader for case in description.cases for file in case.unusable}.union(readers)
     facts += preprocessing_facts(description.cases, files, everyone - description.models.keys())
     if unmatched := {row.segment for row in description.files.rows if row.reason == UNMATCHED}:

@@ -3,6 +3,7 @@
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
+from itertools import compress
 from operator import attrgetter
 from pathlib import Path
 from typing import TypeAlias
@@ -11,9 +12,9 @@ from quorum.core.errors import DropReason, InputError
 from quorum.folders.cases import Case, CaseLabel, MaskSource
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
 from quorum.folders.names import (
-    image_stem,
     natural_order,
     published_part,
+    stems_or_paths,
     unique_plain_names,
 )
 from quorum.folders.parsers.declarations import read_declaration
@@ -193,10 +194,8 @@ def _group(rows: Iterable[FileRow]) -> dict[_Identity, list[FileRow]]:
         if are_joined or first.repeat or (first.patient and len(members) == 1):
             continue
         del groups[identity]
-        stems = [image_stem(Path(row.path)) or Path(row.path).stem for row in members]
-        are_unique = len(set(stems)) == len(stems)
-        for row, stem in zip(members, stems, strict=True):
-            row.case = stem if are_unique else row.path
+        for row, name in zip(members, stems_or_paths([row.path for row in members]), strict=True):
+            row.case = name
             groups[_identity(row)].append(row)
     return dict(groups)
 
@@ -217,8 +216,8 @@ def _join(
             if is_shared not in indexes:
                 indexes[is_shared] = defaultdict(list)
                 for other in identities:
-                    indexes[is_shared][_select(other, is_shared)].append(other)
-            candidates = indexes[is_shared].get(_select(identity, is_shared), [])
+                    indexes[is_shared][tuple(compress(other, is_shared))].append(other)
+            candidates = indexes[is_shared].get(tuple(compress(identity, is_shared)), [])
         if len(candidates) > 1:
             first, second = (groups[key][0].path for key in candidates[:2])
             raise InputError(
@@ -239,10 +238,6 @@ def _join(
         if row.role == "field_of_view":
             row.set_unused("no image")
     groups |= _group(row for row in orphans if row.role == "mask")
-
-
-def _select(identity: _Identity, is_selected: Sequence[bool]) -> _Identity:
-    return tuple(value for value, is_in in zip(identity, is_selected, strict=False) if is_in)
 
 
 def _unpaired_error(row: FileRow, image: FileRow) -> InputError:

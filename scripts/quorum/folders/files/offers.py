@@ -90,9 +90,7 @@ class FolderOffers:
             for group in self._groups[:_MAX_SHOWN_GROUPS]
         ]
         if rest := self._groups[_MAX_SHOWN_GROUPS:]:
-            lines.append(
-                f"{sum(len(group.tokens) for group in rest):>7}  in {len(rest)} more groups"
-            )
+            lines.append(f"{_num_files(rest):>7}  in {len(rest)} more groups")
         return lines
 
     def candidates(self) -> Iterator[FolderSettings]:
@@ -194,7 +192,7 @@ def _choices(groups: Sequence[_Group]) -> list[list[_Group]]:
     choices = [*families.values(), *kinds.values()]
     choices += [chosen for chosen in namesakes.values() if len(chosen) > 1]
     distinct = [choice for index, choice in enumerate(choices) if choice not in choices[:index]]
-    distinct.sort(key=lambda chosen: -sum(len(group.tokens) for group in chosen))
+    distinct.sort(key=_num_files, reverse=True)
     return distinct[:_MAX_ALTERNATIVES]
 
 

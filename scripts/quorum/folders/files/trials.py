@@ -6,6 +6,7 @@ from typing import NamedTuple, TypeAlias
 
 from quorum.core.errors import InputError
 from quorum.core.yaml_files import parse_yaml
+from quorum.folders.facts import joined
 from quorum.folders.file_table import FileRow, FolderQuery
 from quorum.folders.files.formats.annotations import find_foreign_format
 from quorum.folders.files.offers import FolderOffers
@@ -32,7 +33,6 @@ Trial: TypeAlias = Callable[[FolderSettings], Outcome]
 _MAX_OFFERS = 4
 _MAX_TRIALS = 12
 _MAX_QUESTIONS = 5
-_MAX_NAMED = 5
 _CSV_ADVICE = (
     "If a spreadsheet has the images' classes, put it directly into the folder, "
     "and call its columns image (or patient) and class."
@@ -154,6 +154,5 @@ def _summarize(rows: Sequence[FileRow]) -> str:
     for topic, column in (columns | {"structures": "structure"}).items():
         names = sorted({getattr(row, column) for row in rows} - {""})
         if len(names) > 1:
-            more = f" and {len(names) - _MAX_NAMED} more" if len(names) > _MAX_NAMED else ""
-            parts.append(f"{topic}: {', '.join(names[:_MAX_NAMED])}{more}")
+            parts.append(f"{topic}: {joined(names)}")
     return "; ".join(parts)

@@ -112,8 +112,8 @@ def check_readers(cases: Sequence[Case], read: ReadByReader) -> list[str]:
 
 def check_skipped_slices(
     cases: Sequence[Case], surveys: Mapping[str, CaseSurvey], read_masks: ReadMasks
-) -> list[str]:
-    """Return a sentence if a few masks skip slices, which are then taken as background.
+) -> Iterator[str]:
+    """Yield a sentence if a few masks skip slices, which are then taken as background.
 
     All files that the survey has read are tested, and DICOM's masks in a few cases.
 
@@ -139,12 +139,11 @@ def check_skipped_slices(
             "empty_slices: not_drawn",
             "empty_slices: background",
         )
-    if not skipping:
-        return []
-    return [
-        "empty slices between labelled ones count as background, unless you set `empty_slices: "
-        f"not_drawn`, in {_count_and_name(skipping)}"
-    ]
+    if skipping:
+        yield (
+            "empty slices between labelled ones count as background, unless you set "
+            f"`empty_slices: not_drawn`, in {_count_and_name(skipping)}"
+        )
 
 
 def check_key_slices(
@@ -152,28 +151,27 @@ def check_key_slices(
     surveys: Mapping[str, CaseSurvey],
     read_masks: ReadMasks,
     read: ReadByReader,
-) -> list[str]:
-    """Return a sentence if readers seem to draw one slice of each volume. Only a few are read."""
+) -> Iterator[str]:
+    """Yield a sentence if readers seem to draw one slice of each volume. Only a few are read."""
     sampled = _sample_evenly(_volumes(cases, surveys))
-    if not _holds_for_most(sampled, lambda case: _has_single_slice(case, read_masks, read)):
-        return []
-    return [
-        "a structure seems to be labelled on one slice per volume, and counts as absent from the "
-        "others; if you skipped those, fill them with a label of their own, and name it in `ignore`"
-    ]
+    if _holds_for_most(sampled, lambda case: _has_single_slice(case, read_masks, read)):
+        yield (
+            "a structure seems to be labelled on one slice per volume, and counts as absent from "
+            "the others; if you skipped those, fill them with a label of their own, and name it "
+            "in `ignore`"
+        )
 
 
-def check_strokes(cases: Sequence[Case], read: ReadByReader) -> list[str]:
-    """Return a sentence if masks look like scribbles on an unlabelled 0. Only a few are read."""
+def check_strokes(cases: Sequence[Case], read: ReadByReader) -> Iterator[str]:
+    """Yield a sentence if masks look like scribbles on an unlabelled 0. Only a few are read."""
     labelled = [case for case in cases if case.masks and len(case.legend.structures) > 1]
     sampled = _sample_evenly([case for case in labelled if not case.legend.ignored])
-    if not _holds_for_most(sampled, lambda case: _has_only_strokes(read(case))):
-        return []
-    return [
-        "the masks look like scribbles, but everything around the strokes counts as background; if "
-        "0 is unlabelled, add the lines `ignore: 0` and `background: N`, where N is the label of "
-        "your strokes on the background"
-    ]
+    if _holds_for_most(sampled, lambda case: _has_only_strokes(read(case))):
+        yield (
+            "the masks look like scribbles, but everything around the strokes counts as "
+            "background; if 0 is unlabelled, add the lines `ignore: 0` and `background: N`, where "
+            "N is the label of your strokes on the background"
+        )
 
 
 def check_single_slices(
@@ -181,17 +179,16 @@ def check_single_slices(
     surveys: Mapping[str, CaseSurvey],
     read_masks: ReadMasks,
     read: ReadByReader,
-) -> list[str]:
-    """Return a sentence if `empty_slices: not_drawn` can't apply, because a mask has one slice."""
+) -> Iterator[str]:
+    """Yield a sentence if `empty_slices: not_drawn` can't apply, because a mask has one slice."""
     single = [
         case for case in _volumes(cases, surveys) if _has_single_slice(case, read_masks, read)
     ]
-    if not single:
-        return []
-    return [
-        "a structure is labelled on one slice only, so the other slices count as background unless "
-        f"they have the ignored label, in {_count_and_name(single)}"
-    ]
+    if single:
+        yield (
+            "a structure is labelled on one slice only, so the other slices count as background "
+            f"unless they have the ignored label, in {_count_and_name(single)}"
+        )
 
 
 def check_partial_labels(cases: Sequence[Case], surveys: Mapping[str, CaseSurvey]) -> list[str]:
@@ -223,16 +220,15 @@ def check_partial_labels(cases: Sequence[Case], surveys: Mapping[str, CaseSurvey
     return [f"{sign}; {advice}" for sign in (apart + paired)[:1]]
 
 
-def check_instances(cases: Sequence[Case], read_masks: ReadMasks) -> list[str]:
-    """Return a sentence if the objects in a few cases aren't single objects."""
+def check_instances(cases: Sequence[Case], read_masks: ReadMasks) -> Iterator[str]:
+    """Yield a sentence if the objects in a few cases aren't single objects."""
     objects = []
     for case in _sample_evenly([case for case in cases if case.masks]):
         with contextlib.suppress(Dropped):
             by_reader = read_masks(replace(case, masks=case.masks[:_MAX_READ_OBJECTS])).instances
             objects += [each.mask for instances in by_reader.values() for each in instances]
-    if not objects or are_connected(objects):
-        return []
-    return [SCATTERED_OBJECTS]
+    if objects and not are_connected(objects):
+        yield SCATTERED_OBJECTS
 
 
 def check_object_counts(surveys: Mapping[str, CaseSurvey]) -> Iterator[str]:

@@ -1,10 +1,10 @@
 """Decide who drew each segment: by a pattern of its name, or by the header of its DICOM file."""
 
+import os
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
-from itertools import takewhile
 from pathlib import Path
 
 from quorum.core.errors import InputError
@@ -168,14 +168,8 @@ def _names_by_signature(
 def _without_shared_words(texts: Sequence[str]) -> dict[str, str]:
     """Return each text without the words that all start or end with, if that tells them apart."""
     words = [_WORD.findall(text) for text in texts]
-    num_first = _count_shared(words)
-    num_last = _count_shared([phrase[::-1] for phrase in words])
+    num_first = len(os.path.commonprefix(words))  # noqa: RUF071 (they are no paths)
+    num_last = len(os.path.commonprefix([phrase[::-1] for phrase in words]))  # noqa: RUF071
     names = [" ".join(phrase[num_first : len(phrase) - num_last]) for phrase in words]
     are_distinct = all(names) and len(set(names)) == len(texts)
     return dict(zip(texts, names if are_distinct else texts, strict=True))
-
-
-def _count_shared(words: Sequence[Sequence[str]]) -> int:
-    """Return how many words all the lists start with."""
-    columns = zip(*words, strict=False)
-    return len(list(takewhile(lambda column: len(set(column)) == 1, columns)))

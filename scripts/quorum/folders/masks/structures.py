@@ -274,19 +274,14 @@ def split_label_map(
     is_binary = len(labels) == 1 and labels <= BINARY_LABELS
     if not others and (is_binary or not first.values):
         return [replace(source, structure=first.name)]
-    if not labels:
-        return [
-            replace(source, structure=structure.name, values=structure.values)
-            for structure in legend.structures
-        ]
-    if not all(structure.values for structure in legend.structures):
+    if labels and not all(structure.values for structure in legend.structures):
         detail = f"{source.path} doesn't name its labels; give each structure's in the settings"
         raise Dropped("unknown labels", detail)
     require_known_labels(source.path, file.labels, legend)
     return [
         replace(source, structure=structure.name, values=structure.values)
         for structure in legend.structures
-        if is_missing_absent or labels.intersection(structure.values)
+        if is_missing_absent or not labels or labels.intersection(structure.values)
     ]
 
 

@@ -49,12 +49,12 @@ def read_declaration(root: Path) -> Declaration:
     Raises:
         InputError: If it is wrong.
     """
-    content = read_dataset_json(root)
+    path = root / DATASET_JSON
+    content = read_json_object(path) if os.path.lexists(path) else {}
     if not content:
         if (root / _LABELMAP).is_file():
             return _read_labelmap(root / _LABELMAP)
         return _read_class_names(root / _CLASS_NAMES)
-    path = root / DATASET_JSON
     labels = _parse_labels(content.get("labels", {}), path)
     has_instances = _has_instances(root)
     if has_instances:
@@ -79,16 +79,6 @@ def read_declaration(root: Path) -> Declaration:
         file_ending=str(content.get("file_ending", "")),
         has_instances=has_instances,
     )
-
-
-def read_dataset_json(root: Path) -> Block:
-    """Return a folder's dataset.json; empty if it has none.
-
-    Raises:
-        InputError: If it isn't a JSON object.
-    """
-    path = root / DATASET_JSON
-    return read_json_object(path) if os.path.lexists(path) else {}
 
 
 def read_instance_classes(mask: Path) -> dict[int, int] | None:

@@ -3,7 +3,7 @@
 import contextlib
 import json
 from collections import Counter, defaultdict
-from collections.abc import Callable, Collection, Hashable, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from itertools import groupby, pairwise
@@ -381,6 +381,11 @@ def survey_cases(
             case = replace(case, dropped=DropReason(fault.reason, fault.detail))
         results.append(case)
     return results, surveys
+
+
+def mask_values(surveys: Iterable[CaseSurvey]) -> dict[str, MaskValues]:
+    """Return what the mask files of some cases hold, by their paths."""
+    return {path: file for survey in surveys for path, file in survey.masks.items()}
 
 
 def _map(

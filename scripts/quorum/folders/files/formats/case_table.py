@@ -14,7 +14,7 @@ from quorum.core.errors import InputError
 from quorum.folders.cases import Case
 from quorum.folders.facts import Fact
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
-from quorum.folders.names import PART_NAME, image_stem, is_mask_name, published_part
+from quorum.folders.names import PART_NAME, image_stem, is_mask_name, published_part, stems_or_paths
 from quorum.folders.parsers.spreadsheets import CsvFile, Spreadsheet, column_name
 from quorum.folders.settings import SETTINGS_FILE, FolderSettings
 from quorum.folders.tables.cells import plain_number
@@ -68,9 +68,7 @@ def list_files(query: FolderQuery) -> FileTable | None:
         # `find_join` merges such rows, and asks about such names.
         return None
     _check_rows(table, file.path)
-    names = [image_stem(Path(image)) or Path(image).stem for image in images]
-    if len(set(names)) < len(names):
-        names = images
+    names = stems_or_paths(images)
 
     rows = []
     for index, cells in enumerate(table.to_dict("records")):

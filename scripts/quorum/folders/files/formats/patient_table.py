@@ -1,13 +1,11 @@
 """Images without masks, and a spreadsheet with a row for each patient or examination."""
 
-from pathlib import Path
-
 from quorum.folders.facts import joined
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
 from quorum.folders.files import layouts
 from quorum.folders.files.file_tree import find_masks
 from quorum.folders.files.formats.annotations import find_foreign_format
-from quorum.folders.names import PART_NAME, image_stem, is_mask_name
+from quorum.folders.names import PART_NAME, is_mask_name, stems_or_paths
 from quorum.folders.parsers.spreadsheets import Spreadsheet
 from quorum.folders.tables.identifiers import Cases
 from quorum.folders.tables.labels import label_columns
@@ -48,9 +46,7 @@ def _labels_folders(file: Spreadsheet, cases: Cases, query: FolderQuery) -> bool
 
 
 def _name_cases(rows: list[FileRow]) -> None:
-    stems = [image_stem(Path(row.path)) for row in rows]
-    are_unique = len(set(stems)) == len(stems)
-    for row, stem in zip(rows, stems, strict=True):
-        row.case = stem if are_unique else row.path
+    for row, name in zip(rows, stems_or_paths([row.path for row in rows]), strict=True):
+        row.case = name
         first_folder = row.path.partition("/")[0]
         row.part = first_folder if PART_NAME.fullmatch(first_folder) else ""
