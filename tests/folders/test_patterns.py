@@ -246,5 +246,5 @@ def test_the_commands_take_patterns_as_flags(tmp_path, capsys):
     main(["inspect", str(tmp_path / "data"), "--out-folder", str(tmp_path / "out"), *flags])
     assert "readers: reader, y" in capsys.readouterr().out
     patterns = {"images": ("a/b/{case}.png",), "masks": (r"x/{case,\d+}.png",)}
-    call = SnakemakeCall.build([], data=tmp_path / "data").with_settings({"source": patterns})
+    call = SnakemakeCall.build([], data=tmp_path / "data").with_source(patterns)
     assert call.load_study().config.source.masks == patterns["masks"]

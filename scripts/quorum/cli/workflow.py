@@ -57,7 +57,7 @@ def train(
     """
     call = SnakemakeCall.build(snakemake_flags, study=study, data=data)
     if images or masks:
-        call = call.with_settings({"source": {"images": images or None, "masks": masks or None}})
+        call = call.with_source({"images": images or None, "masks": masks or None})
     if exit_status := run_workflow(call, wait_s):
         sys.exit(exit_status)
 

@@ -6,7 +6,7 @@ import getpass
 import json
 import os
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -87,16 +87,14 @@ class SnakemakeCall:
                     flags = _with_first_values(flags, f"--{key}", *profile.entries(key))
         return cls(tuple(flags))
 
-    def with_settings(self, blocks: Mapping[str, Block]) -> "SnakemakeCall":
-        """Return the call with blocks of settings added to `--config`; None values are left out.
+    def with_source(self, settings: Block) -> "SnakemakeCall":
+        """Return the call with settings of `source` added to `--config`, except those of None.
 
         Where the flags already set the same setting, their value wins.
         """
-        assignments = []
-        for name, block in blocks.items():
-            if settings := {key: value for key, value in block.items() if value is not None}:
-                assignments.append(f"{name}={json.dumps(settings, ensure_ascii=False)}")
-        return SnakemakeCall(tuple(_with_first_values(list(self.flags), "--config", *assignments)))
+        given = {key: value for key, value in settings.items() if value is not None}
+        source = f"source={json.dumps(given, ensure_ascii=False)}"
+        return SnakemakeCall(tuple(_with_first_values(list(self.flags), "--config", source)))
 
     @property
     def folder(self) -> Path:

@@ -90,7 +90,7 @@ def _unreadable_lines(results: Path) -> list[str]:
     table = results / "find_images" / "unused.csv"
     unreadable = [
         UnusedFile(row["path"], UNREADABLE, row["detail"])
-        for row in (_read_rows(table) if table.is_file() else [])
+        for row in _read_rows(table)
         if row["reason"] == UNREADABLE
     ]
     return [f"warning: {unreadable_warning(unreadable)}; see {table}"] if unreadable else []
@@ -99,8 +99,6 @@ def _unreadable_lines(results: Path) -> list[str]:
 def _missing_nodule_lines(results: Path) -> list[str]:
     """Return a line if a local copy of LIDC-IDRI lacks nodules that meet the study's criteria."""
     attrition = results / "select_nodules" / "attrition.csv"
-    if not attrition.is_file():
-        return []
     num_missing = sum(
         int(row["num_dropped"])
         for row in _read_rows(attrition)
@@ -129,7 +127,7 @@ def _case_lines(results: Path) -> list[str]:
     all_samples_tables, dropped_tables = _case_tables(results)
     samples_tables = [path for path in all_samples_tables if path.is_file()]
     samples = [row for path in samples_tables for row in _read_rows(path)]
-    dropped = {path: _read_rows(path) for path in dropped_tables if path.is_file()}
+    dropped = {path: _read_rows(path) for path in dropped_tables}
     reasons = [row.get("reason", "") for rows in dropped.values() for row in rows]
     total_dropped = len(reasons)
     if not (samples_tables or total_dropped):
@@ -188,7 +186,7 @@ def _case_tables(results: Path) -> tuple[list[Path], list[Path]]:
     before that rule, such as one with the target `samples`, they are the single shards' tables.
     """
     assignment = results / "plan_shards" / "shards.csv"
-    shards = [row["shard"] for row in _read_rows(assignment)] if assignment.is_file() else []
+    shards = [row["shard"] for row in _read_rows(assignment)]
     samples_tables = [results / "make_samples" / f"{shard}.samples.csv" for shard in shards]
     dropped_tables = [results / "list_samples" / "dropped.csv"]
     dropped_tables += [results / "make_samples" / f"{shard}.dropped.csv" for shard in shards]
@@ -248,7 +246,7 @@ def _result_lines(results: Path) -> list[str]:
 def _next_study_lines(results: Path) -> list[str]:
     """Return a line that leads from a study of simulated nodules to real ones."""
     table = results / "judge_fifth_reader" / "fifth_reader.csv"
-    rows = _read_rows(table) if table.is_file() else []
+    rows = _read_rows(table)
     if not any(label_of(row["data_kind"]).is_simulated for row in rows):
         return []
     command = advice.command("train", "--study nodules")
@@ -285,7 +283,7 @@ def _verdict_lines(results: Path) -> list[str]:
     if folds_row["num_seeds"] and int(folds_row["num_seeds"]) < plan["min_seeds"]:
         return []
     splits = results / "split_patients" / "splits.csv"
-    if not (splits.is_file() and any(row["part"] == "test" for row in _read_rows(splits))):
+    if not any(row["part"] == "test" for row in _read_rows(splits)):
         return []
     return [
         "there is no verdict yet, because the test set is locked. Only its first use gets a "
@@ -312,5 +310,7 @@ def _test_set_lines(table: Path, network: str) -> list[str]:
 
 
 def _read_rows(path: Path) -> list[dict[str, str]]:
+    if not path.is_file():
+        return []
     with open(path, newline="", encoding="utf-8") as stream:
         return list(csv.DictReader(stream))
