@@ -1,5 +1,7 @@
 """Images without masks, and a spreadsheet with a row for each patient or examination."""
 
+from pathlib import Path
+
 from quorum.folders.facts import joined
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
 from quorum.folders.files import layouts
