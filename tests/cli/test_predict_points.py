@@ -152,8 +152,11 @@ def test_an_external_test_scores_each_lesion_that_every_reader_marked(model, tmp
     scores = read_table(out / "structure_scores.csv", "evaluated_structures")
     assert scores["image"].tolist() == ["p1", "p1", "p2"]
     assert scores["dice"].min() > 0.85
-    dice = pd.read_csv(out / "summary.csv").set_index("measure").loc["dice"]
-    assert dice["value"] == pytest.approx(scores["dice"].mean(), abs=1e-4)
+    dice = pd.read_csv(out / "summary.csv").query("measure == 'dice'").set_index("reference")
+    others = pd.read_csv(out / "fifth_reader.csv").set_index("endpoint").loc["others"]
+    assert others["num_cases"] == 3
+    assert dice.loc["others", "value"] == pytest.approx(others["model"], abs=1e-4)
+    assert dice.loc["consensus", "value"] == pytest.approx(scores["dice"].mean(), abs=1e-4)
     said = capsys.readouterr().out
     assert "1 lesion left out (not marked by every reader), in p2" in said
     assert "2 of 3 cases are scored" in said

@@ -131,25 +131,27 @@ def test_each_reference_is_the_majority_without_one_reader():
     (batch,) = predict_center_crops(see_brightness, store, run, against="others")
 
     references = batch.references.numpy()
-    assert references.shape == (3, 4, *CUBE)
+    assert references.shape == (3, 6, *CUBE)
     for row, num_readers in enumerate(readers_per_nodule[:2]):
         for reader in range(num_readers):
             others = leave_one_out_mask(readers[row], num_readers, reader) & is_covered[row]
             assert np.array_equal(references[row, reader], others)
-    assert not references[1, 3].any(), "the second nodule has no fourth reader"
+    assert not references[0, 4:].any(), "three other readers can't tie"
+    # Two can, so the second nodule also has their intersection.
+    assert np.array_equal(references[1, 3], (readers[1] & 0b110 == 0b110) & is_covered[1])
     # The third nodule has a single reader, so its only reference is the consensus.
     assert np.array_equal(references[2, 0], batch.consensus[2])
     assert not references[2, 1:].any()
 
 
 def test_the_threshold_is_chosen_for_what_the_mask_is_compared_with():
-    """One reader drew a wide mask, and two a narrow one.
+    """Two readers drew a wide mask, and one a narrow one.
 
-    All three agree only on the narrow mask. But if a narrow reader is left out, half of the others
-    drew the wide one, so two of the three references are wide.
+    All three agree only on the narrow mask. Without the narrow reader, the majority is wide.
+    Without a wide one, the others tie. So by both rules, four of six references are wide.
     """
     readers = np.zeros((1, *CUBE), np.uint8)
-    readers[0, 4:16, 12:28, 12:28] = 0b001
+    readers[0, 4:16, 12:28, 12:28] = 0b011
     readers[0, 7:13, 17:23, 17:23] = 0b111
     is_narrow = readers == 0b111
     is_wide = readers > 0

@@ -22,4 +22,4 @@ def test_it_knows_where_a_structure_usually_is_in_images_of_any_size(tmp_path):
     indices = [samples.index_of[f"c{number}"] for number in range(7)]
     average = AverageMask(samples, indices[:3], "majority")
     dice = [average.dice(index)[0] for index in indices[3:]]
-    assert dice == pytest.approx([1, 0.5, 0, np.nan], abs=0.02, nan_ok=True)
+    assert dice == pytest.approx([1, 0.5, 0, 0], abs=0.02)

@@ -174,7 +174,8 @@ def test_the_main_result_names_the_marks_in_images_without_a_lesion():
     assert answer.result.other_measures["specificity by case"].value == 0.25
 
 
-def test_the_first_table_has_the_difference_and_interval_of_the_fifth_reader_test():
+def test_the_first_table_has_the_difference_of_its_own_values():
+    """The fifth-reader test's can differ, because it counts false positives in healthy images."""
     rows = [("dice", 0.83), ("reader_dice", 0.8), ("dice_difference", 0.03)]
     summary = table("measure value", rows, reference="others", subset="whole", num_samples=12)
     test = {"part": "cross_validation", "difference": 0.028, "low": -0.02, "high": 0.07}
@@ -183,7 +184,7 @@ def test_the_first_table_has_the_difference_and_interval_of_the_fifth_reader_tes
     )
     inputs = ReportInputs(tables={"summary": summary, "fifth_reader": tests})
     (answer,) = MainResults(inputs).answers()
-    assert answer.result.rows[1].gain.as_row() == {"value": 0.028, "low": -0.02, "high": 0.07}
+    assert answer.result.rows[1].gain.value == pytest.approx(0.83 - 0.8)
 
 
 def test_a_froc_curve_has_luna16s_rates_on_its_axis():

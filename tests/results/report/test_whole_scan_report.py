@@ -153,7 +153,7 @@ def test_a_structure_has_its_own_colour_on_both_pages_and_no_line_in_the_console
 
 @pytest.mark.parametrize("num_readers", [1, 2])
 def test_only_several_readers_get_a_page(num_readers):
-    row = {"structure": "liver", "patient_id": "a", "num_readers": num_readers}
+    row = {"structure": "liver", "sample_id": "a", "patient_id": "a", "num_readers": num_readers}
     row |= {"volume_any_mm3": 2, "volume_all_mm3": 1}
     row |= dict.fromkeys(["pairs_dice", "others_dice", "round_trip_dice", *OBJECT_COUNTS], np.nan)
     files = dict(report_files(ReportInputs(tables={"structure_agreement": pd.DataFrame([row])})))
