@@ -173,6 +173,7 @@ def test_a_seg_still_refers_to_its_series_and_names_its_structure(tmp_path):
 
 @pytest.mark.parametrize("syntax", [ExplicitVRLittleEndian, ExplicitVRBigEndian, RLELossless])
 @pytest.mark.parametrize("is_signed", [0, 1])
+@pytest.mark.filterwarnings("ignore:.*bytes of excess padding")
 def test_a_name_hidden_outside_the_pixel_values_is_removed(tmp_path, syntax, is_signed):
     """A name hides in the bit above the 12 stored ones, after the pixels, and in other elements."""
     text_mask = with_text(np.zeros((64, 200), np.uint8), "DOE, JANE", size=30) > 0

@@ -165,9 +165,10 @@ def _split_2d(out: Path, masks_of: Mapping[Path, Sequence[Path]]) -> None:
     hashes = {}
     for image in masks_of:
         pixels = np.moveaxis(np.array(Image.open(image).convert("RGB")), -1, 0)[:, None]
-        hashes[image.stem] = perceptual_hash(pixels, whole=pixels[0])
+        if (image_hash := perceptual_hash(pixels, whole=pixels[0])) is not None:
+            hashes[image.stem] = image_hash
     first_of = {name: group[0] for group in find_duplicates(hashes) for name in group}
-    held_out = _nnunet_fold(list(hashes))
+    held_out = _nnunet_fold([image.stem for image in masks_of])
     for image, masks in masks_of.items():
         part = "held_out" if first_of.get(image.stem, image.stem) in held_out else "training"
         case = "".join(filter(str.isalnum, image.stem))
