@@ -3,6 +3,7 @@
 import json
 import shutil
 
+import nibabel
 import numpy as np
 import pytest
 import SimpleITK as sitk
@@ -18,7 +19,7 @@ from labelled_folders import (
     save,
     save_pairs,
 )
-from sample_steps import make_single_shard
+from sample_steps import make_single_shard, split
 from score_factory import freeze
 from shard_factory import make_shard
 
@@ -145,6 +146,25 @@ def test_a_padded_mask_on_the_samples_grid_returns_to_the_files_grid(study, tmp_
     expected = np.zeros((2, *LABELS.shape))
     expected[1, :, 4:10] = 1
     assert np.array_equal(read_image_masks(path, samples, 0).to_readers(), expected)
+
+
+def test_a_mask_that_kept_only_its_images_mirrored_qform_stays_on_its_voxels(tmp_path):
+    save_pairs(tmp_path / "data", [ORGAN] * 2)
+    for path in (tmp_path / "data").glob("*/*.nii.gz"):
+        file = nibabel.load(path)
+        file.set_qform(np.diag([-2, -2, 2, 1]), "scanner")
+        file.set_sform(nibabel.affines.from_matvec(np.diag([2, -2, 2]), [-78, 0, 0]), "aligned")
+        nibabel.save(file, path)
+    samples = make_single_shard(tmp_path, kind="folder", root=tmp_path / "data")
+    folder = tmp_path / split(tmp_path, num_folds=2)["c0"]
+    truth = samples.readers(0) > 0
+    assert np.array_equal(truth[0], ORGAN[..., ::-1])
+
+    save(folder / "c0.nii.gz", ORGAN, spacing_mm=2)
+    assert np.array_equal(imported(tmp_path, folder).label_map("c0").to_readers(), truth)
+    # The sample's own grid has the same affine as that qform.
+    write_mask(folder, samples, 0, truth, samples.geometry(0))
+    assert np.array_equal(imported(tmp_path, folder).label_map("c0").to_readers(), truth)
 
 
 def test_overlapping_structures_have_a_file_each(tmp_path):

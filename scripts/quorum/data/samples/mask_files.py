@@ -17,7 +17,8 @@ from quorum.data.samples.shards import SampleSet
 from quorum.folders.cases import MaskSource
 from quorum.folders.masks.structures import BINARY_LABELS
 from quorum.folders.names import image_stem, image_suffix
-from quorum.folders.voxels.label_files import NeedsThreshold, read_labels
+from quorum.folders.voxels.grids import by_same_form
+from quorum.folders.voxels.label_files import OWN_NOTE, NeedsThreshold, read_labels
 from quorum.folders.voxels.writing import MaskWriter, NewMask
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap, LabelMapBuilder
@@ -63,14 +64,18 @@ def mask_legend(samples: SampleSet) -> Legend:
     return replace(samples.legend, structures=structures)
 
 
-def read_image_masks(path: Path, samples: SampleSet, index: int) -> LabelMap:
+def read_image_masks(
+    path: Path, samples: SampleSet, index: int, image: Geometry | None = None
+) -> LabelMap:
     """Return a whole image's masks on the grid of its `native_masks`, from a file or a folder.
+
+    `image` is the header of its NIfTI file, whose qform and sform may disagree; see `by_same_form`.
 
     Raises:
         InputError: If they are unreadable, have unknown labels, or another field of view.
     """
     native = samples.native_geometry(index)
-    masks, geometry = _read_masks(path, mask_legend(samples), samples.structures, native)
+    masks, geometry = _read_masks(path, mask_legend(samples), samples.structures, native, image)
     if image_suffix(path) in RASTER_SUFFIXES and geometry.shape == native.shape:
         geometry = Geometry.regular(native.shape, native.spacing_mm)
     # A 2D sample may have been resized, and so have other coordinates than its files.
@@ -86,7 +91,12 @@ def read_image_masks(path: Path, samples: SampleSet, index: int) -> LabelMap:
 
 
 def read_cube_mask(
-    path: Path, samples: SampleSet, index: int, click_vox: FloatArray, scan_legend: Legend | None
+    path: Path,
+    samples: SampleSet,
+    index: int,
+    click_vox: FloatArray,
+    scan_legend: Legend | None,
+    image: Geometry | None = None,
 ) -> BoolArray:
     """Return a lesion's mask (z, y, x) on its cube's grid. Like a reader's, it keeps its volume.
 
@@ -97,13 +107,14 @@ def read_cube_mask(
         click_vox: The click (z, y, x) in its cube.
         scan_legend: If the mask is a whole scan's, the meaning of its labels. It may then show
             other lesions too, so only the connected component nearest to the click counts.
+        image: As for `read_image_masks`.
 
     Raises:
         InputError: If it is unreadable, has unknown labels, or its grid doesn't contain the click.
     """
     cube = samples.geometry(index)
     legend = scan_legend or mask_legend(samples)
-    masks, geometry = _read_masks(path, legend, samples.structures, cube)
+    masks, geometry = _read_masks(path, legend, samples.structures, cube, image)
     click_lps_mm = cube.index_to_lps(click_vox)
     if not geometry.contains(click_lps_mm):
         raise _misplaced(path, "lies elsewhere than its lesion")
@@ -121,7 +132,7 @@ def read_cube_mask(
 
 
 def _read_masks(
-    path: Path, legend: Legend, names: Sequence[str], parallel: Geometry
+    path: Path, legend: Legend, names: Sequence[str], parallel: Geometry, image: Geometry | None
 ) -> tuple[LabelMap, Geometry]:
     """Return the masks of the named structures and their grid, with the axes of a parallel one."""
     if path.is_dir():
@@ -130,6 +141,10 @@ def _read_masks(
         labels, geometry = _read_file(path, legend)
         values = _values_by_structure(path, set(distinct_values(labels).tolist()), legend)
         masks = [Mask.of(np.isin(labels, list(values[name]))) for name in names]
+    # Our own masks have true coordinates, even if their axes happen to be the other form's.
+    is_own = geometry.nifti and geometry.nifti.header["descrip"] == OWN_NOTE.encode()
+    if image and not is_own:
+        geometry = by_same_form(geometry, image)
     orientation = orientation_to(geometry, parallel)
     geometry = orientation.apply_to_geometry(geometry)
     if np.abs(geometry.direction - parallel.direction).max() > _MAX_DIRECTION_ERROR:

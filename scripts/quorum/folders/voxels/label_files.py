@@ -24,6 +24,9 @@ from quorum.images.suffixes import LOSSY_SUFFIXES, NRRD_SUFFIXES, RASTER_SUFFIXE
 from quorum.images.usable_files import read_usable_image
 from quorum.images.volume_files import is_nifti, read_fields, read_nifti_extensions
 
+OWN_NOTE = "segmented by Quorum"
+"""The description in the header of each volume of `write_labels`."""
+
 # A header's scale factor turns the label 2 into 1.9999999.
 _LABEL_ROUNDING = 1e-3
 # Scaled to 8 bits, the labels 1 and 2 come back as 0.996 and 2.0. Signed, these have 127 steps.
@@ -144,7 +147,7 @@ def write_labels(path: Path, labels: Array, geometry: Geometry) -> None:
     if labels.min() >= 0:
         labels = labels.astype(np.min_scalar_type(int(labels.max())))
     if not is_raster:
-        write_volume(path, labels, geometry, "segmented by Quorum")
+        write_volume(path, labels, geometry, OWN_NOTE)
         return
     write_raster_image(path, *map(Image.fromarray, labels))
 

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 import pandas as pd
+from pydantic import ValidationError
 
 from quorum.core.errors import InputError, reading
 from quorum.core.files import atomic_file
@@ -15,10 +16,14 @@ from quorum.data.datasets.folder.splits_file import SPLITS_FILE, case_names
 from quorum.data.samples.clicks import click_points
 from quorum.data.samples.listing import read_listing
 from quorum.data.samples.mask_files import read_cube_mask, read_image_masks
+from quorum.data.samples.sample import ListedSample
 from quorum.data.samples.shards import open_shards
 from quorum.data.splits.split import TEST_PART, samples_of
 from quorum.folders.cases import Case
 from quorum.folders.names import image_stem, plain_name
+from quorum.images.geometry import Geometry
+from quorum.images.image_files import read_header
+from quorum.images.volume_files import is_nifti
 from quorum.results.evaluation.analysis_plan import read_frozen_plan
 from quorum.results.prediction.prediction_files import (
     ENSEMBLE,
@@ -102,16 +107,26 @@ def import_masks(
     ):
         for row, index in enumerate(progress(scored, "masks")):
             path = files[names[row]]
+            image = _nifti_header(listing[sample_ids[row]]) if sample_ids[row] in listing else None
             if samples.is_whole:
-                writer.put_image(row, read_image_masks(path, samples, index), None)
+                writer.put_image(row, read_image_masks(path, samples, index, image), None)
                 continue
             is_of_scan = names[row] != sample_ids[row]
             legend = listing[sample_ids[row]].recipe_as(Case).legend if is_of_scan else None
             (click,) = click_points(samples, index, offsets_mm=[0])
-            mask = read_cube_mask(path, samples, index, click, legend).astype(float)
+            mask = read_cube_mask(path, samples, index, click, legend, image).astype(float)
             writer.put(row, 0, click=click, box=[0, 0, 0, *mask.shape], probability=mask)
     unused = {"of no fully labelled sample": len(set(files) - set(names))}
     log_counts("masks", came_in=len(files), dropped=unused, went_out=len(set(names)))
+
+
+def _nifti_header(sample: ListedSample) -> Geometry | None:
+    """Return the grid of a sample's first image, if that is a NIfTI file on this machine."""
+    try:
+        image = Path(sample.recipe_as(Case).images[0])
+    except ValidationError:
+        return None
+    return read_header(image).geometry if is_nifti(image) and image.is_file() else None
 
 
 def _list_masks(
