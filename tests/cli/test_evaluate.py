@@ -12,6 +12,7 @@ from labelled_folders import LESION, ORGAN, box, ct, made, save, save_labelled, 
 from model_factory import tiny_run_spec
 from PIL import Image
 from sample_steps import make_single_shard
+from score_factory import changed_plan
 
 from quorum.cli.evaluate import evaluate
 from quorum.cli.predict import predict
@@ -417,6 +418,26 @@ def test_the_reference_is_the_studys_consensus(tmp_path, consensus, dice):
     (folder / "quorum.yaml").write_text(patterns)
     model = save_segmenter(tmp_path / "model.pt", ["liver"], consensus)
     assert dice_by_structure(folder, model) == {"liver": dice}
+
+
+def test_flags_replace_the_models_consensus_and_plan(tmp_path):
+    """The model marks the organ. Two readers marked half of it, with a Dice of 2/3."""
+    folder = tmp_path / "other"
+    save(folder / "images/c0.nii.gz", ct(0))
+    for reader, mask in {"ann": ORGAN, "bob": LEFT, "cem": LEFT}.items():
+        save(folder / f"masks_{reader}/c0.nii.gz", mask)
+    model = save_segmenter(tmp_path / "model.pt", ["liver"])
+    plan = changed_plan(tmp_path, version=1, margin_dice=0.1)
+    score(folder, model, consensus="0.3", analysis_plan=plan)
+    summary = read_table(tmp_path / "out/summary.csv", "external_summary")
+    dice = summary.query("measure == 'dice'").set_index("reference")["value"]
+    assert dice["consensus"] == 1
+    # Version 1 puts ties inside, so two of the three majorities are the whole organ.
+    assert dice["others"] == pytest.approx((1 + 1 + 2 / 3) / 3, abs=1e-4)
+    test = read_table(tmp_path / "out/fifth_reader.csv", "compared_fifth_reader")
+    assert test["margin"][0] == 0.1
+    with pytest.raises(InputError, match="consensus 'most' is unknown"):
+        score(folder, model, consensus="most")
 
 
 def test_tiny_probabilities_keep_their_order(tmp_path, monkeypatch):

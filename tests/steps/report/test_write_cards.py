@@ -245,7 +245,11 @@ def test_own_images_get_their_own_facts_and_gaps_and_nothing_of_lidc(tmp_path):
     rows = {
         "summary": [dice | counts | {"low": None, "high": None}],
         "splits": pd.read_csv(cohort.splits).to_dict("records"),
-        "structure_agreement": [{"others_dice": 0.75}],
+        "structure_agreement": [
+            {"sample_id": "a", "structure": "liver", "others_dice": 0.9},
+            {"sample_id": "a", "structure": "tumour", "others_dice": 0.3},
+            {"sample_id": "b", "structure": "liver", "others_dice": 0.9},
+        ],
         "dropped_samples": [{"reason": "<script>"}],
     }
     tables = [write_filled(tmp_path / f"{name}.csv", name, rows[name]) for name in rows]
@@ -260,6 +264,7 @@ def test_own_images_get_their_own_facts_and_gaps_and_nothing_of_lidc(tmp_path):
     methods = (cards / "methods.md").read_text()
     for fact in ("5 images of 5 patients", "liver, tumour", "2 × 2 mm", "| unet | 0.625 |"):
         assert fact in methods
+    assert "mean Dice of 0.750" in (cards / "data_card.md").read_text(), "each case counts once"
     assert "CI)" not in methods, "five patients give no interval"
     for path in [*cards.glob("*.html"), cards / "references.bib"]:
         assert not re.findall(r"LIDC|nodule|radiologist|\bHU\b|<script", path.read_text()), path

@@ -8,9 +8,11 @@ from pathlib import Path
 from typing import NamedTuple
 
 from quorum.agreement.fifth_reader.wording import Statement
+from quorum.agreement.summarizing import run_means
 from quorum.config.training import TrainingConfig
 from quorum.core.data_kinds import DataLabel, label_of
 from quorum.core.errors import InputError
+from quorum.data.samples.shards import NODULE
 from quorum.data.splits.split import TEST_PART
 from quorum.learning.training.records import RunRecord, load_record
 from quorum.pages.formatting import Record, format_number, python_rows
@@ -317,9 +319,10 @@ class StudyFacts:
         if self.samples.legend.object_kind:
             return None
         if "agreement" in self.tables:
-            dice = self.tables["agreement"].query("kind == 'against_others'")["dice"]
+            rows = self.tables["agreement"].query("kind == 'against_others'")
+            dice = run_means(rows.assign(structure=NODULE), ["dice"])["dice"]
         else:
-            dice = self.tables["structure_agreement"]["others_dice"]
+            dice = run_means(self.tables["structure_agreement"], ["others_dice"])["others_dice"]
         return float(dice.mean()) if dice.notna().any() else None
 
     @property
