@@ -100,6 +100,7 @@ def test_the_summary_names_the_organs_and_a_line_that_changes_it(tmp_path):
     assert line.startswith("organs: prostate, PCa")
     settings.write_text(settings.read_text() + line.split("`")[1])
     assert describe(tmp_path).legend.lesions == ("PCa",)
+    assert any(line.startswith("organs: prostate (") for line in summarize(describe(tmp_path)))
 
 
 def test_the_voxels_stay_small_enough_for_the_small_lesions(fingerprint):

@@ -278,11 +278,11 @@ def _mask_facts(description: FolderDescription) -> list[Fact]:
             Fact("lesions", joined(description.legend.lesions) or "none", origins["lesions"])
         )
         organs = [structure.name for structure in structures if not structure.is_lesion]
-        if organs and len(structures) > 1 and description.settings.lesions is None:
+        if organs and len(structures) > 1:
             doubtful = [name for name in organs if is_lesion_by_name(name) is None] or organs
             line = f"lesions: {_quoted([*description.legend.lesions, doubtful[0]])}"
-            remedy = f"if {doubtful[0]} is a lesion, add `{line}` to {SETTINGS_FILE}"
-            effect = "a guess: a model may keep only their largest component"
+            remedy = f"if {doubtful[0]} is a lesion, set `{line}` in {SETTINGS_FILE}"
+            effect = "a model may keep only their largest component"
             facts.append(Fact("organs", ", ".join(organs), f"{effect}; {remedy}"))
     if repeats:
         names = sorted({repeat for _, repeat in repeats.values()})
