@@ -82,6 +82,7 @@ def test_a_preempted_training_is_requeued_and_resumes_in_the_same_job(cluster, u
         wait_for_success(process, untrained)
     assert has_resumed(untrained)
     assert submissions(untrained) == [job]
+    assert "warning: replacing a model of unet" in (untrained / "submit.txt").read_text()
 
 
 def has_resumed(folder) -> bool:
