@@ -19,7 +19,7 @@ from pydantic_core.core_schema import ModelSchema
 from quorum.agreement.measures import MEASURES, Measure
 from quorum.cli import SUBCOMMANDS, Subcommand
 from quorum.config.experiment import experiment_paths
-from quorum.config.losses import LOSSES
+from quorum.config.losses import LOSSES, Loss
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.config.strategy import STRATEGIES, StrategyConfig
 from quorum.config.task import TASKS, TaskConfig
@@ -199,7 +199,8 @@ def settings_page() -> str:
     for base in _REGISTRY_BY_BASE:
         parts += _plugin_sections(base)
 
-    parts += ["## Losses", "Each is a key of `losses`, and has a `weight`, by default 1."]
+    parts += ["## Losses", "Each is a key of `losses`. All of them have:"]
+    parts.append(_table(_SETTINGS_HEADINGS, _setting_rows(Loss, ["weight"], _defaults(Loss))))
     for name, loss in LOSSES.all().items():
         parts += [f"### Loss `{name}`", _docstring(loss), f"Source: {loss.source}."]
         if names := [setting for setting in loss.model_fields if setting != "weight"]:
