@@ -13,6 +13,7 @@ _OUT_OF_MEMORY_PHRASES = (
     "allocate memory",
     "not enough memory",
     "out of memory",
+    "outofmemoryerror",
     "could not create a memory",
     "bad_alloc",
 )
@@ -20,7 +21,8 @@ _OUT_OF_MEMORY_PHRASES = (
 
 def is_out_of_memory(error: BaseException) -> bool:
     """Return whether an error, or its cause, means that a GPU's or CPU's memory ran out."""
-    message = str(error).lower()
+    # The name of torch's class counts too; importing it would take seconds.
+    message = f"{type(error).__name__}: {error}".lower()
     if isinstance(error, MemoryError) or any(text in message for text in _OUT_OF_MEMORY_PHRASES):
         return True
     return error.__cause__ is not None and is_out_of_memory(error.__cause__)
