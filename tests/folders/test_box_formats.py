@@ -655,3 +655,12 @@ def test_numbered_batches_are_no_patients(tmp_path, folders):
         save_images(tmp_path / folder, names)
     as_coco(tmp_path)
     assert [case.patient for case in describe(tmp_path).cases] == ["a", "b", "c"]
+
+
+@pytest.mark.parametrize(("choice", "boxes"), [(0, [CYST]), (1, [CYST, MASS])])
+def test_boxes_of_two_visits_on_a_patients_only_image_are_asked_about(tmp_path, choice, boxes):
+    save(tmp_path / "P007/pre.png", photo(0))
+    rows = ["P007,pre,cyst,4,9,20,18", "P007,post,mass,10,0,30,27"]
+    write(tmp_path / "boxes.csv", "patient,visit,class,xmin,ymin,xmax,ymax", *rows)
+    follow_advice(tmp_path, "the column visit", choice)
+    assert boxes_of(describe(tmp_path)) == {"pre": boxes}

@@ -490,3 +490,11 @@ def test_boxes_alone_are_refused(tmp_path, others):
     save_labelled(tmp_path, {"boxes": ["1 2 5 6", ""], **others})
     with pytest.raises(InputError, match="xmin, ymin"):
         describe_folder(tmp_path)
+
+
+@pytest.mark.parametrize("header", ["Year + Number", "ID (0 = unknown)"])
+def test_the_line_works_for_a_header_with_a_plus_or_an_equals_sign(tmp_path, header):
+    save_images(tmp_path, "1.png", "2.png")
+    save_table(tmp_path, {header: [2, 1], "class": ["b", "a"]})
+    follow_advice(tmp_path, "which row")
+    assert {case.name: case.category for case in describe(tmp_path).cases} == {"1": "a", "2": "b"}

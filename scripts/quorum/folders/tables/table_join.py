@@ -179,8 +179,12 @@ def join_fact(table_name: str, key: str, extent: str) -> Fact:
 def _stated(join: Join, choice: str) -> Join:
     match = _CHOICE.fullmatch(choice)
     assert match, "every part is optional"
-    for term in match["keys"].split(" + "):
-        header, _, place = map(column_name, term.partition(" = "))
+    # A header may itself contain " + " or " = ", so headers are matched as a whole.
+    headers = sorted((name for name in join.table if re.search("[+=]", name)), key=len)
+    unit = "|".join([*map(re.escape, reversed(headers)), "(?! [+=] )."])
+    terms = re.findall(rf"(((?>{unit})++)(?: = (.*?))?)(?: \+ |$)", match["keys"], re.I | re.S)
+    for term, *sides in terms or [(choice, choice, "")]:
+        header, place = map(column_name, sides)
         named = join.table[[name for name in join.table if header.endswith(name)]]
         matching = matching_keys(join.cases, named, tries_pieces=True)
         keys = [key for key in matching if str(key.cells) == header]
@@ -200,7 +204,7 @@ def _stated(join: Join, choice: str) -> Join:
 
 def _doubt(join: Join) -> str:
     """Return why a row may reach an image that it isn't about; empty if it can't."""
-    if join.is_for_all and not join.has_boxes:
+    if join.is_for_all and not (join.has_boxes and join.shared):
         return ""
     if column := _telling_column(join):
         return f"the column {column} may say which of a patient's images a row is about"
@@ -224,7 +228,10 @@ def _doubt(join: Join) -> str:
 
 def _telling_column(join: Join) -> str:
     """Return a column of sides, visits or sites that the join would wrongly pass over."""
-    others = [name for name in join.other_columns if not (join.has_boxes or name in join.labels)]
+    if join.has_boxes and find_column([join.column], columns.IMAGE_COLUMNS):
+        # One image may have boxes on both sides.
+        return ""
+    others = [name for name in join.other_columns if name not in join.labels]
     details = find_columns(others, columns.SIDE_OR_VISIT_COLUMNS)
     details += (name for name in others if columns.has_sides_or_visits(join.table[name]))
     if details and join.shared:
@@ -327,7 +334,7 @@ def _settled(join: Join) -> Iterator[Join]:
     notable = (each for each in narrower if _is_notable(each.lines, join.lines))
     for each in _first_distinct(notable)[:2]:
         yield from islice(_settled(each), 1)
-    if not join.has_boxes:
+    if not (join.has_boxes and join.shared):
         yield replace(join, is_for_all=True)
 
 
