@@ -45,6 +45,9 @@ def fill_from_tables(cases: Cases, table: FileTable, query: FolderQuery) -> list
     has_patients = any(row.patient for row in cases.values())
     files = [file for file in query.spreadsheets if file.name not in table.listed_in]
     files = [file for file in files if _is_useful(file, settings, needs_cells=needs_cells)]
+    if query.trusts_patient_ids:
+        # A public collection comes with its download's lists of files, which add nothing.
+        files = [file for file in files if file.name in (settings.join_by or {})]
     own_cells = {name: dict(row.cells) for name, row in cases.items() if row.cells}
     joins = []
     for join in _join_each(cases, files, settings):
