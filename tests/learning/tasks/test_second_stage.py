@@ -78,10 +78,10 @@ def test_large_and_subsolid_nodules_need_a_margin_and_false_positives_none(task)
     assert 0 < tiny < small
 
 
-def test_the_second_stage_learns_and_the_first_stays_as_it_is(task):
+def test_the_second_stage_learns_and_the_first_stays_as_it_is(task, tmp_path):
     task = task.with_settings(max_steps=20, validate_every_steps=20)
     trainer = trainer_on("cpu", task, make_scans(2))
-    trainer.fit()
+    trainer.fit(tensorboard=tmp_path)
     first = torch.load(task.settings.start_from.weights)
     for name, weight in trainer.network.features.state_dict().items():
         assert torch.equal(weight, first[name]), name

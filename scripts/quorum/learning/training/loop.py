@@ -173,8 +173,7 @@ class Trainer:
             curves = TensorBoardWriter(curves_folder, self.state.history)
             # A strategy may have to keep its images secret.
             if curves_folder and self.settings.strategy is None:
-                first_batch = next(self.batches(replace(steps, first=0)[0]))
-                curves.add_batch(self.task.shown_maps(first_batch))
+                self._show_batch(replace(steps, first=0)[0], curves)
             for step in progress(steps.prefetch(workers), "training steps", len(steps)):
                 is_paused = until_step is not None and step.number >= until_step
                 if is_paused or self.must_stop or self.state.is_finished(self.settings):
@@ -345,6 +344,12 @@ class Trainer:
         # No metric needs averaging, but all processes must learn of a SIGTERM.
         self._all_reduce({})
         return metrics
+
+    def _show_batch(self, step: Step, curves: TensorBoardWriter) -> None:
+        _, spec = step.specs[0]
+        # A task that makes its batches within its `training_step` samples nothing.
+        if len(spec.sample):
+            curves.add_batch(self.task.shown_maps(next(self.batches(step))))
 
     def _show_held_out_score(self, held_out: Store | None) -> None:
         if held_out is None or not self.state.is_held_out_score_due(self.settings):
