@@ -3,7 +3,7 @@
     python tests/bench/bench_inference.py RESULTS IMAGES --before CLONE
 
 RESULTS is the results folder of a study on a user's folder, such as one of `make benchmark`.
-IMAGES is a folder of new images, such as the folder held_out that it leaves there.
+IMAGES is a folder of new images, such as held_out/images, which it leaves there.
 CLONE is a clone of version 1.0.0, which gets the same weights.
 
 For each ensemble of the study, it prints:

@@ -45,7 +45,7 @@ _MIN_PATIENTS_FOR_MILD_AUGMENTATION = 16
 # ASSUME: a shorter trial ends before it overfits (choice).
 _MIN_STEPS_FOR_STRONG_AUGMENTATION = 500
 # ASSUME: these strengths follow trials on a few patients, in which elastic deformation, blur, gamma
-# and wider scaling gained nothing. docs/explanations/planner.md has their results.
+# and wider scaling gained nothing. docs/explanations/trials.md has their results.
 _STRONG_ANGLE_DEG = 30.0
 _STRONG_CONTRAST_CHANGE = 0.6
 # ASSUME: tuned on gliomas, trained at one hospital and scored at another.
