@@ -17,11 +17,11 @@ from quorum.core.errors import InputError
 from quorum.core.tables import make_table, write_table
 from quorum.folders.settings import FolderSettings
 from quorum.images.geometry import Geometry
-from quorum.images.instances import Instance
+from quorum.images.instances import Instance, PredictedObject
 from quorum.images.legend import Legend, Structure
 from quorum.images.mask import Mask
 from quorum.inference.coco import coco_image, write_coco
-from quorum.inference.objects import OBJECTS_TABLE, PredictedObject, object_row
+from quorum.inference.objects import OBJECTS_TABLE, object_row
 
 SHAPE = (32, 64)
 

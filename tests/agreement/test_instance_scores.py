@@ -11,10 +11,9 @@ from quorum.agreement.lesion_scores.instances import InstanceScorer
 from quorum.agreement.lesion_scores.summary import LesionScores
 from quorum.core.tables import make_table
 from quorum.images.geometry import Geometry
-from quorum.images.instances import Instance
+from quorum.images.instances import Instance, PredictedObject
 from quorum.images.lesions import number_masks
 from quorum.images.mask import Mask
-from quorum.inference.objects import PredictedObject
 
 SHAPE = (1, 64, 64)
 CLASSES = ("red", "white", "never marked", "never predicted")

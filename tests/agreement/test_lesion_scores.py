@@ -8,10 +8,10 @@ from quorum.agreement.lesion_scores.display import describe_scores, draw_charts
 from quorum.agreement.lesion_scores.scoring import LesionScorer
 from quorum.agreement.lesion_scores.summary import FALSE_POSITIVES, SENSITIVITY, LesionScores
 from quorum.images.geometry import Geometry
+from quorum.images.instances import PredictedObject
 from quorum.images.legend import Channel
 from quorum.images.mask import Mask
 from quorum.inference.lesion_errors import ScoredImage, mask_outlines, worst_errors
-from quorum.inference.objects import PredictedObject
 
 GRID = Geometry.regular((24, 24, 100), (1, 1, 1))
 

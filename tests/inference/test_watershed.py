@@ -14,14 +14,14 @@ from quorum.core.tables import read_table
 from quorum.folders.voxels.writing import MaskWriter
 from quorum.images.cores import paint_instances
 from quorum.images.geometry import Geometry
-from quorum.images.instances import Instance, pairwise_iou
+from quorum.images.instances import Instance, PredictedObject, pairwise_iou
 from quorum.images.legend import EIGHT_BIT, Channel, Legend, Structure
 from quorum.images.mask import Mask
 from quorum.inference.batch import Batch
 from quorum.inference.description import CoreRule, SegmenterDescription
 from quorum.inference.listing import list_images
 from quorum.inference.networks import Networks
-from quorum.inference.objects import OBJECTS_TABLE, PredictedObject, object_row
+from quorum.inference.objects import OBJECTS_TABLE, object_row
 from quorum.inference.page import ReviewPage
 from quorum.inference.predictor import Outputs, Predictor
 from quorum.inference.segmenting import Segmenter

@@ -13,10 +13,9 @@ from quorum.config.evaluation import BootstrapConfig, ReportConfig
 from quorum.core.paths import CONFIG
 from quorum.core.tables import read_table, write_table
 from quorum.data.samples.shards import open_shards
-from quorum.images.instances import majority_instances
+from quorum.images.instances import PredictedObject, majority_instances
 from quorum.images.label_map import LabelMapBuilder
 from quorum.images.mask import Mask
-from quorum.inference.objects import PredictedObject
 from quorum.pages.pictures import View, contour_path, object_path
 from quorum.results.new_images.predictors import load_predictor
 from quorum.results.prediction.prediction_files import PredictionsWriter

@@ -36,6 +36,22 @@ class Instance:
     """Its class."""
 
 
+@dataclass(frozen=True, eq=False)
+class PredictedObject(Instance):
+    """One object that a model has found."""
+
+    confidence: float
+    """From 0 to 1. For a lesion, it is the network's highest probability in its mask.
+
+    For an instance or a box, it is its mean probability times that of its core. It is nan
+    if there is none, as for a reader's object.
+    """
+    is_dropped: bool = False
+    """Whether post-processing has removed it from the image's masks."""
+    number: int = 0
+    """Its value in an instance map."""
+
+
 Marks: TypeAlias = dict[int, Instance]
 """One object as each reader who marked it drew it. Readers are counted from 0."""
 

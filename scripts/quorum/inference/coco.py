@@ -13,9 +13,9 @@ import numpy as np
 
 from quorum.core.files import write_text
 from quorum.core.yaml_files import Block
+from quorum.images.instances import PredictedObject
 from quorum.images.legend import Legend
 from quorum.images.mask import Mask
-from quorum.inference.objects import PredictedObject
 
 COCO_FILE = "coco.json"
 

@@ -12,10 +12,11 @@ from typing import NamedTuple
 import numpy as np
 
 from quorum.core.arrays import BoolArray, FloatArray
+from quorum.images.instances import PredictedObject
 from quorum.images.lesions import Spacing, find_lesions, split_components
 from quorum.images.mask import Mask
 from quorum.inference.description import SegmenterDescription
-from quorum.inference.objects import CONFIDENCE_DECIMALS, PredictedObject
+from quorum.inference.objects import CONFIDENCE_DECIMALS
 
 
 class LesionSelection(NamedTuple):

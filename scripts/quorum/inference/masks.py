@@ -21,13 +21,14 @@ from quorum.folders.voxels.reading import CaseImage
 from quorum.folders.voxels.writing import MaskWriter, NewMask
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_raster_image
+from quorum.images.instances import PredictedObject
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend, Structure
 from quorum.images.resampling import grid_weights
 from quorum.images.scans import Scan
 from quorum.inference.coco import coco_image
 from quorum.inference.description import SegmenterDescription
-from quorum.inference.objects import PredictedObject, instance_map, object_row
+from quorum.inference.objects import instance_map, object_row
 from quorum.inference.postprocessing import (
     SizeUnit,
     describe_confidence,

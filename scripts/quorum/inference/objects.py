@@ -3,7 +3,7 @@
 import itertools
 import math
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 import numpy as np
 import scipy  # Loads its parts on first use.
@@ -11,7 +11,7 @@ import scipy  # Loads its parts on first use.
 from quorum.core.arrays import Array, FloatArray, IntArray
 from quorum.core.tables import Row
 from quorum.images.geometry import Geometry
-from quorum.images.instances import Instance
+from quorum.images.instances import PredictedObject
 from quorum.images.lesions import long_axis_mm, number_masks
 from quorum.images.mask import Mask
 from quorum.images.orientation import upright_orientation
@@ -23,21 +23,6 @@ CONFIDENCE_DECIMALS = 6
 """Peaks crowd near 1. A float32 has seven decimals there, and blending windows blurs the last."""
 
 _MM3_PER_ML = 1000
-
-
-@dataclass(frozen=True, eq=False)
-class PredictedObject(Instance):
-    """One object that a model has found."""
-
-    confidence: float
-    """From 0 to 1. For a lesion, it is the network's highest probability in its mask.
-
-    For an instance or a box, it is its mean probability times that of its core.
-    """
-    is_dropped: bool = False
-    """Whether post-processing has removed it from the image's masks."""
-    number: int = 0
-    """Its value in an instance map, from `numbered`."""
 
 
 def numbered(objects: Sequence[PredictedObject]) -> list[PredictedObject]:

@@ -7,8 +7,8 @@ from markupsafe import Markup
 
 from quorum.core.tables import Row
 from quorum.core.yaml_files import Block
+from quorum.images.instances import PredictedObject
 from quorum.images.mask import Mask
-from quorum.inference.objects import PredictedObject
 
 POINTS_TABLE = "predicted_points"
 

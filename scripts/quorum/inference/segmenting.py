@@ -12,6 +12,7 @@ import numpy as np
 from quorum.core.array_backend import ArrayBackend, DeviceArray
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.errors import InputError
+from quorum.images.instances import PredictedObject
 from quorum.images.label_map import LabelMap, LabelMapBuilder
 from quorum.images.legend import LABELS_PER_CLASS
 from quorum.images.lesions import Spacing
@@ -23,7 +24,7 @@ from quorum.inference.crops import NetworkImage
 from quorum.inference.description import SegmenterDescription
 from quorum.inference.lesions import LesionCollector
 from quorum.inference.networks import Networks
-from quorum.inference.objects import PredictedObject, numbered
+from quorum.inference.objects import numbered
 from quorum.inference.postprocessing import Removal, keep_largest_components
 from quorum.inference.probabilities import ProbabilityMaps
 from quorum.inference.watershed import Foreground

@@ -13,10 +13,11 @@ import scipy  # loads its parts on first use
 import SimpleITK as sitk
 
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
+from quorum.images.instances import PredictedObject
 from quorum.images.lesions import split_components
 from quorum.images.mask import Mask
 from quorum.inference.description import CoreRule, SegmenterDescription
-from quorum.inference.objects import CONFIDENCE_DECIMALS, PredictedObject
+from quorum.inference.objects import CONFIDENCE_DECIMALS
 
 # Along a border, a core's probability is all but 0. Rounded, it is flooded by distance there.
 # Otherwise the faintest slope would lead a small object around its large neighbour's rim.

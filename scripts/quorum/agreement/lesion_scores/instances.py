@@ -16,16 +16,20 @@ from quorum.agreement.lesion_scores.scoring import (
     FOUND,
     MISSED,
     ImageScores,
-    KeptObject,
     LesionCounts,
-    PredictedLesion,
     covered_part,
     lesion_row,
 )
 from quorum.core.arrays import BoolArray
 from quorum.core.tables import Row
 from quorum.images.geometry import Geometry
-from quorum.images.instances import Instance, consensus_instance, match_instances, pairwise_iou
+from quorum.images.instances import (
+    Instance,
+    PredictedObject,
+    consensus_instance,
+    match_instances,
+    pairwise_iou,
+)
 from quorum.images.legend import ObjectKind
 from quorum.images.mask import Mask
 from quorum.metrics.objects import COCO_IOUS_PERCENT, VOLUME_IOU_PERCENT
@@ -42,7 +46,7 @@ class Match(NamedTuple):
     outcome: str
     structure: str
     reference: Instance | None = None
-    prediction: PredictedLesion | None = None
+    prediction: PredictedObject | None = None
     iou: float | None = None
     hit_at_percent: Sequence[int] = ()
     """For a box: the thresholds of the IoU at which the prediction is a true positive."""
@@ -69,7 +73,7 @@ class InstanceScorer:
     geometry: Geometry
     coverage: BoolArray | None = None
 
-    def score_model(self, predicted: Sequence[PredictedLesion], key: Row) -> ImageScores:
+    def score_model(self, predicted: Sequence[PredictedObject], key: Row) -> ImageScores:
         """Score a model against all readers, and beside each reader against the other ones.
 
         Args:
@@ -80,14 +84,14 @@ class InstanceScorer:
         rows = [self._row(each) for each in matches if each.outcome not in (IGNORED, OF_MINORITY)]
         counts = [row | {"is_model": True, "left_out": None} for row in self.count(matches)]
         for reader, instances in self.readers.items() if len(self.readers) > 1 else ():
-            marked = [KeptObject(each.mask, math.nan, each.structure) for each in instances]
+            marked = [PredictedObject(each.mask, each.structure, math.nan) for each in instances]
             for is_model, subject in ((True, predicted), (False, marked)):
                 columns: Row = {"is_model": is_model, "left_out": reader}
                 counts += [row | columns for row in self.count(self.match(subject, reader))]
         return ImageScores([key | row for row in rows], [key | row for row in counts])
 
     def match(
-        self, predicted: Sequence[PredictedLesion], left_out: str | None = None
+        self, predicted: Sequence[PredictedObject], left_out: str | None = None
     ) -> list[Match]:
         """Return the outcome of each prediction in turn, and then of the objects without one.
 
@@ -178,7 +182,7 @@ class InstanceScorer:
         return 2 * covered_part(mask, self.coverage).num_voxels < mask.num_voxels
 
     def _ious(
-        self, predicted: Sequence[PredictedLesion], references: Sequence[Instance]
+        self, predicted: Sequence[PredictedObject], references: Sequence[Instance]
     ) -> list[dict[int, float]]:
         """Return `pairwise_iou` within each class, on the voxels that count."""
         first, second = (

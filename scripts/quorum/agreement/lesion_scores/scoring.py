@@ -6,11 +6,12 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
-from typing import NamedTuple, Protocol
+from typing import NamedTuple
 
 from quorum.core.arrays import BoolArray
 from quorum.core.tables import Row
 from quorum.images.geometry import Geometry
+from quorum.images.instances import PredictedObject
 from quorum.images.lesions import (
     MIN_COVERED_SHARE,
     MarkedLesion,
@@ -30,36 +31,6 @@ DROPPED = "dropped"
 """The outcome of what would be a false positive, had it not been dropped for its confidence."""
 
 CENTER_COLUMNS = ("x_mm", "y_mm", "z_mm")
-
-
-class PredictedLesion(Protocol):
-    """What is scored of a model's `PredictedObject`."""
-
-    @property
-    def mask(self) -> Mask:
-        """Its voxels."""
-
-    @property
-    def structure(self) -> str:
-        """Its class."""
-
-    @property
-    def confidence(self) -> float:
-        """From 0 to 1."""
-
-    @property
-    def is_dropped(self) -> bool:
-        """Whether post-processing has removed it from the mask."""
-
-
-class KeptObject(NamedTuple):
-    """A `PredictedLesion` that is part of a mask, or that a reader marked."""
-
-    mask: Mask
-    confidence: float
-    """It is nan if there is none."""
-    structure: str = ""
-    is_dropped: bool = False
 
 
 class LesionCounts(NamedTuple):
@@ -99,7 +70,7 @@ class LesionScorer:
     min_lesion: MinLesionSize = MIN_LESION
 
     def score_model(
-        self, mask: Mask, predicted: Sequence[PredictedLesion], key: Row
+        self, mask: Mask, predicted: Sequence[PredictedObject], key: Row
     ) -> ImageScores:
         """Score a model against all readers, and beside each reader against the other ones.
 
@@ -117,7 +88,7 @@ class LesionScorer:
         return ImageScores([key | row for row in lesions], [key | row for row in all_counts])
 
     def score(
-        self, mask: Mask, predicted: Sequence[PredictedLesion] = (), left_out: str | None = None
+        self, mask: Mask, predicted: Sequence[PredictedObject] = (), left_out: str | None = None
     ) -> tuple[list[Row], LesionCounts]:
         """Return a row per lesion and false positive of one mask, and their counts.
 
@@ -132,7 +103,7 @@ class LesionScorer:
         is_required = list(map(self._is_required, marked))
 
         make_row = partial(lesion_row, geometry=self.geometry)
-        finds: list[list[tuple[PredictedLesion, int]]] = [[] for _ in marked]
+        finds: list[list[tuple[PredictedObject, int]]] = [[] for _ in marked]
         false_rows = []
         num_predicted = 0
         num_ignored = 0
@@ -198,20 +169,21 @@ def lesion_row(
 
 
 def _candidates(
-    kept: Sequence[Mask], predicted: Sequence[PredictedLesion]
-) -> Iterator[PredictedLesion]:
+    kept: Sequence[Mask], predicted: Sequence[PredictedObject]
+) -> Iterator[PredictedObject]:
     """Yield the lesions of a mask with their confidences or nan, and then the dropped ones.
 
     A mask that joins several of a model's structures can have several of its lesions in one.
     """
     for mask in kept:
         parts = (each for each in predicted if not each.is_dropped and each.mask.num_shared(mask))
-        yield KeptObject(mask, max((each.confidence for each in parts), default=math.nan))
+        confidence = max((each.confidence for each in parts), default=math.nan)
+        yield PredictedObject(mask, structure="", confidence=confidence)
     yield from (each for each in predicted if each.is_dropped)
 
 
 def _outcome(
-    lesion: MarkedLesion, finds: Sequence[tuple[PredictedLesion, int]]
+    lesion: MarkedLesion, finds: Sequence[tuple[PredictedObject, int]]
 ) -> tuple[str, float]:
     """Return whether a lesion is found, and the highest threshold of confidence at which it is."""
     total_vox = 0

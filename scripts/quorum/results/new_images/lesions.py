@@ -20,6 +20,7 @@ from quorum.folders.cases import Case
 from quorum.folders.voxels.grids import from_canonical
 from quorum.folders.voxels.writing import MaskWriter, NewMask
 from quorum.images.geometry import Geometry, cube_geometry
+from quorum.images.instances import PredictedObject
 from quorum.images.lesions import label_components
 from quorum.images.mask import Mask
 from quorum.images.points import Point
@@ -35,7 +36,6 @@ from quorum.inference.description import (
 from quorum.inference.masks import DicomFormat, MaskFiles, draw_objects, structure_legend
 from quorum.inference.objects import (
     OBJECTS_TABLE,
-    PredictedObject,
     instance_map,
     numbered,
     object_row,

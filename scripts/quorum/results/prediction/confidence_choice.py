@@ -16,10 +16,11 @@ from quorum.core.logs import LOG
 from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import RunSamples
 from quorum.images.cores import have_contact, is_in_core
+from quorum.images.instances import PredictedObject
 from quorum.images.lesions import Lesions, find_lesions, is_covered, label_components
 from quorum.images.mask import Mask
 from quorum.inference.description import CoreRule
-from quorum.inference.objects import CONFIDENCE_DECIMALS, PredictedObject
+from quorum.inference.objects import CONFIDENCE_DECIMALS
 from quorum.learning.planning.fingerprint import MIN_CASES_OF_EACH_KIND, has_both_kinds
 from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
 from quorum.learning.training.model_files import TrainedModel

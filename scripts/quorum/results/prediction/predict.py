@@ -14,6 +14,7 @@ from quorum.core.logs import LOG
 from quorum.data.samples.clicks import click_points, crop_starts, nodule_generator
 from quorum.data.samples.native_masks import NativeMasks
 from quorum.data.samples.shards import SampleSet
+from quorum.images.instances import PredictedObject
 from quorum.images.label_map import LabelMap
 from quorum.images.resampling import grid_weights
 from quorum.inference.crops import NetworkImage
@@ -21,7 +22,6 @@ from quorum.inference.description import (
     ModelDescription,
     clinical_constants,
 )
-from quorum.inference.objects import PredictedObject
 from quorum.inference.point_postprocessing import (
     NONE,
     PointRule,

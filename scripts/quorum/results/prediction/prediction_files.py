@@ -45,9 +45,9 @@ from quorum.core.errors import InputError, reading
 from quorum.core.hdf5 import open_hdf5
 from quorum.core.tables import Row
 from quorum.data.samples.shards import NODULE, WHOLE_BOX, SampleSet
+from quorum.images.instances import PredictedObject
 from quorum.images.label_map import LabelMap
 from quorum.images.mask import pack_masks, unpack_masks
-from quorum.inference.objects import PredictedObject
 
 SCHEMA = "quorum-predictions"
 SCHEMA_VERSION = 3

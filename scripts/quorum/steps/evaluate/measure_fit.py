@@ -16,8 +16,8 @@ from quorum.core.tables import Row, read_table, write_table
 from quorum.data.samples.native_masks import NativeMasks
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.split import TRAINING_PART, run_samples
+from quorum.images.instances import PredictedObject
 from quorum.images.label_map import LabelMap
-from quorum.inference.objects import PredictedObject
 from quorum.learning.planning.fingerprint import spread_out
 from quorum.learning.training.model_files import load_model
 from quorum.learning.training.run_spec import RunSpec
