@@ -14,7 +14,7 @@ from quorum.core.tables import Row
 from quorum.images.image_files import write_raster_image, write_volume
 from quorum.images.mask import Mask
 from quorum.inference.description import ClassifierDescription
-from quorum.inference.networks import Networks
+from quorum.inference.networks import Networks, require_finite
 from quorum.inference.preparation import NewImage
 from quorum.inference.results import Prediction
 from quorum.pages.pictures import display_levels
@@ -106,12 +106,7 @@ class ClassifiedImage:
         by_run = np.concatenate(
             [networks.backend.to_numpy(output) for output in outputs], dtype=float
         )
-        if np.isnan(by_run).any():
-            raise InputError(
-                "the model's output is not a probability (nan)",
-                "numbers from 0 to 1",
-                "train the run again; its history.csv shows whether it diverged",
-            )
+        require_finite(by_run)
 
         mean = by_run.mean(0)
         is_predicted = classifier.decide(mean[None], classifier.own_thresholds)[0]

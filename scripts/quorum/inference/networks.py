@@ -3,8 +3,11 @@
 from abc import ABC, abstractmethod
 from collections.abc import Iterator
 
+import numpy as np
+
 from quorum.core.array_backend import ArrayBackend, DeviceArray
 from quorum.core.arrays import FloatArray
+from quorum.core.errors import InputError
 
 
 class Networks(ABC):
@@ -36,3 +39,13 @@ class Networks(ABC):
             crop: (channel, z, y, x).
             output: The class's number.
         """
+
+
+def require_finite(probabilities: FloatArray) -> None:
+    """Raise an `InputError` if a network's output, of any shape, has a nan or an infinity."""
+    if not np.isfinite(probabilities).all():
+        raise InputError(
+            "the model's output is not a probability (nan)",
+            "numbers from 0 to 1",
+            "train the run again; its history.csv shows whether it diverged",
+        )

@@ -1,14 +1,12 @@
 """The page of predictions, with the most uncertain first."""
 
 import bisect
-import functools
 import math
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
-import jinja2
 from markupsafe import Markup
 
 from quorum.core.errors import DropReason
@@ -78,7 +76,7 @@ class ReviewPage:
 
     def write(self, folder: Path, excluded: Mapping[str, DropReason], files: Sequence[str]) -> None:
         """Write index.html into a folder, with links to some files."""
-        template = _templates().get_template("index.html.j2")
+        template = open_templates(_TEMPLATES, is_html=True).get_template("index.html.j2")
         page = template.render(
             style=read_style() + read_style("gallery.css"),
             ensembles=self._ensembles,
@@ -122,9 +120,3 @@ def draw_contours(
 
 def _without_pictures(case: CaseResult) -> CaseResult:
     return case._replace(pictures=(), close_ups=())
-
-
-# Cached, because compiling the template takes longer than filling it.
-@functools.cache
-def _templates() -> jinja2.Environment:
-    return open_templates(_TEMPLATES, is_html=True)

@@ -8,9 +8,8 @@ import numpy as np
 
 from quorum.chest.nodule_masks import threshold_mask
 from quorum.core.arrays import BoolArray, FloatArray
-from quorum.core.errors import InputError
 from quorum.inference.description import PointSegmenterDescription
-from quorum.inference.networks import Networks
+from quorum.inference.networks import Networks, require_finite
 from quorum.inference.point_postprocessing import (
     PointRule,
     joint_rule,
@@ -68,12 +67,7 @@ def combine_runs(
     Raises:
         InputError: If a probability is nan.
     """
-    if not np.isfinite(by_run).all():
-        raise InputError(
-            "the model's output is not a probability (nan)",
-            "numbers from 0 to 1 in every voxel",
-            "train and predict the run again; its history.csv shows whether it diverged",
-        )
+    require_finite(by_run)
     joint = joint_rule(rules)
     mean = by_run.mean(0, dtype=np.float64).astype(np.float32)
     probability = postprocess_probability(

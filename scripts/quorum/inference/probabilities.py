@@ -2,6 +2,7 @@
 
 import math
 from collections import defaultdict
+from collections.abc import Iterator
 from typing import IO, NamedTuple
 
 import numpy as np
@@ -29,6 +30,9 @@ class ProbabilityMaps:
         self._storage = storage
         self._tiles: list[list[_StoredTile]] = [[] for _ in range(num_structures)]
         self._erased: dict[int, list[Mask]] = defaultdict(list)
+
+    def __iter__(self) -> Iterator[FloatArray]:
+        return map(self.of, range(len(self._tiles)))
 
     def add(self, box: Box, values: FloatArray, weights: list[FloatArray]) -> None:
         """Store a `Tile`, whose values are (structure, z, y, x)."""

@@ -11,7 +11,6 @@ import numpy as np
 
 from quorum.core.array_backend import ArrayBackend, DeviceArray
 from quorum.core.arrays import BoolArray, FloatArray
-from quorum.core.errors import InputError
 from quorum.images.instances import PredictedObject
 from quorum.images.label_map import LabelMap, LabelMapBuilder
 from quorum.images.legend import LABELS_PER_CLASS
@@ -23,7 +22,7 @@ from quorum.inference.confidence import SoftDiceConfidence
 from quorum.inference.crops import NetworkImage
 from quorum.inference.description import SegmenterDescription
 from quorum.inference.lesions import LesionCollector
-from quorum.inference.networks import Networks
+from quorum.inference.networks import Networks, require_finite
 from quorum.inference.objects import numbered
 from quorum.inference.postprocessing import Removal, keep_largest_components
 from quorum.inference.probabilities import ProbabilityMaps
@@ -306,12 +305,7 @@ class MaskRule(NamedTuple):
         """
         # Of many structures, few are candidates in any one tile. The others aren't interpolated.
         highest = backend.highest(probabilities)
-        if np.isnan(highest).any():
-            raise InputError(
-                "the model's output is not a probability (nan)",
-                "numbers from 0 to 1 in every voxel",
-                "train and predict the run again; its history.csv shows whether it diverged",
-            )
+        require_finite(highest)
         to_beat: FloatArray | float = 0.0
         if self.thresholds is None:
             background = 1 - probabilities.sum(0)

@@ -14,8 +14,7 @@ from quorum.core.logs import LOG
 from quorum.data.samples.clicks import click_points, crop_starts, nodule_generator
 from quorum.data.samples.native_masks import NativeMasks
 from quorum.data.samples.shards import SampleSet
-from quorum.images.instances import PredictedObject
-from quorum.images.label_map import LabelMap
+from quorum.images.mask import Mask
 from quorum.images.resampling import grid_weights
 from quorum.inference.crops import NetworkImage
 from quorum.inference.description import (
@@ -29,8 +28,7 @@ from quorum.inference.point_postprocessing import (
 )
 from quorum.inference.point_segmenting import combine_runs
 from quorum.inference.postprocessing import SizeUnit
-from quorum.inference.segmenting import MaskRule
-from quorum.inference.watershed import Foreground
+from quorum.inference.segmenting import MaskRule, Segmentation
 from quorum.learning.baselines.rules import apply_baseline, load_case
 from quorum.learning.networks import SamplesMasks
 from quorum.learning.training.added_inputs import add_clinical, crop_positions
@@ -57,24 +55,6 @@ class PredictedMask(NamedTuple):
     """Inside that box, after post-processing: (z, y, x)."""
     dice_between_runs: float | None
     """None for a single run."""
-
-
-class SegmentedSample(NamedTuple):
-    """The prediction for a whole image."""
-
-    masks: LabelMap
-    probabilities: FloatArray | None
-    """(structure, z, y, x), if they were asked for."""
-    agreements: list[float | None]
-    """For each structure, the mean Dice between two runs; None for a single run."""
-    confidences: list[float]
-    """Each structure's soft Dice confidence, before post-processing."""
-    objects: list[PredictedObject]
-    """The lesions, including the dropped ones, by their numbers."""
-    num_specks: dict[str, int]
-    """For each structure of lesions: how many of its components are below the minimum size."""
-    foreground: Foreground | None = None
-    """For instances or boxes: what the `objects` were split from."""
 
 
 class NoduleSegmenter:
@@ -167,7 +147,7 @@ class WholeImageSegmenter:
 
     def segment(
         self, index: int, native: NativeMasks | None = None, *, keeps_probabilities: bool = False
-    ) -> SegmentedSample:
+    ) -> Segmentation:
         """Return an image's prediction, made as for a new one; it is 0 where it has no data.
 
         What post-processing removes is logged with its size.
@@ -201,19 +181,11 @@ class WholeImageSegmenter:
         for name, size_vox in result.dropped_vox.items():
             size = unit.describe(size_vox)
             LOG.info("%s: dropped %s of %s", samples.sample_id[index], size, name)
-        probabilities = None
-        if maps := result.probabilities:
-            by_structure = [maps.of(number) for number in range(result.masks.num_structures)]
-            probabilities = np.stack(by_structure) * coverage
-        return SegmentedSample(
-            result.masks.without(~coverage),
-            probabilities,
-            result.agreements,
-            result.confidences,
-            result.objects,
-            result.num_specks,
-            result.foreground,
-        )
+        if result.probabilities:
+            uncovered = Mask.of(~coverage)
+            for number in range(result.masks.num_structures):
+                result.probabilities.erase(number, uncovered)
+        return result._replace(masks=result.masks.without(~coverage))
 
 
 class MaskSampler:

@@ -31,7 +31,7 @@ An ensemble's file is `ensemble.h5`. Its part is `test`, and its fold and seed a
 
 import json
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Any, NotRequired, Self, TypeAlias, TypedDict
@@ -231,7 +231,9 @@ class PredictionsWriter:
         self._file["click_zyx_vox"][row, column] = click
         self._file["inside_crop"][row, column] = box
 
-    def put_image(self, row: int, masks: LabelMap, probabilities: FloatArray | None) -> None:
+    def put_image(
+        self, row: int, masks: LabelMap, probabilities: Iterable[FloatArray] | None
+    ) -> None:
         """Store a whole image's masks, and its probabilities (structure, z, y, x) if there are any.
 
         Raises:
