@@ -1,5 +1,7 @@
 """What the validation fold chooses: temperature, threshold, flips and post-processing."""
 
+from unittest import mock
+
 import numpy as np
 import pytest
 import torch
@@ -19,7 +21,8 @@ CUBE = (20, 40, 40)
 def calibrate(predict, store, thresholds=(0.5,), flip_axes=(), **changes):
     """Return the calibration of the network `predict` on a store; `changes` are settings."""
     run = tiny_run_spec(flip_axes=flip_axes, **changes)
-    return calibrate_nodules(predict, store, run, thresholds)
+    with mock.patch(f"{calibrate_nodules.__module__}.THRESHOLDS", thresholds):
+        return calibrate_nodules(predict, store, run)
 
 
 def see_brightness(inputs):

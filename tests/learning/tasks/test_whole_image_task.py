@@ -29,7 +29,7 @@ def store(tmp_path_factory):
 def test_each_structure_has_a_threshold_of_its_own(store):
     run = tiny_run_spec(crop_vox=[8, 16, 16], intensity_window=[0.0, 255.0])
     run = run.replace(structures=("liver", "tumour"))
-    calibration = calibrate_whole_images(see_liver_and_tumour, store, run, [0.3, 0.5])
+    calibration = calibrate_whole_images(see_liver_and_tumour, store, run)
     assert len(calibration.thresholds) == 2
     assert calibration.validation_dice > 0.9
 

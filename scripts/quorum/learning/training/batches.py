@@ -85,10 +85,6 @@ Sampler: TypeAlias = Callable[[Store, int, BatchKey], IntArray]
 """Chooses the rows of a store for a batch of a given size."""
 
 
-def _no_values() -> Tensor:
-    return torch.empty(0)
-
-
 @dataclass
 class BatchSpec:
     """The samples of a batch, and how each is cropped and augmented. All tensors are on the CPU."""
@@ -110,9 +106,9 @@ class BatchSpec:
     noise_std: float = 0.0
     """Standard deviation of the added noise [HU]."""
     noise_seed: int = 0
-    displacement: Tensor = field(default_factory=_no_values)
+    displacement: Tensor = field(default_factory=lambda: torch.empty(0))
     """The argument of `augmentation.deform` [voxels]; empty for no deformation."""
-    affine: Tensor = field(default_factory=_no_values)
+    affine: Tensor = field(default_factory=lambda: torch.empty(0))
     """Rotation and scaling, the argument of `affine_sources`; empty for neither."""
     image_changes: list[tuple[int, ImageChange]] = field(default_factory=list)
     """Blur and the like, in the order in which they apply, each with its row in the batch."""

@@ -28,6 +28,7 @@ from quorum.learning.training.fit import TrainingData, TrainingResult
 from quorum.learning.training.monitoring import extension_states, git_state, hardware_usage
 from quorum.learning.training.records import RunDigests, RunRecord
 from quorum.learning.training.run_spec import RunSpec
+from quorum.learning.training.saved_models import RunFiles
 from quorum.learning.training.task import AnyTask, create_task
 from quorum.learning.training.transfer import check_unseen, inspect_start
 
@@ -123,9 +124,7 @@ def write_run(
     *,
     experiment: Experiment,
     duration_s: float,
-    out_model: Path,
-    out_record: Path,
-    out_history: Path,
+    outputs: RunFiles,
     digests: RunDigests | None = None,
 ) -> None:
     """Write a run's history, record and model.
@@ -135,13 +134,11 @@ def write_run(
         data: Its samples.
         experiment: What the files name as their experiment, whatever paths the job filled in.
         duration_s: Time of the job so far [s].
-        out_model: `model.pt` to write.
-        out_record: `record.json` to write.
-        out_history: Table `history` to write.
+        outputs: The files to write.
         digests: Those of a network's key.
     """
     run = result.model.run.replace(experiment=experiment)
-    write_table(_history_table(result, run), out_history, "history")
+    write_table(_history_table(result, run), outputs.history, "history")
     # A strategy may have to keep secret who took part.
     patients = _seen_patients(data) if run.settings.strategy is None else ()
     record = RunRecord(
@@ -158,8 +155,8 @@ def write_run(
         made_by=cast(dict[str, JsonValue], current_provenance()),
         digests=digests,
     )
-    record.save(out_record)
-    replace(result.model, run=run, patients=patients).save(out_model)
+    record.save(outputs.record)
+    replace(result.model, run=run, patients=patients).save(outputs.model)
 
 
 def _measure_domain(samples: SampleSet, indices: Iterable[int]) -> TrainingDomain | None:

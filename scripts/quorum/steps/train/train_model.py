@@ -164,9 +164,7 @@ def train_model(
             data,
             experiment=planned,
             duration_s=time.monotonic() - started_s,
-            out_model=out_model,
-            out_record=out_record,
-            out_history=out_history,
+            outputs=outputs,
             digests=key.digests if key else None,
         )
         if store and key:

@@ -159,7 +159,8 @@ def _random_blob(
     radius_mm = mean_radius_mm * (1 + lobes + bumps)
 
     distortion = torch.eye(3) + _ELONGATION * _normal((3, 3), rng)
-    distance_mm = spacing_mm * ((_voxel_indices(crop_vox) - center_vox) @ distortion).norm(dim=-1)
+    offsets_vox = torch.stack(voxel_coordinates(crop_vox), dim=-1)[0].float() - center_vox
+    distance_mm = spacing_mm * (offsets_vox @ distortion).norm(dim=-1)
     depth_mm: Tensor = radius_mm - distance_mm
     edge_width_mm = rng.uniform(*_EDGE_WIDTH_RANGE_MM)
     # The share rises from 0 to 1 across the edge, and is one half on the surface.
@@ -200,9 +201,3 @@ def _smooth_noise(shape_vox: Sequence[int], num_knots: int, rng: np.random.Gener
 
 def _normal(shape: Sequence[int], rng: np.random.Generator) -> Tensor:
     return torch.from_numpy(rng.standard_normal(tuple(shape), dtype=np.float32))
-
-
-def _voxel_indices(shape_vox: Sequence[int]) -> Tensor:
-    """Return each voxel's own z, y and x: float32 (z, y, x, 3)."""
-    axes = [torch.arange(side, dtype=torch.float32) for side in shape_vox]
-    return torch.stack(torch.meshgrid(*axes, indexing="ij"), dim=-1)

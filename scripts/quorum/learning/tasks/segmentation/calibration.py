@@ -156,9 +156,7 @@ def joint_core_rule(calibrations: Sequence[WholeImageCalibration]) -> CoreRule |
     )
 
 
-def calibrate_nodules(
-    predict: Predict, store: Store, run: RunSpec, thresholds: Sequence[float] = THRESHOLDS
-) -> NoduleCalibration:
+def calibrate_nodules(predict: Predict, store: Store, run: RunSpec) -> NoduleCalibration:
     """Choose temperature, threshold and post-processing on the validation samples in `store`.
 
     The temperature minimises the cross-entropy with the consensus. The others maximise the mean
@@ -177,14 +175,14 @@ def calibrate_nodules(
 
     choices = all_choices(settings.postprocess)
     probabilities = [nodules.to_probability(batch.logits, temperature) for batch in batches]
-    plain = _best_operating_point(probabilities, batches, choices, thresholds)
+    plain = _best_operating_point(probabilities, batches, choices)
     flipped = None
     if settings.flip_axes:
         flips = nodules.flip_sets(settings.flip_axes)
         averages = nodules.average_over_flips(
             probabilities, predict, store, run, flips=flips, temperature=temperature
         )
-        best = _best_operating_point(averages, batches, choices, thresholds)
+        best = _best_operating_point(averages, batches, choices)
         flipped = best.replace(is_flipped=True)
     return NoduleCalibration(
         temperature=temperature,
@@ -194,9 +192,7 @@ def calibrate_nodules(
     )
 
 
-def calibrate_whole_images(
-    predict: Predict, store: Store, run: RunSpec, thresholds: Sequence[float] = THRESHOLDS
-) -> WholeImageCalibration:
+def calibrate_whole_images(predict: Predict, store: Store, run: RunSpec) -> WholeImageCalibration:
     """Choose each structure's threshold by the mean Dice on the validation samples in `store`.
 
     After a softmax there is none to choose, since the most probable structure wins.
@@ -206,7 +202,7 @@ def calibrate_whole_images(
     if run.settings.activation == "softmax":
         mean = whole_images.mean_dice(predict, store, run)
         return WholeImageCalibration(thresholds=None, validation_dice=mean)
-    dice = whole_images.validation_dice(predict, store, run, thresholds)
+    dice = whole_images.validation_dice(predict, store, run, THRESHOLDS)
     if "is_sparse" in store.columns:
         # Scribbles keep away from the outline, so they fit almost any threshold.
         dice[store.columns["is_sparse"]] = torch.nan
@@ -214,9 +210,9 @@ def calibrate_whole_images(
     best = mean_dice.max(1)
     # A structure that no validation sample can judge gets the threshold in the middle.
     is_judged = ~dice.isnan().all(2).all(0)
-    chosen = torch.where(is_judged, best.indices, len(thresholds) // 2)
+    chosen = torch.where(is_judged, best.indices, len(THRESHOLDS) // 2)
     return WholeImageCalibration(
-        thresholds=tuple(thresholds[index] for index in chosen.tolist()),
+        thresholds=tuple(THRESHOLDS[index] for index in chosen.tolist()),
         validation_dice=float(best.values[is_judged].mean().nan_to_num()),
     )
 
@@ -237,10 +233,7 @@ def is_as_good(dice: Tensor, best_dice: Tensor) -> bool:
 
 
 def _best_operating_point(
-    probabilities: Sequence[Tensor],
-    batches: Sequence[PredictedCrops],
-    choices: Sequence[str],
-    thresholds: Sequence[float],
+    probabilities: Sequence[Tensor], batches: Sequence[PredictedCrops], choices: Sequence[str]
 ) -> OperatingPoint:
     """Return the post-processing and threshold to use, by the rules of `calibrate_nodules`.
 
@@ -248,18 +241,17 @@ def _best_operating_point(
         probabilities: For each of the batches, (batch, z, y, x).
         batches: The validation nodules.
         choices: The post-processing to try, such as `component+holes`.
-        thresholds: The thresholds to try with each.
     """
     plain_choices = [choice for choice in choices if "crf" not in steps_of(choice)]
-    by_threshold = _dice_by_choice(probabilities, batches, plain_choices, thresholds)
+    by_threshold = _dice_by_choice(probabilities, batches, plain_choices)
     if crf_choices := [choice for choice in choices if choice not in plain_choices]:
         refined = list(map(PredictedCrops.apply_crf, batches, probabilities))
-        by_threshold |= _dice_by_choice(refined, batches, crf_choices, thresholds)
+        by_threshold |= _dice_by_choice(refined, batches, crf_choices)
 
     best_thresholds: dict[str, float] = {}
     dice: dict[str, Tensor] = {}
     for choice in choices:
-        best_thresholds[choice], dice[choice] = _best_threshold(by_threshold[choice], thresholds)
+        best_thresholds[choice], dice[choice] = _best_threshold(by_threshold[choice])
 
     means = {choice: float(dice[choice].nanmean()) for choice in choices}
     best_dice = dice[max(choices, key=means.__getitem__)]
@@ -275,22 +267,19 @@ def _best_operating_point(
 
 
 def _dice_by_choice(
-    probabilities: Sequence[Tensor],
-    batches: Sequence[PredictedCrops],
-    choices: Sequence[str],
-    thresholds: Sequence[float],
+    probabilities: Sequence[Tensor], batches: Sequence[PredictedCrops], choices: Sequence[str]
 ) -> dict[str, Tensor]:
     """Return the Dice (thresholds, nodules) after each choice of post-processing.
 
     There are probabilities (batch, z, y, x) for each batch.
     """
     parts = [
-        batch.postprocessed_dice(probability, thresholds, choices)
+        batch.postprocessed_dice(probability, THRESHOLDS, choices)
         for probability, batch in zip(probabilities, batches, strict=True)
     ]
     return dict(zip(choices, torch.cat(parts, dim=2), strict=True))
 
 
-def _best_threshold(dice: Tensor, thresholds: Sequence[float]) -> tuple[float, Tensor]:
+def _best_threshold(dice: Tensor) -> tuple[float, Tensor]:
     """Return the threshold with the highest mean of `dice` (thresholds, nodules), and its row."""
-    return max(zip(thresholds, dice, strict=True), key=lambda pair: float(pair[1].nanmean()))
+    return max(zip(THRESHOLDS, dice, strict=True), key=lambda pair: float(pair[1].nanmean()))

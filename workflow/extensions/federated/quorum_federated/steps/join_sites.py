@@ -14,6 +14,7 @@ from quorum.learning.training.fit import TrainingResult, must_stream, open_store
 from quorum.learning.training.hardware import Hardware
 from quorum.learning.training.processes import ProcessGroup, launch, preempted_by_sigterm
 from quorum.learning.training.runs import prepare_run, write_run
+from quorum.learning.training.saved_models import RunFiles
 from quorum.learning.training.store import Stores
 from quorum.learning.training.task import AnyTask
 from quorum.learning.training.transfer import with_start_file
@@ -97,9 +98,7 @@ def join_sites(
             data,
             experiment=planned,
             duration_s=time.monotonic() - started_s,
-            out_model=out_model,
-            out_record=out_record,
-            out_history=out_history,
+            outputs=RunFiles(out_model, out_history, out_record, tensorboard=None),
         )
 
 
