@@ -1,5 +1,7 @@
 """The report's Jinja environment, and its own scripts and style sheets."""
 
+import re
+
 import jinja2
 from markupsafe import Markup, escape
 
@@ -27,8 +29,4 @@ def read_asset(name: str) -> str:
 
 def _bold(text: str) -> Markup:
     """Return text as HTML, with **these words** in bold."""
-    html = Markup()
-    # "a **b** c" splits into "a ", "b" and " c": the parts at odd positions are bold.
-    for position, part in enumerate(escape(text).split("**")):
-        html += Markup("<b>{}</b>").format(part) if position % 2 else part
-    return html
+    return Markup(re.sub(r"\*\*(.+?)\*\*", r"<b>\1</b>", str(escape(text))))

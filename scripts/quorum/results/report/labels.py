@@ -151,8 +151,10 @@ class Terms:
 
     def measure_label(self, measure: str) -> str:
         """Return the name of a measure as text, with its unit."""
-        if measure in MEASURES or measure in LABELS.codes["measure"]:
-            return self._declared_measure_label(measure)
+        if measure in LABELS.codes["measure"]:
+            return self.fill(LABELS.codes["measure"][measure])
+        if measure in MEASURES:
+            return MEASURES[measure].heading(self.length)
         if measure.startswith("alpha_"):
             return f"Krippendorff’s α of {self.column_label(measure.removeprefix('alpha_'))}"
         if measure.startswith("share_marked_by_"):
@@ -196,11 +198,6 @@ class Terms:
             "nodule": self.nodule,
             "nodules": self.nodules,
         }
-
-    def _declared_measure_label(self, name: str) -> str:
-        if name in LABELS.codes["measure"]:
-            return self.fill(LABELS.codes["measure"][name])
-        return MEASURES[name].heading(self.length)
 
 
 LIDC_TERMS = Terms()

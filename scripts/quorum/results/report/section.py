@@ -13,7 +13,7 @@ A section is a class in a module of `report/sections`, of Quorum or of an extens
 
 The caption and headings of its tables are in `tables.yaml`. For running text, add a template
 `sections/<module>.html.j2` that extends `section.html.j2`. Both are in one of the
-`quorum.results.report.report_template_folders`.
+`quorum.results.report.folders.report_template_folders`.
 """
 
 from abc import ABC, abstractmethod

@@ -1,7 +1,7 @@
 """The tables that a report shows."""
 
 import functools
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 import pandas as pd
@@ -236,9 +236,12 @@ def labelled_table(
         **placeholders: The values for their other gaps.
     """
     labels = _table_labels()[name]
-    headings = [
-        _heading(keys, entry, terms, placeholders) for keys, entry in labels.columns.items()
-    ]
+    headings = []
+    for keys, entry in labels.columns.items():
+        key, *interval_keys = keys.split()
+        text, digits = entry if isinstance(entry, tuple) else (entry, None)
+        label = terms.fill(text, **placeholders) if text else _default_label(key, terms)
+        headings.append(Heading(key, label, digits, tuple(interval_keys)))
     # If there is a schema of this name, its columns' meanings become the tooltips.
     schema = labels.meanings_from or name.replace("-", "_")
     return make_table(
@@ -249,23 +252,6 @@ def labelled_table(
         terms=terms,
         schema=schema if schema in schema_paths() else None,
     )
-
-
-def _heading(
-    keys: str, entry: str | tuple[str, int] | None, terms: Terms, placeholders: Mapping[str, object]
-) -> Heading:
-    """Return the heading that one item of `TableLabels.columns` describes.
-
-    Args:
-        keys: The column's name, optionally followed by those of its interval: "value low high".
-        entry: The heading's text, or its text and decimals. None to call it by its name.
-        terms: As for `labelled_table`.
-        placeholders: As for `labelled_table`.
-    """
-    key, *interval_keys = keys.split()
-    text, digits = entry if isinstance(entry, tuple) else (entry, None)
-    label = terms.fill(text, **placeholders) if text else _default_label(key, terms)
-    return Heading(key, label, digits, tuple(interval_keys))
 
 
 @functools.cache

@@ -14,7 +14,7 @@ Source: Zhang 2018 (doi 10.1007/s11263-017-1059-x); Zhou 2016 (arXiv 1512.04150)
 """
 
 from collections.abc import Callable
-from typing import NamedTuple, TypeAlias
+from typing import TypeAlias
 
 import numpy as np
 import torch
@@ -54,38 +54,31 @@ def measure_maps(
     controls = _score_controls(predict, inputs, mask, seed)
     rows: list[Row] = []
     for method, heat_map in maps.items():
-        scores = _score_map(predict, inputs, heat_map, mask)
-        for test, value, control in zip(_Scores._fields, scores, controls, strict=True):
-            rows.append({"method": method, "test": test, "value": value, "control": control})
+        for test, value in _score_map(predict, inputs, heat_map, mask).items():
+            rows.append({"method": method, "test": test, "value": value, "control": controls[test]})
     return rows
-
-
-class _Scores(NamedTuple):
-    pointing: float
-    precision: float
-    localisation_error: float
-    deletion: float
-    insertion: float
 
 
 def _score_map(
     predict: _Classifier, inputs: Tensor, heat_map: FloatArray, mask: BoolArray
-) -> _Scores:
+) -> dict[str, float]:
     """Return the five tests of one heat map; the arguments are those of `measure_maps`."""
     peak = heat_map.max()
     above_half = heat_map > peak / 2
     above_a_fifth = heat_map > peak / 5
     deletion, insertion = _deletion_and_insertion(predict, inputs, heat_map)
-    return _Scores(
-        pointing=float(peak > 0 and mask.flat[heat_map.argmax()]),
-        precision=float(mask[above_half].mean()) if peak > 0 else 0.0,
-        localisation_error=float(box_iou(above_a_fifth, mask) < _MIN_BOX_IOU),
-        deletion=deletion,
-        insertion=insertion,
-    )
+    return {
+        "pointing": float(peak > 0 and mask.flat[heat_map.argmax()]),
+        "precision": float(mask[above_half].mean()) if peak > 0 else 0.0,
+        "localisation_error": float(box_iou(above_a_fifth, mask) < _MIN_BOX_IOU),
+        "deletion": deletion,
+        "insertion": insertion,
+    }
 
 
-def _score_controls(predict: _Classifier, inputs: Tensor, mask: BoolArray, seed: int) -> _Scores:
+def _score_controls(
+    predict: _Classifier, inputs: Tensor, mask: BoolArray, seed: int
+) -> dict[str, float]:
     """Return each test's control: its score for a guess that needs no network.
 
     The guess is the crop's centre, or chance. The module's docstring says which, test by test.
@@ -97,13 +90,13 @@ def _score_controls(predict: _Classifier, inputs: Tensor, mask: BoolArray, seed:
     center_first = -np.square(from_center).sum(0)
     random_deletion, random_insertion = _deletion_and_insertion(predict, inputs, random_order)
     center_deletion, center_insertion = _deletion_and_insertion(predict, inputs, center_first)
-    return _Scores(
-        pointing=float(mask[tuple(side // 2 for side in mask.shape)]),
-        precision=float(mask.mean()),
-        localisation_error=float(box_iou(is_central, mask) < _MIN_BOX_IOU),
-        deletion=min(random_deletion, center_deletion),
-        insertion=max(random_insertion, center_insertion),
-    )
+    return {
+        "pointing": float(mask[tuple(side // 2 for side in mask.shape)]),
+        "precision": float(mask.mean()),
+        "localisation_error": float(box_iou(is_central, mask) < _MIN_BOX_IOU),
+        "deletion": min(random_deletion, center_deletion),
+        "insertion": max(random_insertion, center_insertion),
+    }
 
 
 def _deletion_and_insertion(

@@ -35,7 +35,8 @@ class Examples(Section):
         samples = self.inputs.samples
         if not samples:
             return None
-        captions_by_score = self._by_dice() or self._by_f1()
+        f1 = self.inputs.object_f1(self.inputs.shown_experiment)
+        captions_by_score = self._by_dice() or _captions(f1, "F1")
         # Without a score, as many evenly spaced samples are shown, with empty captions.
         evenly_spaced = np.linspace(0, len(samples) - 1, len(_QUANTILES)).astype(int)
         uncaptioned = dict.fromkeys(map(str, samples.sample_id[evenly_spaced]), "")
@@ -60,9 +61,6 @@ class Examples(Section):
             return {}
         shown = [fits[round(quantile * (len(fits) - 1))] for quantile in _QUANTILES.values()]
         return {name: f"a training case, fit {fit:.2f} (not a score)" for name, fit in shown}
-
-    def _by_f1(self) -> dict[str, str]:
-        return _captions(self.inputs.object_f1(self.inputs.shown_experiment), "F1")
 
     def _by_dice(self) -> dict[str, str]:
         """Return a caption by sample id, for the samples at the `_QUANTILES` of the Dice.

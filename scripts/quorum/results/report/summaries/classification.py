@@ -6,7 +6,7 @@ import pandas as pd
 
 from quorum.data.samples.checks import SHORTCUT_ACCURACY, SHORTCUT_AUROC
 from quorum.inference.diagnostic_measures import ALL_CLASSES
-from quorum.learning.tasks.classification import ClassificationConfig
+from quorum.learning.tasks.classification import MULTI_LABEL, ClassificationConfig
 from quorum.metrics.bootstrap import Estimate
 from quorum.pages import charts
 from quorum.pages.figures import Figure
@@ -23,7 +23,6 @@ from quorum.results.report.summary import (
     without_interval,
 )
 
-_SEVERAL_LABELS = "several"  # in the column `label`, if they can occur together
 _QUESTION = "Can a network tell the classes apart?"
 
 
@@ -137,7 +136,7 @@ def draw_confusion(inputs: ReportInputs, experiment: str) -> Figure | None:
     """Return an experiment's confusion matrix; None for labels that can occur together."""
     confusion = inputs.tables["classifier_confusion"]
     confusion = confusion[confusion["experiment"] == experiment]
-    if confusion.empty or (confusion["label"] == _SEVERAL_LABELS).any():
+    if confusion.empty or (confusion["label"] == MULTI_LABEL).any():
         return None
     title = f"Predictions of {inputs.display_name(experiment)}: click for images"
     return charts.confusion_matrix(f"confusion-{experiment}", title, confusion, experiment)
