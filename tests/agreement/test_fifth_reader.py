@@ -2,6 +2,7 @@
 
 import functools
 from collections import Counter
+from dataclasses import replace
 
 import numpy as np
 import pandas as pd
@@ -46,7 +47,7 @@ def run(make, num_cases=40, lesions=("auto",), subgroups=None) -> pd.DataFrame:
     """Return the test's rows by endpoint. `make` maps a panel and a case's number to that case."""
     panel = Panel()
     cases = as_votes([make(panel, number) for number in range(num_cases)])
-    judgement = judge(cases, for_structure(CRITERIA, cases, lesions), subgroups)
+    judgement = judge(cases, for_structure(replace(CRITERIA, lesions=lesions), cases), subgroups)
     return pd.DataFrame(judgement.rows()).set_index("endpoint")
 
 
@@ -208,7 +209,7 @@ def test_a_cord_is_judged_by_its_boundary(part, is_inside, failed):
         readers = {name: cord(panel, 0.7) for name in ("ann", "bob")}
         votes = Votes.count(readers, {"net": model}, np.array([3.0, 1, 1]))
         cases.append(CaseVotes(str(number), str(number), "cord", votes))
-    results = judge(cases, for_structure(CRITERIA, cases, ["auto"])).results
+    results = judge(cases, for_structure(CRITERIA, cases)).results
     boundary = {result.endpoint: result.answer for result in results[3:]}
     assert boundary == {
         endpoint: "inferior" if endpoint in failed else "not_inferior"
@@ -532,7 +533,7 @@ def test_a_pilot_predicts_how_often_one_more_reader_passes(num_readers, monkeypa
     panel = Panel()
     cases = [(panel.readers(num_readers, noise=2), panel.blob(2)) for _ in range(200)]
     votes = as_votes(cases)
-    criteria = for_structure(CRITERIA, votes, ["none"])
+    criteria = for_structure(replace(CRITERIA, lesions=["none"]), votes)
     predicted = {row["num_patients"]: row["chance"] for row in estimate_power(votes, criteria)}
     scored = ScoredCases.of(votes, criteria.ties)
     # Such a model has no advantage in the population, whatever it has in these cases.

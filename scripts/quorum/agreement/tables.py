@@ -320,15 +320,17 @@ class _StructureTables:
         if all(len(case.votes.readers) < 2 for case in self.votes):
             return
         margins = (config.margin_dice, config.margin_volume, config.margin_lesions)
-        criteria = Criteria(*margins, BOOTSTRAP, margin_boundary=config.margin_boundary)
+        criteria = Criteria(
+            *margins, BOOTSTRAP, margin_boundary=config.margin_boundary, lesions=config.lesions
+        )
         pilot = readers_only(self.votes)
-        power = estimate_power(pilot, for_structure(criteria, pilot, config.lesions))
+        power = estimate_power(pilot, for_structure(criteria, pilot))
         yield from (("power", row) for row in power)
         for model, objection in objections.items():
             cases = [case.select(case.votes.readers, [model]) for case in self.votes]
             if not any(case.votes.sizes.any() for case in cases):
                 continue  # such as a label that only another model uses
-            asked = for_structure(criteria, cases, config.lesions)
+            asked = for_structure(criteria, cases)
             judgement = judge(cases, asked, subgroups, objection=objection)
             yield from (("fifth_reader", row | {"name": model}) for row in judgement.rows())
             yield from (("sensitivity", row | {"name": model}) for row in judgement.analysis_rows())

@@ -94,7 +94,7 @@ def evaluate(
     say(*(f"note: {note}" for note in test.notes))
     say(*describe_scales(test.predictor.models))
     page = ExternalTestPage(
-        test.predictor, described, plan, test.warnings, test.notes, max(max_cases, 0)
+        test.predictor, described, plan.criteria, test.warnings, test.notes, max(max_cases, 0)
     )
     excluded = test.batch.predict(page, out_folder)
     for line in [*test.warnings, *count_reasons(excluded)]:

@@ -88,6 +88,7 @@ class Criteria:
         needs_robustness: Whether a sensitivity analysis can prevent a pass, or only warns.
         margin_boundary: By what share its distances may be longer than a reader's. None if that
             question doesn't apply.
+        lesions: The setting by which `for_structure` decides which of these two questions apply.
     """
 
     margin_dice: float
@@ -98,6 +99,7 @@ class Criteria:
     min_patients: int = MIN_PATIENTS
     needs_robustness: bool = True
     margin_boundary: float | None = None
+    lesions: Sequence[str] = ("auto",)
 
     @property
     def margins(self) -> dict[EndpointName, float]:

@@ -214,11 +214,7 @@ class CopiedMasks:
 
 
 def for_structure(
-    criteria: Criteria,
-    cases: Sequence[CaseVotes],
-    lesions: Sequence[str],
-    *,
-    is_located: bool = False,
+    criteria: Criteria, cases: Sequence[CaseVotes], *, is_located: bool = False
 ) -> Criteria:
     """Return criteria that ask about lesions or about the boundary, by the setting `lesions`.
 
@@ -227,9 +223,9 @@ def for_structure(
     """
     if is_located:
         return replace(criteria, margin_lesions=None, margin_boundary=None)
-    if "all" in lesions or any(case.structure in lesions for case in cases):
+    if "all" in criteria.lesions or any(case.structure in criteria.lesions for case in cases):
         return replace(criteria, margin_boundary=None)
-    if "auto" not in lesions or not _may_be_lesions(cases):
+    if "auto" not in criteria.lesions or not _may_be_lesions(cases):
         return replace(criteria, margin_lesions=None)
     return criteria if _may_be_an_organ(cases) else replace(criteria, margin_boundary=None)
 

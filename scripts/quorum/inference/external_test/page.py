@@ -9,6 +9,7 @@ from pathlib import Path
 import pandas as pd
 from markupsafe import Markup
 
+from quorum.agreement.fifth_reader.endpoints import Criteria
 from quorum.agreement.fifth_reader.wording import Statement
 from quorum.agreement.lesion_scores.display import (
     describe_counts,
@@ -43,7 +44,6 @@ from quorum.inference.external_test.scoring import (
 )
 from quorum.inference.external_test.summary import (
     SUMMARY,
-    PlannedTest,
     TestedModels,
     judge_model,
     lesion_scores,
@@ -98,7 +98,7 @@ class ExternalTestPage(ReviewPage):
     Args:
         predictor: The models.
         folder: What they are tested on.
-        plan: The analysis plan.
+        criteria: Those of the analysis plan.
         warnings: Why the scores may mislead, as sentences without a full stop.
         notes: How they were made, likewise.
         max_pictured: Most images to show.
@@ -110,7 +110,7 @@ class ExternalTestPage(ReviewPage):
         self,
         predictor: TestedModels,
         folder: FolderDescription,
-        plan: PlannedTest,
+        criteria: Criteria,
         warnings: Sequence[str],
         notes: Sequence[str],
         max_pictured: int,
@@ -118,7 +118,7 @@ class ExternalTestPage(ReviewPage):
         super().__init__((), (), max_pictured)
         self._predictor = predictor
         self._folder = folder
-        self._plan = plan
+        self._criteria = criteria
         self._verdicts: dict[str, Statement] = {}
         self._warnings = warnings
         self._notes = notes
@@ -140,7 +140,7 @@ class ExternalTestPage(ReviewPage):
     @functools.cached_property
     def summary(self) -> pd.DataFrame:
         """The table `SUMMARY`. Ask for it after all cases are added."""
-        return summarize(self.cases, self._predictor, self._plan.criteria.bootstrap)
+        return summarize(self.cases, self._predictor, self._criteria.bootstrap)
 
     @functools.cached_property
     def thresholds(self) -> pd.DataFrame | None:
@@ -232,7 +232,7 @@ class ExternalTestPage(ReviewPage):
         objection = (
             f"it has no mask for {format_count(num_failed, 'image')}" if num_failed else None
         )
-        rows = judge_model(self.cases, self._plan, objection)
+        rows = judge_model(self.cases, self._criteria, objection)
         name = self._predictor.models[0].name
         return make_table([row | {"name": name} for row in rows], "compared_fifth_reader")
 

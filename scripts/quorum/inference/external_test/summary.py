@@ -47,18 +47,6 @@ class TestedModels(Protocol):
         """The one that classifies, if any."""
 
 
-class PlannedTest(Protocol):
-    """What the fifth-reader test needs of an `AnalysisPlan`."""
-
-    @property
-    def criteria(self) -> Criteria:
-        """Its margins and intervals."""
-
-    @property
-    def lesions(self) -> Sequence[str]:
-        """The structures that are tested as lesions; see `for_structure`."""
-
-
 def summarize(
     results: Sequence[CaseResult], predictor: TestedModels, planned: Bootstrap
 ) -> pd.DataFrame:
@@ -91,7 +79,7 @@ def summarize(
 
 
 def judge_model(
-    results: Sequence[CaseResult], plan: PlannedTest, objection: str | None
+    results: Sequence[CaseResult], planned: Criteria, objection: str | None
 ) -> list[Row]:
     """Return the fifth-reader test of each structure with several readers, with sites as subgroups.
 
@@ -103,7 +91,7 @@ def judge_model(
         cases = read_cases(its_votes)
         if not any(is_testable(case.votes) for case in cases):
             continue
-        criteria = for_structure(plan.criteria, cases, plan.lesions, is_located="point" in votes)
+        criteria = for_structure(planned, cases, is_located="point" in votes)
         by_site = its_votes.groupby("site")["sample_id"]
         sites = {f"site: {site}": list(names) for site, names in by_site if len(by_site) > 1}
         judgement = judge(cases, criteria, sites, objection=objection)

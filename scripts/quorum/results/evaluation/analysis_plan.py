@@ -165,6 +165,7 @@ class AnalysisPlan(Settings):
             min_patients=self.min_patients,
             needs_robustness=self.version > 1,
             margin_boundary=self.margin_boundary,
+            lesions=self.lesions,
         )
 
     def rules(self, consensus: str | float = "majority") -> ScoringRules:

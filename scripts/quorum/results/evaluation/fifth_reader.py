@@ -111,7 +111,7 @@ class StructureTest:
 
     def _criteria(self, cases: list[CaseVotes]) -> Criteria:
         is_located = bool(self.votes["is_located"].all())
-        return for_structure(self.plan.criteria, cases, self.plan.lesions, is_located=is_located)
+        return for_structure(self.plan.criteria, cases, is_located=is_located)
 
 
 @dataclass(frozen=True)
