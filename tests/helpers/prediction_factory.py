@@ -2,6 +2,9 @@
 
 from collections.abc import Sequence
 from pathlib import Path
+from unittest import mock
+
+import numpy as np
 
 from quorum.core.arrays import FloatArray
 from quorum.data.samples.shards import SampleSet
@@ -43,10 +46,21 @@ def write_predicted_masks(
     center_vox = [side // 2 for side in cubes.shape_vox]
     whole_cube = [0, 0, 0, *cubes.shape_vox]
     path.parent.mkdir(parents=True, exist_ok=True)
+    samples = blank_samples(sample_ids, cubes.shape_vox)
     with PredictionsWriter(
-        path, attributes, sample_id=sample_ids, offsets_mm=offsets_mm, cube_vox=cubes.shape_vox
+        path, attributes, samples, range(len(samples)), offsets_mm=offsets_mm
     ) as writer:
         for row, by_offset in enumerate(probabilities):
             for column, probability in enumerate(by_offset):
                 writer.put(row, column, click=center_vox, box=whole_cube, probability=probability)
     return path
+
+
+def blank_samples(
+    sample_ids: Sequence[str], shape_vox: Sequence[int], structures: Sequence[str] = ("nodule",)
+) -> mock.MagicMock:
+    """Return a stand-in for a `SampleSet`, with all that `PredictionsWriter` reads of it."""
+    samples = mock.MagicMock(sample_id=np.array(sample_ids), structures=structures, is_whole=False)
+    samples.__len__.return_value = len(sample_ids)
+    samples.native_geometry.return_value.shape = shape_vox
+    return samples

@@ -6,6 +6,7 @@ import numpy as np
 import pandas as pd
 import pytest
 import SimpleITK as sitk
+from prediction_factory import blank_samples
 
 from quorum.core.tables import read_table
 from quorum.images.geometry import Geometry
@@ -220,13 +221,8 @@ def test_structures_with_a_file_each_have_instances_with_the_same_names(tmp_path
 def test_a_file_of_predictions_keeps_the_dropped_lesions(tmp_path):
     segmented = predictor_with().predict(scan())._segmented
     attributes = dict.fromkeys(PredictionAttributes.__required_keys__, 0)
-    with PredictionsWriter(
-        tmp_path / "p.h5",
-        attributes,
-        sample_id=["ill", "healthy"],
-        cube_vox=segmented.masks.shape,
-        structures=["liver", "tumour"],
-    ) as writer:
+    samples = blank_samples(["ill", "healthy"], segmented.masks.shape, ["liver", "tumour"])
+    with PredictionsWriter(tmp_path / "p.h5", attributes, samples, [0, 1]) as writer:
         writer.put_objects(0, segmented.objects)
         writer.put_objects(1, [])
     predictions = Predictions(tmp_path / "p.h5")

@@ -50,10 +50,9 @@ def write_first_reader(path, samples, fold, finds_tumour, has_probabilities):
     liver, tumour = samples.readers(fold) & 1
     if not finds_tumour:
         tumour = np.zeros_like(tumour)
-    layout = {"structures": samples.structures, "cube_vox": samples.shape_vox}
     masks = np.stack([liver, tumour])
     with PredictionsWriter(
-        path, attributes, sample_id=[f"case{fold}"], has_probabilities=has_probabilities, **layout
+        path, attributes, samples, [fold], wants_probabilities=has_probabilities
     ) as writer:
         writer.put_image(
             0, LabelMap.from_readers(masks), masks * 0.9 if has_probabilities else None

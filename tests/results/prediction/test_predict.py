@@ -3,6 +3,7 @@
 import h5py
 import pytest
 from model_factory import tiny_run_spec
+from prediction_factory import blank_samples
 
 from quorum.core.errors import InputError
 from quorum.inference.point_postprocessing import PointRule, joint_rule
@@ -44,5 +45,5 @@ def test_files_that_are_no_predictions_are_refused(tmp_path):
 
 def test_the_writer_refuses_missing_attributes_and_leaves_no_file(tmp_path):
     with pytest.raises(ValueError, match="attributes"):
-        PredictionsWriter(tmp_path / "predictions.h5", {}, sample_id=[], cube_vox=(2, 2, 2))
+        PredictionsWriter(tmp_path / "predictions.h5", {}, blank_samples(["a"], (2, 2, 2)), [0])
     assert not any(tmp_path.iterdir())

@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 from image_tables import fill_rows
 from panels import ELSEWHERE, EMPTY, SMALL_LESIONS, Panel, as_volume, votes_table, write_folders
 from plain_dice import dice
+from prediction_factory import blank_samples
 from score_factory import ANALYSIS_PLAN, freeze, make_scores, write_runs
 
 import quorum
@@ -254,7 +255,7 @@ def external_predictions(path, leakage=None):
     """Write a file that says that the model `unet` is external."""
     run = {"experiment": "unet", "fold": 0, "seed": 0, "part": "fold0", "data_kind": "scan"}
     attributes = run | {"method": EXTERNAL, "made_by": {}, "threshold": None, "leakage": leakage}
-    with PredictionsWriter(path, attributes, sample_id=["a"], cube_vox=(1, 1, 1)):
+    with PredictionsWriter(path, attributes, blank_samples(["a"], (1, 1, 1)), [0]):
         return path
 
 

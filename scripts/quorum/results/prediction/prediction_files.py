@@ -44,7 +44,7 @@ from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, paste
 from quorum.core.errors import InputError, reading
 from quorum.core.hdf5 import open_hdf5
 from quorum.core.tables import Row
-from quorum.data.samples.shards import NODULE, WHOLE_BOX, SampleSet
+from quorum.data.samples.shards import WHOLE_BOX, SampleSet
 from quorum.images.instances import PredictedObject
 from quorum.images.label_map import LabelMap
 from quorum.images.mask import pack_masks, unpack_masks
@@ -114,13 +114,12 @@ class PredictionsWriter:
     Args:
         path: The file.
         attributes: The run, and its threshold.
-        sample_id: The samples, in the order of their rows.
-        cube_vox: Their largest size along z, y, x.
-        size_vox: Each one's own size, (n, 3), if they differ.
-        structures: What is segmented in each.
-        offsets_mm: Those of the clicks for each structure; the default suits whole images.
+        samples: A study's samples.
+        indices: Those that are predicted, in the order of their rows.
+        offsets_mm: Those of the clicks for each structure. Whole images have no clicks.
         num_samples: How many masks the model samples per nodule; 0 for deterministic models.
-        has_probabilities: False to store only the label maps of whole images.
+        wants_probabilities: False to store only the label maps of whole images. They also get no
+            probabilities if any of the study's is large.
 
     Raises:
         ValueError: If an attribute is missing.
@@ -130,25 +129,28 @@ class PredictionsWriter:
         self,
         path: str | Path,
         attributes: PredictionAttributes,
+        samples: SampleSet,
+        indices: Sequence[int],
         *,
-        sample_id: Sequence[str],
-        cube_vox: Sequence[int],
-        size_vox: IntArray | None = None,
-        structures: Sequence[str] = (NODULE,),
         offsets_mm: Sequence[float] = (0.0,),
         num_samples: int = 0,
-        has_probabilities: bool = True,
+        wants_probabilities: bool = True,
     ) -> None:
         if missing := PredictionAttributes.__required_keys__ - attributes.keys():
             raise ValueError(f"the attributes {sorted(missing)} are missing")
-        num_masks = len(structures) * len(offsets_mm)
-        self.has_probabilities = has_probabilities
-        self._sample_id = sample_id
-        self._structures = structures
-        self._shape_vox = tuple(cube_vox)
+        size_vox = np.array([samples.native_geometry(index).shape for index in range(len(samples))])
+        # All folds decide alike, so that calibration isn't measured on only some of them.
+        shape_vox = size_vox.max(axis=0).tolist()
+        is_small = len(samples.structures) * math.prod(shape_vox) <= MAX_PROBABILITY_VOX
+        self.has_probabilities = wants_probabilities and (is_small or not samples.is_whole)
+        if samples.is_whole:
+            offsets_mm = (0.0,)
+        self._sample_id = samples.sample_id[indices].tolist()
+        self._structures = samples.structures
+        self._shape_vox = tuple(shape_vox)
 
         self._file = h5py.File(path, "w", libver=("earliest", "v110"))
-        self._file.attrs.update(schema=SCHEMA, schema_version=SCHEMA_VERSION, shape_vox=cube_vox)
+        self._file.attrs.update(schema=SCHEMA, schema_version=SCHEMA_VERSION, shape_vox=shape_vox)
         made_by = json.dumps(attributes["made_by"], sort_keys=True)
         stored = {"postprocess": "none", **attributes, "made_by": made_by}
         self._file.attrs.update(
@@ -156,52 +158,18 @@ class PredictionsWriter:
         )
 
         text = h5py.string_dtype("utf-8")
-        self._file["sample_id"] = np.array(sample_id, text)
+        self._file["sample_id"] = np.array(self._sample_id, text)
         # A sample's masks are all clicks of the first structure, then those of the next.
-        self._file["structure"] = np.array(structures, text).repeat(len(offsets_mm))
-        self._file["offsets_mm"] = np.tile(np.array(offsets_mm, np.float64), len(structures))
-        self._file["size_vox"] = np.broadcast_to(
-            cube_vox if size_vox is None else size_vox, (len(sample_id), 3)
-        )
-        rows = (len(sample_id), num_masks)
+        self._file["structure"] = np.array(self._structures, text).repeat(len(offsets_mm))
+        self._file["offsets_mm"] = np.tile(np.array(offsets_mm, np.float64), len(self._structures))
+        self._file["size_vox"] = size_vox[indices]
+        rows = (len(indices), len(self._structures) * len(offsets_mm))
         self._file.create_dataset("click_zyx_vox", (*rows, 3), np.float64, fillvalue=np.nan)
         self._file.create_dataset("inside_crop", (*rows, 6), np.int16)
-        if has_probabilities:
-            self._create_volumes("probability", (*rows, *cube_vox), np.float16)
+        if self.has_probabilities:
+            self._create_volumes("probability", (*rows, *shape_vox), np.float16)
         if num_samples:
-            self._create_volumes("samples", (len(sample_id), num_samples, *cube_vox), np.uint8)
-
-    @classmethod
-    def for_samples(
-        cls,
-        path: str | Path,
-        attributes: PredictionAttributes,
-        samples: SampleSet,
-        indices: Sequence[int],
-        *,
-        offsets_mm: Sequence[float] = (0.0,),
-        num_samples: int = 0,
-        wants_probabilities: bool = True,
-    ) -> Self:
-        """Return the writer for some of a study's samples.
-
-        Whole images have no clicks, and get no probabilities if any of the study's is large.
-        """
-        size_vox = np.array([samples.native_geometry(index).shape for index in range(len(samples))])
-        # All folds decide alike, so that calibration isn't measured on only some of them.
-        largest_vox = size_vox.max(axis=0).tolist()
-        is_small = len(samples.structures) * math.prod(largest_vox) <= MAX_PROBABILITY_VOX
-        return cls(
-            path,
-            attributes,
-            sample_id=samples.sample_id[indices].tolist(),
-            cube_vox=largest_vox,
-            size_vox=size_vox[indices],
-            structures=samples.structures,
-            offsets_mm=(0.0,) if samples.is_whole else offsets_mm,
-            num_samples=num_samples,
-            has_probabilities=wants_probabilities and (is_small or not samples.is_whole),
-        )
+            self._create_volumes("samples", (len(indices), num_samples, *shape_vox), np.uint8)
 
     def __enter__(self) -> Self:
         return self

@@ -101,7 +101,7 @@ def import_masks(
 
     with (
         atomic_file(out_predictions) as temporary,
-        PredictionsWriter.for_samples(
+        PredictionsWriter(
             temporary, attributes, samples, scored, wants_probabilities=not samples.is_whole
         ) as writer,
     ):

@@ -96,7 +96,7 @@ def measure_fit(
     rows: list[Row] = []
     with (
         atomic_file(out_predictions) as temporary,
-        PredictionsWriter.for_samples(
+        PredictionsWriter(
             temporary, attributes, samples, cases, wants_probabilities=False
         ) as writer,
     ):

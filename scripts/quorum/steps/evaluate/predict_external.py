@@ -78,7 +78,7 @@ def predict_external(
     indices = sorted(range(len(samples)), key=samples.stable_id)
     with (
         atomic_file(out_predictions) as temporary,
-        PredictionsWriter.for_samples(temporary, attributes, samples, indices) as writer,
+        PredictionsWriter(temporary, attributes, samples, indices) as writer,
     ):
         for row, index in enumerate(progress(indices, "nodules")):
             (mask,) = segmenter.segment_at(index, center_vox[None])

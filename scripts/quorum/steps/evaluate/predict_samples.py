@@ -111,7 +111,7 @@ def predict_samples(
     sampler = MaskSampler(first_model, samples, seed=0) if num_masks else None
     with (
         atomic_file(out_predictions) as temporary,
-        PredictionsWriter.for_samples(
+        PredictionsWriter(
             temporary,
             attributes,
             samples,

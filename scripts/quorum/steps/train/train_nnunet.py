@@ -240,7 +240,7 @@ class _Targets:
         predicted = result.probabilities()
         with (
             atomic_file(path) as temporary,
-            PredictionsWriter.for_samples(
+            PredictionsWriter(
                 temporary,
                 attributes,
                 samples,
