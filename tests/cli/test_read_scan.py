@@ -33,8 +33,8 @@ from quorum.results.export.screening_models import export_screening_model
 from quorum.results.prediction.prediction_files import Predictions
 from quorum.screening.candidates.nodules import Candidate
 from quorum.screening.caveats import KNOWN_MISSES
+from quorum.screening.follow_up import timeline
 from quorum.screening.follow_up.growth import Change, NoduleComparer
-from quorum.screening.follow_up.timeline import PatientScans
 from quorum.screening.lungs.extent import Lungs, lungs_of
 from quorum.screening.masks.regions import point_region
 from quorum.screening.masks.segmenter import RegionPrediction, RegionSegmenter
@@ -705,7 +705,7 @@ def test_a_new_nodule_is_ranked_before_an_unchanged_one(read, chest, out, monkey
 
     replace_network(monkeypatch, draw_cube_of_4_mm)
     monkeypatch.setattr(NoduleComparer, "compare", compare)
-    monkeypatch.setattr(PatientScans, "locate", lambda _scans, nodule, *_: nodule.center_lps_mm)
+    monkeypatch.setattr(timeline, "locate_nodule", lambda nodule, *_: nodule.center_lps_mm)
     candidates = [Candidate((70, 0, 0), 0.9), Candidate((-70, 0, 0), 0.5)]
     replace_detector(monkeypatch, candidates)
     findings = read(chest, previous=[chest])

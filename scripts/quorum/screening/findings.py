@@ -33,7 +33,7 @@ class Finding(Lesion):
     @property
     def row(self) -> Row:
         """Its row of the table `scan_findings`, with None for what isn't known."""
-        row: Row = dict.fromkeys(fixed_columns())
+        row: Row = {name: None for name in column_names("scan_findings") if "*" not in name}
         if self.segmentation:
             row |= dataclasses.asdict(self.segmentation.measurements)
             row["mask_probability"] = self.segmentation.probability
@@ -72,27 +72,24 @@ def assess(
     """
     followed = follow_up.nodules if follow_up else {}
     advice = {
-        lesion.rank: recommend(lesion, followed.get(lesion.rank), num_nodules) for lesion in lesions
+        lesion.rank: recommend(lesion, followed.get(lesion.rank, ()), num_nodules)
+        for lesion in lesions
     }
     findings = []
-    new_by_old_rank = {}
+    by_new_rank = {}
     for rank, lesion in enumerate(sort_by_severity(lesions, advice), start=1):
         ranked = dataclasses.replace(lesion, rank=rank)
         history = followed.get(lesion.rank)
         finding = Finding(
             **vars(ranked),
-            change=history.latest_change if history else None,
+            change=history[-1].change if history else None,
             risk=risk_of(ranked, patient, num_nodules),
             recommendations=advice[lesion.rank],
         )
         findings.append(finding)
-        new_by_old_rank[lesion.rank] = rank
-    return findings, follow_up.with_ranks(new_by_old_rank) if follow_up else None
-
-
-def fixed_columns() -> list[str]:
-    """Return the columns that the table `scan_findings` has even without a rating model."""
-    return [name for name in column_names("scan_findings") if "*" not in name]
+        if history:
+            by_new_rank[rank] = history
+    return findings, dataclasses.replace(follow_up, nodules=by_new_rank) if follow_up else None
 
 
 def _rating_columns(ratings: Ratings) -> Row:

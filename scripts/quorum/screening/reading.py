@@ -13,13 +13,13 @@ import pandas as pd
 from quorum.chest.peaks import MAX_CANDIDATES
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
-from quorum.core.tables import check_table
+from quorum.core.tables import make_table
 from quorum.images.points import Point
 from quorum.images.scans import Scan
 from quorum.screening.candidates.masses import find_masses
 from quorum.screening.candidates.nodules import find_nodules
 from quorum.screening.caveats import KNOWN_MISSES, TOO_MANY_CANDIDATES
-from quorum.screening.findings import Finding, assess, fixed_columns
+from quorum.screening.findings import Finding, assess
 from quorum.screening.follow_up.earlier_scans import FollowUp, compare_with_earlier
 from quorum.screening.follow_up.records import record_scan
 from quorum.screening.guidelines.risk import RiskFactors
@@ -72,10 +72,7 @@ class ScanReading:
 
     def table(self) -> pd.DataFrame:
         """Return the findings as the table `scan_findings`."""
-        rows = pd.DataFrame([finding.row for finding in self.findings])
-        if not self.findings:
-            rows = pd.DataFrame(columns=fixed_columns())
-        return check_table(rows, "scan_findings", "the findings")
+        return make_table([finding.row for finding in self.findings], "scan_findings")
 
 
 def read_scan(
@@ -212,9 +209,8 @@ class ScanReader:
         follow_up = None
         if earlier:
             on_stage("follow-up")
-            record = record_scan(scan, lungs, lesions)
             follow_up = compare_with_earlier(
-                record, earlier, segmenter, is_same_patient=same_patient
+                record_scan(scan, lungs), lesions, earlier, segmenter, is_same_patient=same_patient
             )
             limitations += follow_up.limitations
 

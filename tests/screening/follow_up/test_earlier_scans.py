@@ -12,7 +12,7 @@ def test_a_cd_named_twice_is_compared_with_its_older_study(tmp_path):
     write_chest_series(tmp_path / "old", patient_id="P1", series_uid="2.25.1", date="20230101")
     write_chest_series(tmp_path / "new", patient_id="P1", series_uid="2.25.2", date="20240101")
     reading = quorum.read_scan(tmp_path, previous=tmp_path, same_patient=True)
-    compared = [record.examination.series_uid for record in reading.follow_up.scans.records]
+    compared = [record.examination.series_uid for record in reading.follow_up.records]
     assert compared == ["2.25.1", "2.25.2"]
     assert "About the earlier scan of 2023-01-01: Of 2 series" in " ".join(reading.limitations)
 

@@ -117,19 +117,19 @@ def segmenter(present) -> RegionSegmenter:
 
 @pytest.fixture(scope="module")
 def record(present) -> ScanRecord:
-    return record_scan(present.scan, present.lungs, present.findings)
+    return record_scan(present.scan, present.lungs)
 
 
 @pytest.fixture
-def change_since(record, segmenter):
+def change_since(present, record, segmenter):
     """A function from a scan to the nodule's change, if that scan was made a year before."""
 
     def change_since(scan) -> Change:
         follow_up = compare_with_earlier(
-            record, [years_earlier(scan, 1)], segmenter, is_same_patient=False
+            record, present.findings, [years_earlier(scan, 1)], segmenter, is_same_patient=False
         )
         # Nodules are keyed by their findings' ranks, from 1.
-        return follow_up.nodules[1].observations[-1].change
+        return follow_up.nodules[1][-1].change
 
     return change_since
 
@@ -198,10 +198,10 @@ def test_a_listed_nodule_that_measures_as_gone_is_reported_as_unclear(
 @pytest.mark.slow
 def test_an_opacity_is_not_measured_by_the_network_for_nodules(present, segmenter):
     opacity = replace(present.findings[0], is_indeterminate=True)
-    record = record_scan(present.scan, present.lungs, [opacity])
+    record = record_scan(present.scan, present.lungs)
     earlier = years_earlier(present.scan, 1)
-    follow_up = compare_with_earlier(record, [earlier], segmenter, is_same_patient=False)
-    rows = timeline_rows(follow_up.nodules.values())
+    follow_up = compare_with_earlier(record, [opacity], [earlier], segmenter, is_same_patient=False)
+    rows = timeline_rows([opacity], follow_up)
     assert [row["in_scan"] for row in rows] == ["not segmented", "segmented"]
     assert rows[-1]["in_earlier"] == "unclear"
     assert rows[-1]["lung_rads"] is None
@@ -217,9 +217,11 @@ def test_a_nodule_in_the_place_of_plain_lung_is_new(present, change_since):
 def test_another_patient_id_is_refused_unless_the_user_vouches(present, record, segmenter):
     renamed = replace(present.scan, info=replace(present.scan.info, patient_id="other"))
     with pytest.raises(InputError, match=r"two people: their patient IDs differ;.*--same-patient"):
-        compare_with_earlier(record, [renamed], segmenter, is_same_patient=False)
-    follow_up = compare_with_earlier(record, [renamed], segmenter, is_same_patient=True)
-    assert follow_up.nodules[1].observations[-1].change.growth == pytest.approx(0, abs=0.03)
+        compare_with_earlier(record, present.findings, [renamed], segmenter, is_same_patient=False)
+    follow_up = compare_with_earlier(
+        record, present.findings, [renamed], segmenter, is_same_patient=True
+    )
+    assert follow_up.nodules[1][-1].change.growth == pytest.approx(0, abs=0.03)
     assert "their patient IDs differ" in follow_up.limitations[0]
 
 
@@ -228,15 +230,17 @@ def test_other_lungs_under_the_same_id_are_refused(present, record, segmenter, r
     stranger = open_series(real_data / "chest-ct" / "QIN-LSC-0028.nii.gz")
     stranger = replace(stranger, info=present.scan.info)
     with pytest.raises(InputError, match="two people: the vessels in their lungs don’t match"):
-        compare_with_earlier(record, [stranger], segmenter, is_same_patient=False)
+        compare_with_earlier(record, present.findings, [stranger], segmenter, is_same_patient=False)
 
 
 @pytest.mark.slow
 def test_three_dates_give_a_timeline(present, record, segmenter, tmp_path):
     """The nodule doubles each year."""
     earlier = [years_earlier(scaled(present, 1 / 2**years), years) for years in (1, 2)]
-    follow_up = compare_with_earlier(record, earlier, segmenter, is_same_patient=False)
-    rows = timeline_rows(follow_up.nodules.values())
+    follow_up = compare_with_earlier(
+        record, present.findings, earlier, segmenter, is_same_patient=False
+    )
+    rows = timeline_rows(present.findings, follow_up)
     write_table(rows, tmp_path / "timeline.csv", "nodule_timeline")
     timeline = read_table(tmp_path / "timeline.csv", "nodule_timeline")
     # The rows are in the order of their dates: first, middle, last.

@@ -1,49 +1,38 @@
 """Compare a scan's findings with the earlier scans that a user names."""
 
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Sequence
+from dataclasses import dataclass, field
 
 import numpy as np
 
 from quorum.core.errors import InputError
+from quorum.images.dicom.series_info import SeriesInfo, binary_sex
 from quorum.images.scans import Scan
 from quorum.screening.follow_up.records import ScanRecord, record_scan
-from quorum.screening.follow_up.timeline import (
-    FollowedNodule,
-    PatientScans,
-    days_between,
-    follow_nodules,
-)
+from quorum.screening.follow_up.registration import Registration
+from quorum.screening.follow_up.timeline import Observation, days_between, follow_nodule
 from quorum.screening.lungs.extent import lungs_of
 from quorum.screening.masks.segmenter import RegionSegmenter
+from quorum.screening.measurements.lesions import Lesion
 
 
 @dataclass(frozen=True)
 class FollowUp:
     """A scan's segmented findings, followed back through earlier scans."""
 
-    scans: PatientScans = field(repr=False)
-    """The last is the present one."""
-    nodules: dict[int, FollowedNodule]
-    """By the rank of their finding in the present scan."""
+    records: list[ScanRecord] = field(repr=False)
+    """The oldest scan first, and the present one last."""
+    registrations: dict[ScanRecord, Registration] = field(repr=False)
+    """From the present scan to each earlier one."""
+    nodules: dict[int, tuple[Observation, ...]]
+    """Each finding in each of the scans, by its rank in the present one."""
     limitations: list[str]
     """What limits the comparison, a sentence each."""
-
-    def with_ranks(self, new_by_old_rank: Mapping[int, int]) -> "FollowUp":
-        """Return a copy for re-ranked findings.
-
-        Each nodule gets its finding's new rank, and all are numbered anew from 1, in that order.
-        """
-        reranked = {new_by_old_rank[rank]: nodule for rank, nodule in self.nodules.items()}
-        nodules = {
-            rank: reranked[rank].with_rank(rank, number)
-            for number, rank in enumerate(sorted(reranked), start=1)
-        }
-        return replace(self, nodules=nodules)
 
 
 def compare_with_earlier(
     present: ScanRecord,
+    lesions: Sequence[Lesion],
     earlier_scans: Sequence[Scan],
     segmenter: RegionSegmenter,
     *,
@@ -52,7 +41,8 @@ def compare_with_earlier(
     """Measure a scan's findings in earlier scans. These aren't searched for other nodules.
 
     Args:
-        present: The scan, with its findings.
+        present: The scan.
+        lesions: Its findings. Only the segmented ones are followed.
         earlier_scans: If all have a date, in any order. Otherwise the oldest must come first.
         segmenter: The model that segmented the findings.
         is_same_patient: Whether the user vouches that all are of one person.
@@ -70,15 +60,20 @@ def compare_with_earlier(
     ]
     if all(record.examination.study_date for record in earlier_records):
         earlier_records.sort(key=lambda record: str(record.examination.study_date))
-    scans = PatientScans([*earlier_records, present])
 
+    registrations = {}
     limitations = []
     for earlier in earlier_records:
         _require_earlier(earlier, present)
-        differences = ", and ".join(scans.differences(present, earlier))
+        registrations[earlier] = Registration(present, earlier)
+        differences = _header_differences(present.examination, earlier.examination)
+        if registrations[earlier].shows_other_lungs:
+            differences.append(
+                "the vessels in their lungs don’t match (or the registration failed)"
+            )
         if not differences:
             continue
-        doubt = f"{_name(earlier)} and this one may be of two people: {differences}"
+        doubt = f"{_name(earlier)} and this one may be of two people: {', and '.join(differences)}"
         if not is_same_patient:
             raise InputError(
                 doubt,
@@ -87,8 +82,26 @@ def compare_with_earlier(
             )
         limitations.append(f"They were compared as you asked, but {doubt}.")
     limitations += remarks
-    nodules = follow_nodules(scans, segmenter)
-    return FollowUp(scans, {nodule.latest_finding.rank: nodule for nodule in nodules}, limitations)
+    nodules = {
+        lesion.rank: follow_nodule(lesion, present, registrations, segmenter)
+        for lesion in lesions
+        if lesion.segmentation
+    }
+    return FollowUp([*earlier_records, present], registrations, nodules, limitations)
+
+
+def _header_differences(first: SeriesInfo, second: SeriesInfo) -> list[str]:
+    """Return in what the patients differ, without the values, which may identify them."""
+    pairs = {
+        "patient IDs": (first.patient_id, second.patient_id),
+        "birth dates": (first.birth_date, second.birth_date),
+        "sexes": (binary_sex(first), binary_sex(second)),
+    }
+    return [
+        f"their {label} differ"
+        for label, (value, other) in pairs.items()
+        if value and other and value != other
+    ]
 
 
 def _name(earlier: ScanRecord) -> str:

@@ -1,6 +1,5 @@
 """What is needed of a scan to follow its nodules."""
 
-from collections.abc import Sequence
 from dataclasses import dataclass
 
 import numpy as np
@@ -8,14 +7,11 @@ from numpy.typing import ArrayLike
 
 from quorum.chest.lungs import read_whole
 from quorum.images.dicom.series_info import SeriesInfo
-from quorum.images.dicom_masks.exported_masks import Kind
 from quorum.images.geometry import flip_array
 from quorum.images.padding import OUTSIDE_HU
 from quorum.images.scans import Scan
 from quorum.screening.follow_up.volumes import Reconstruction, Volume
-from quorum.screening.lungs.extent import SPACING_MM, Lungs, Side
-from quorum.screening.measurements.lesions import Lesion
-from quorum.screening.measurements.size import Measurements
+from quorum.screening.lungs.extent import SPACING_MM, Lungs
 
 _LUNG_MARGIN_MM = 20.0
 _OVERVIEW_STEP_HU = 8
@@ -26,23 +22,11 @@ _MAX_CUBE_VOX = 96
 """Larger cubes, which hold masses, get larger voxels."""
 
 
-@dataclass(frozen=True)
-class RecordedFinding:
-    """A segmented finding, without its masks."""
-
-    rank: int
-    kind: Kind
-    side: Side
-    texture: str | None
-    measurements: Measurements
-
-
 @dataclass(frozen=True, eq=False)
 class ScanRecord:
-    """A scan and its findings, as far as a timeline needs them."""
+    """A scan, as far as a timeline needs it."""
 
     examination: SeriesInfo
-    findings: tuple[RecordedFinding, ...]
     lungs: Lungs
     overview: Volume
     """The lungs and what surrounds them, at 2 mm."""
@@ -61,22 +45,11 @@ class ScanRecord:
         return volume.cube(center_lps_mm, side_mm).no_finer_than(side_mm / _MAX_CUBE_VOX)
 
 
-def record_scan(scan: Scan, lungs: Lungs, findings: Sequence[Lesion] = ()) -> ScanRecord:
+def record_scan(scan: Scan, lungs: Lungs) -> ScanRecord:
     """Return the record of an opened scan."""
     whole = _whole_volume(scan)
-    recorded_findings = tuple(
-        RecordedFinding(
-            rank=finding.rank,
-            kind=finding.kind,
-            side=finding.side,
-            texture=finding.texture,
-            measurements=finding.segmentation.measurements,
-        )
-        for finding in findings
-        if finding.segmentation
-    )
     overview = _overview(scan, whole.reconstruction).between(*lungs.box_lps_mm(_LUNG_MARGIN_MM))
-    return ScanRecord(scan.info, recorded_findings, lungs, overview, whole)
+    return ScanRecord(scan.info, lungs, overview, whole)
 
 
 def _whole_volume(scan: Scan) -> Volume:

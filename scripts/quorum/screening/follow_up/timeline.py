@@ -2,16 +2,17 @@
 
 import dataclasses
 import datetime
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
-from quorum.images.dicom.series_info import SeriesInfo, binary_sex
+from quorum.images.dicom.series_info import SeriesInfo
 from quorum.images.points import Point
 from quorum.screening.follow_up.growth import Change, NoduleComparer, NotShown
-from quorum.screening.follow_up.records import RecordedFinding, ScanRecord
+from quorum.screening.follow_up.records import ScanRecord
 from quorum.screening.follow_up.registration import Registration
 from quorum.screening.follow_up.resolution import View
 from quorum.screening.masks.segmenter import RegionSegmenter
+from quorum.screening.measurements.lesions import Lesion
 from quorum.screening.measurements.size import Measurements
 
 
@@ -23,8 +24,6 @@ class Observation:
     not_shown: NotShown | None = None
     """Why its location isn't known in this scan. Then nothing else is."""
     view: View | None = field(default=None, repr=False)
-    finding: RecordedFinding | None = None
-    """None in the earlier scans, which aren't searched."""
     measurements: Measurements | None = None
     """At this scan's own resolution; None if it couldn't be segmented."""
     change: Change | None = None
@@ -33,86 +32,37 @@ class Observation:
     """Since the first scan in which it was segmented, if that is an even earlier one."""
 
 
-@dataclass(frozen=True)
-class FollowedNodule:
-    """A nodule in all scans of a patient."""
-
-    number: int
-    """From 1, in the order of the findings' ranks."""
-    latest_finding: RecordedFinding
-    observations: tuple[Observation, ...]
-    """One per scan, the oldest first."""
-
-    @property
-    def latest_change(self) -> Change | None:
-        """Its change in the latest scan."""
-        return self.observations[-1].change
-
-    def with_rank(self, rank: int, number: int) -> "FollowedNodule":
-        """Return a copy with a new `number`, whose finding in the latest scan has a new `rank`."""
-        *earlier, latest = self.observations
-        finding = dataclasses.replace(self.latest_finding, rank=rank)
-        observations = (*earlier, dataclasses.replace(latest, finding=finding))
-        return FollowedNodule(number, finding, observations)
+def follow_nodule(
+    lesion: Lesion,
+    present: ScanRecord,
+    registrations: Mapping[ScanRecord, Registration],
+    segmenter: RegionSegmenter,
+) -> tuple[Observation, ...]:
+    """Return a segmented lesion in each earlier scan of `registrations`, and in the present one."""
+    assert lesion.segmentation
+    sizes = lesion.segmentation.measurements
+    comparer = NoduleComparer(
+        segmenter, sizes.long_axis_mm, lesion.texture, lesion.is_indeterminate
+    )
+    observations = [
+        _observe(earlier, locate_nodule(sizes, earlier, registration), comparer)
+        for earlier, registration in registrations.items()
+    ]
+    view = _view(present, sizes.center_lps_mm, sizes.long_axis_mm)
+    observations.append(Observation(examination=present.examination, view=view, measurements=sizes))
+    return _with_changes(observations, comparer)
 
 
-class PatientScans:
-    """The scans of one patient, which are registered to each other as needed.
-
-    Args:
-        records: The oldest first.
-    """
-
-    def __init__(self, records: Sequence[ScanRecord]) -> None:
-        self.records = tuple(records)
-        self._registrations: dict[tuple[ScanRecord, ScanRecord], Registration] = {}
-
-    def registration(self, source: ScanRecord, target: ScanRecord) -> Registration:
-        """Return the map from one scan's locations to another's. It is computed only once."""
-        if (source, target) not in self._registrations:
-            self._registrations[source, target] = Registration(source, target)
-        return self._registrations[source, target]
-
-    def differences(self, source: ScanRecord, target: ScanRecord) -> list[str]:
-        """Return what suggests that two scans are of different people, a phrase each."""
-        differences = _header_differences(source.examination, target.examination)
-        if self.registration(source, target).shows_other_lungs:
-            differences.append(
-                "the vessels in their lungs don’t match (or the registration failed)"
-            )
-        return differences
-
-    def locate(
-        self, nodule: Measurements, source: ScanRecord, target: ScanRecord
-    ) -> Point | NotShown:
-        """Return where a nodule of one scan is in another, or why that isn't known."""
-        registration = self.registration(source, target)
-        radius_mm = nodule.long_axis_mm / 2
-        location = registration.locate(nodule.center_lps_mm, radius_mm)
-        # If the location wasn't found, its estimate still tells whether the scan reaches that far.
-        if not target.shows(location or registration.estimate(nodule.center_lps_mm), radius_mm):
-            return "outside the scan"
-        return location or "not registered"
-
-
-def follow_nodules(scans: PatientScans, segmenter: RegionSegmenter) -> list[FollowedNodule]:
-    """Return the last scan's nodules, each measured in all scans that show its location."""
-    *earlier_records, present = scans.records
-    nodules = []
-    for number, finding in enumerate(present.findings, start=1):
-        comparer = NoduleComparer(
-            segmenter,
-            finding.measurements.long_axis_mm,
-            finding.texture,
-            is_indeterminate=finding.kind == "indeterminate opacity",
-        )
-        observations = [
-            _observe(earlier, scans.locate(finding.measurements, present, earlier), comparer)
-            for earlier in earlier_records
-        ]
-        observations.append(_listed(present, finding, comparer))
-        nodules.append(FollowedNodule(number, finding, _with_changes(observations, comparer)))
-    return nodules
+def locate_nodule(
+    nodule: Measurements, earlier: ScanRecord, registration: Registration
+) -> Point | NotShown:
+    """Return where a nodule of the present scan is in an earlier one, or why that isn't known."""
+    radius_mm = nodule.long_axis_mm / 2
+    location = registration.locate(nodule.center_lps_mm, radius_mm)
+    # If the location wasn't found, its estimate still tells whether the scan reaches that far.
+    if not earlier.shows(location or registration.estimate(nodule.center_lps_mm), radius_mm):
+        return "outside the scan"
+    return location or "not registered"
 
 
 def days_between(earlier: datetime.date | None, later: datetime.date | None) -> int | None:
@@ -120,32 +70,8 @@ def days_between(earlier: datetime.date | None, later: datetime.date | None) -> 
     return (later - earlier).days if earlier and later else None
 
 
-def _header_differences(first: SeriesInfo, second: SeriesInfo) -> list[str]:
-    """Return in what the patients differ, without the values, which may identify them."""
-    pairs = {
-        "patient IDs": (first.patient_id, second.patient_id),
-        "birth dates": (first.birth_date, second.birth_date),
-        "sexes": (binary_sex(first), binary_sex(second)),
-    }
-    return [
-        f"their {label} differ"
-        for label, (value, other) in pairs.items()
-        if value and other and value != other
-    ]
-
-
 def _view(record: ScanRecord, location_lps_mm: Point, long_axis_mm: float) -> View:
     return View(location_lps_mm, record.cube_around(location_lps_mm, long_axis_mm), record.lungs)
-
-
-def _listed(record: ScanRecord, finding: RecordedFinding, comparer: NoduleComparer) -> Observation:
-    """Return the observation of a finding in the scan that lists it."""
-    return Observation(
-        examination=record.examination,
-        view=_view(record, finding.measurements.center_lps_mm, comparer.long_axis_mm),
-        finding=finding,
-        measurements=finding.measurements,
-    )
 
 
 def _observe(

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from quorum.screening.follow_up.timeline import FollowedNodule, Observation
+from quorum.screening.follow_up.timeline import Observation
 from quorum.screening.guidelines.fleischner import fleischner_advice
 from quorum.screening.guidelines.lung_rads import Interval, lung_rads_category
 from quorum.screening.guidelines.recommendations import Recommendation
@@ -11,7 +11,7 @@ from quorum.screening.measurements.lesions import Lesion
 
 
 def recommend(
-    lesion: Lesion, followed: FollowedNodule | None, num_nodules: int
+    lesion: Lesion, observations: Sequence[Observation], num_nodules: int
 ) -> dict[str, Recommendation]:
     """Return what `lung_rads` and `fleischner` say about a lesion, given its history if it has one.
 
@@ -24,9 +24,9 @@ def recommend(
         diameter_mm=measurements.diameter_mm,
         solid_diameter_mm=measurements.solid_diameter_mm,
         texture=lesion.texture,
-        history=_history(followed.observations) if followed else [],
+        history=_history(observations),
     )
-    change = followed.latest_change if followed else None
+    change = observations[-1].change if observations else None
     solid_change_mm = change.solid_diameter_change_mm if change else None
     advice = fleischner_advice(
         long_axis_mm=measurements.long_axis_mm,
@@ -39,21 +39,19 @@ def recommend(
     return {"lung_rads": category, "fleischner": advice}
 
 
-def lung_rads_in_scan(nodule: FollowedNodule, scan_index: int) -> Recommendation | None:
-    """Return a nodule's category in one of its scans, given the scans before that one.
+def lung_rads_in_scan(lesion: Lesion, observations: Sequence[Observation]) -> Recommendation | None:
+    """Return a nodule's category in the last of some scans, given the scans before that one.
 
     It is None if the nodule wasn't measured there, or is indeterminate.
     """
-    observation = nodule.observations[scan_index]
-    if observation.measurements is None:
-        return None
-    if observation.finding and observation.finding.kind == "indeterminate opacity":
+    observation = observations[-1]
+    if observation.measurements is None or lesion.is_indeterminate:
         return None
     return lung_rads_category(
         diameter_mm=observation.measurements.diameter_mm,
         solid_diameter_mm=observation.measurements.solid_diameter_mm,
-        texture=nodule.latest_finding.texture,
-        history=_history(nodule.observations[: scan_index + 1]),
+        texture=lesion.texture,
+        history=_history(observations),
     )
 
 

@@ -39,7 +39,7 @@ def write_outputs(result: ScanReading, out_folder: Path) -> None:
             _write_regions(result, folder / "regions")
         if result.follow_up:
             with _skipped_on_failure(folder, "timeline.csv"):
-                rows = timeline_rows(result.follow_up.nodules.values())
+                rows = timeline_rows(result.findings, result.follow_up)
                 write_table(rows, folder / "timeline.csv", "nodule_timeline")
         with _skipped_on_failure(folder, "report.html"):
             write_report(folder / "report.html", result)

@@ -18,9 +18,9 @@ from markupsafe import Markup
 from quorum import __version__
 from quorum.chest.rating_scales import CATEGORIES, SCALE_ENDS
 from quorum.core.data_kinds import label_of
-from quorum.core.paths import PAGE, THEME
+from quorum.core.paths import PAGE
 from quorum.pages.formatting import format_number
-from quorum.pages.templating import open_templates
+from quorum.pages.templating import open_templates, read_style
 from quorum.screening.caveats import KNOWN_MISSES
 from quorum.screening.guidelines.recommendations import read_guidelines
 from quorum.screening.outputs.key_images import key_image, overview_image
@@ -34,11 +34,6 @@ _Row: TypeAlias = Mapping[str, Any]
 """A row of the table scan_findings."""
 
 _SIDE_LABELS = {"left": "Left lung", "right": "Right lung", "unknown": "Unknown side"}
-_STYLE_SHEETS = (
-    THEME / "report.css",
-    THEME / "charts.css",
-    PAGE / "page.css",
-)
 _PRINTED_ROWS_PER_COLUMN = 1.5
 """In a grid of this shape, the pictures of dozens of findings fit on one page."""
 _MIN_WHOLE_PERCENT_RISK = 0.1
@@ -60,7 +55,7 @@ def write_report(path: Path, reading: ScanReading) -> None:
         "title": "1 finding listed" if len(rows) == 1 else f"{len(rows) or 'No'} findings listed",
         "reading": reading,
         "has_earlier_scan": reading.follow_up is not None,
-        "num_earlier": len(reading.follow_up.scans.records) - 1 if reading.follow_up else 0,
+        "num_earlier": len(reading.follow_up.records) - 1 if reading.follow_up else 0,
         "num_printed_columns": max(1, math.ceil(math.sqrt(len(rows) / _PRINTED_ROWS_PER_COLUMN))),
         "findings": rows,
         "nodules": nodules,
@@ -87,7 +82,7 @@ def _templates() -> jinja2.Environment:
     templates.filters["rating"] = _format_rating
     templates.filters["risk"] = _format_risk
     templates.filters["jpeg_url"] = _jpeg_url
-    templates.filters["timeline_rows"] = lambda nodule: timeline_rows([nodule])
+    templates.filters["timeline_rows"] = timeline_rows
     return templates
 
 
@@ -115,14 +110,14 @@ def _page_context(reading: ScanReading) -> dict[str, object]:
     """Return the template's variables for the models, the style and the viewer."""
     models = [network.metadata for network in reading.models.networks]
     labels = [label_of(model.data_kind) for model in models]
-    style = "".join(sheet.read_text(encoding="utf-8") for sheet in _STYLE_SHEETS)
+    own_style = Markup((PAGE / "page.css").read_text(encoding="utf-8"))
     files = viewer_files(reading)
     return {
         "version": __version__,
         "simulated_tag": next((label.tag for label in labels if label.is_simulated), ""),
         "known_misses": KNOWN_MISSES,
         "model_labels": [model.label for model in models],
-        "style": Markup(style),
+        "style": read_style("report.css", "charts.css") + own_style,
         "script": Markup(bundle_script("main")),
         "embedded_files": {name: _gzip_base64(content) for name, content in files.items()},
     }

@@ -16,8 +16,8 @@ def close_ups(findings: Sequence[Finding], follow_up: FollowUp) -> dict[int, lis
     """Return each followed finding's JPEGs by its rank: one per scan showing it, oldest first."""
     side_by_rank_mm = {finding.rank: close_up_side_mm(finding) for finding in findings}
     pictures: dict[int, list[bytes]] = {rank: [] for rank in follow_up.nodules}
-    for rank, nodule in follow_up.nodules.items():
-        for record, observation in zip(follow_up.scans.records, nodule.observations, strict=True):
+    for rank, observations in follow_up.nodules.items():
+        for record, observation in zip(follow_up.records, observations, strict=True):
             if observation.view:
                 scan = record.whole.as_scan()
                 center = observation.view.center_lps_mm
@@ -35,7 +35,7 @@ def landmarks(follow_up: FollowUp) -> list[tuple[Point, Point]]:
 
 def caption_of(record: ScanRecord, follow_up: FollowUp) -> str:
     """Return what the pictures of one of the scans are labelled with."""
-    if record is follow_up.scans.records[-1]:
+    if record is follow_up.records[-1]:
         return "now"
     date = record.examination.study_date
     return f"earlier, {date}" if date else "earlier"
@@ -43,8 +43,8 @@ def caption_of(record: ScanRecord, follow_up: FollowUp) -> str:
 
 def _grid_landmarks(follow_up: FollowUp) -> list[tuple[Point, Point]]:
     """Return a grid of points over the present lungs, and their locations in the previous scan."""
-    *_, earlier, present = follow_up.scans.records
-    registration = follow_up.scans.registration(present, earlier)
+    *_, earlier, present = follow_up.records
+    registration = follow_up.registrations[earlier]
     grid = present.overview.geometry
     step_vox = round(_LANDMARK_SPACING_MM / grid.spacing_mm[0])
     voxels = itertools.product(*(range(0, length, step_vox) for length in grid.shape))
@@ -54,7 +54,7 @@ def _grid_landmarks(follow_up: FollowUp) -> list[tuple[Point, Point]]:
 
 def _nodule_landmarks(follow_up: FollowUp) -> list[tuple[Point, Point]]:
     """Return each nodule's location in the present scan and in the one before, if that shows it."""
-    last_two = [nodule.observations[-2:] for nodule in follow_up.nodules.values()]
+    last_two = [observations[-2:] for observations in follow_up.nodules.values()]
     return [
         (present.view.center_lps_mm, earlier.view.center_lps_mm)
         for earlier, present in last_two

@@ -81,8 +81,7 @@ def _around_lungs(scan: Scan, lungs: Lungs) -> Array:
 
 
 def _earlier_scan_files(follow_up: FollowUp) -> dict[str, bytes]:
-    earlier = follow_up.scans.records[-2]  # the last record is the present scan
-    # A record that is still in memory has one detail: the whole scan.
+    earlier = follow_up.records[-2]  # the last record is the present scan
     around_lungs = earlier.whole.between(*earlier.lungs.box_lps_mm(_LUNG_MARGIN_MM))
     nearest_steps = (around_lungs.image_hu + _EARLIER_STEP_HU // 2) // _EARLIER_STEP_HU
     description = {

@@ -5,7 +5,7 @@ see which show the lungs. Copies, viewers, indexes such as DICOMDIR and damaged 
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TypeAlias
@@ -47,9 +47,9 @@ class SurveyedSeries:
     info: SeriesInfo
     source: Path
     paths: tuple[str, ...]
-    is_usable: bool
-    is_chosen: bool
-    reason: str
+    is_usable: bool = False
+    is_chosen: bool = False
+    reason: str = ""
     lung_ml: float = 0.0
 
 
@@ -59,16 +59,6 @@ class Survey:
 
     series: list[SurveyedSeries]
     unused: list[UnusedFile]
-
-
-@dataclass(frozen=True)
-class _DicomSeries:
-    """The files of a series, with its slices or the reason why it has none."""
-
-    info: SeriesInfo
-    paths: tuple[str, ...]
-    selection: SliceSelection | None
-    fault: str = ""
 
 
 _DAMAGED_SLICE = "one of its slices is damaged, and can't be decoded"
@@ -120,14 +110,11 @@ def _survey_entries(source: Path, entries: Iterable[str | UnusedFile]) -> Survey
     images.sort(key=lambda image: image.path)
     infos = join_across_midnight([image.info for image in images])
     images = [replace(image, info=info) for image, info in zip(images, infos, strict=True)]
-    images_by_series = defaultdict(list)
+    series_by_patient: dict[str, dict[str, list[SliceHeader]]] = defaultdict(dict)
     for image, patient, uid in zip(
         images, patient_labels(infos), identify_series(infos), strict=True
     ):
-        images_by_series[patient, uid].append(image)
-    series_by_patient = defaultdict(list)
-    for (patient, uid), members in images_by_series.items():
-        series_by_patient[patient].append(_select(source, uid, members))
+        series_by_patient[patient].setdefault(uid, []).append(image)
     surveyed = []
     for series in series_by_patient.values():
         surveyed += _choose_for_patient(source, series)
@@ -140,68 +127,55 @@ def _survey_volume(source: Path, name: str) -> SurveyedSeries:
     try:
         header = read_ct_header(locate(source, name).path)
     except BadFile as error:
-        return _unusable(info, source, (name,), error.detail)
+        return SurveyedSeries(info, source, (name,), reason=error.detail)
     info = replace(info, num_slices=header.shape[0], slice_spacing_mm=header.slice_spacing_mm)
     return SurveyedSeries(
         info, source, (name,), is_usable=True, is_chosen=True, reason="it is a volume file"
     )
 
 
-def _select(source: Path, series_uid: str, images: list[SliceHeader]) -> _DicomSeries:
-    """Select the slices to measure among a series' images, and return the series with them.
-
-    If it can't be measured, its `selection` is None, and its `fault` says why.
-    """
-    info = replace(images[0].info, series_uid=series_uid)
-    paths = tuple(dict.fromkeys(image.path for image in images))
-    try:
-        selection = select_ct_slices(source, images)
-    except BadFile as error:
-        thickness_mm = images[0].slice_thickness_mm
-        info = replace(
-            info,
-            num_slices=len(images),
-            slice_thickness_mm=thickness_mm if thickness_mm > 0 else None,
-        )
-        return _DicomSeries(info, paths, selection=None, fault=error.detail)
-    return _DicomSeries(with_slices(info, selection), paths, selection)
+def _describe_images(source: Path, series_uid: str, images: list[SliceHeader]) -> SurveyedSeries:
+    """Return a DICOM series as it is before its slices are selected."""
+    thickness_mm = images[0].slice_thickness_mm
+    info = replace(
+        images[0].info,
+        series_uid=series_uid,
+        num_slices=len(images),
+        slice_thickness_mm=thickness_mm if thickness_mm > 0 else None,
+    )
+    return SurveyedSeries(info, source, paths=tuple(dict.fromkeys(image.path for image in images)))
 
 
-def _choose_for_patient(source: Path, series: Sequence[_DicomSeries]) -> list[SurveyedSeries]:
+def _choose_for_patient(
+    source: Path, images_by_uid: Mapping[str, list[SliceHeader]]
+) -> list[SurveyedSeries]:
     """Return a patient's series, with the best of each study marked as chosen."""
-    # Estimating the lungs' volume reads pixels, so it is only done if several series are usable.
-    has_choice = sum(member.selection is not None for member in series) > 1
-    surveyed = []
-    contenders_by_study: dict[_StudyKey, list[Candidate]] = defaultdict(list)
-    for member in series:
-        selection = member.selection
-        if selection is None:
-            surveyed.append(_unusable(member.info, source, member.paths, member.fault))
-            continue
+    series = {uid: _describe_images(source, uid, images) for uid, images in images_by_uid.items()}
+    selections = {}
+    for uid, images in images_by_uid.items():
         try:
-            lung_ml = _lung_ml(source, selection) if has_choice else 0.0
+            selections[uid] = select_ct_slices(source, images)
+        except BadFile as error:
+            series[uid] = replace(series[uid], reason=error.detail)
+
+    contenders_by_study: dict[_StudyKey, list[Candidate]] = defaultdict(list)
+    for uid, selection in selections.items():
+        info = with_slices(series[uid].info, selection)
+        try:
+            # This reads pixels, so it is only done if several series are usable.
+            lung_ml = _lung_ml(source, selection) if len(selections) > 1 else 0.0
         except InputError:
             # The error names a path, which may identify the patient. A reason goes into reports.
-            surveyed.append(_unusable(member.info, source, member.paths, _DAMAGED_SLICE))
+            series[uid] = replace(series[uid], info=info, reason=_DAMAGED_SLICE)
             continue
-        contender = Candidate(member.info, selection, lung_ml)
-        contenders_by_study[_visit_of(member.info)].append(contender)
+        series[uid] = replace(series[uid], info=info, is_usable=True, lung_ml=lung_ml)
+        contenders_by_study[_visit_of(info)].append(Candidate(info, selection, lung_ml))
 
-    paths_by_uid = {member.info.series_uid: member.paths for member in series}
     for contenders in contenders_by_study.values():
         for rank, (contender, reason) in enumerate(rank_series(contenders)):
-            surveyed.append(
-                SurveyedSeries(
-                    contender.info,
-                    source,
-                    paths_by_uid[contender.info.series_uid],
-                    is_usable=True,
-                    is_chosen=rank == 0,
-                    reason=reason,
-                    lung_ml=contender.lung_ml,
-                )
-            )
-    return surveyed
+            uid = contender.info.series_uid
+            series[uid] = replace(series[uid], is_chosen=rank == 0, reason=reason)
+    return list(series.values())
 
 
 def _visit_of(info: SeriesInfo) -> _StudyKey:
@@ -215,10 +189,6 @@ def _lung_ml(source: Path, selection: SliceSelection) -> float:
     """Return `estimate_lung_ml` of slices with relative paths."""
     located, _files_in_use = on_disk(source, selection)
     return estimate_lung_ml(located)
-
-
-def _unusable(info: SeriesInfo, source: Path, paths: tuple[str, ...], fault: str) -> SurveyedSeries:
-    return SurveyedSeries(info, source, paths, is_usable=False, is_chosen=False, reason=fault)
 
 
 def _listing_order(series: SurveyedSeries) -> tuple[str, str, str, int, str]:
