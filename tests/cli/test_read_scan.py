@@ -322,7 +322,7 @@ def test_dicom_slices_are_read_from_any_subfolder(read, tmp_path, out):
     write_series(folder / "deep", 2.5 * np.arange(9))
     (folder / "notes.txt").write_text("no image")
     scan = open_series(folder)
-    assert (scan.data_kind, scan.decision) == ("scan", "accepted")
+    assert (scan.data_kind, scan.repairs) == ("scan", None)
     assert scan.geometry.shape[0] == len(scan.rows) == 9
     findings = read(folder, point_lps_mm=[tuple(scan.geometry.index_to_lps((4, 3, 3)))])
     assert (out / "regions" / "point1.mask.nii.gz").is_file()
@@ -411,7 +411,7 @@ def test_a_real_series_is_read_and_its_crop_is_centred_on_the_click(
     """LIDC-IDRI-0001: GE, 133 slices 2.5 mm apart, a nodule in the left lower lobe."""
     folder = real_data / "lidc-dicom" / "LIDC-IDRI-0001"
     scan = open_series(folder)
-    assert scan.decision == "accepted"
+    assert scan.repairs is None
     assert scan.geometry.shape == (133, 512, 512)
     assert scan.geometry.spacing_mm == pytest.approx((2.5, 0.703125, 0.703125))
 

@@ -51,7 +51,7 @@ def blank_scan(slice_z_mm: pd.Series, pixel_spacing_mm: float) -> Scan:
     geometry = Geometry(axes, origin_lps_mm=np.zeros(3), direction=np.eye(3))
     voxels = np.broadcast_to(np.int16(0), geometry.shape)
     rows = pd.DataFrame({"images_uid": ["blank"]})
-    return Scan(Raster(geometry), rows, is_top_down=False, root="", voxels=voxels)
+    return Scan(Raster(geometry), rows, voxels=voxels)
 
 
 def blank_cube(nodule: Nodule, scan: Scan) -> Cube:

@@ -16,7 +16,7 @@ from pydantic import TypeAdapter
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_file, private_files, sha256_file, sha256_text
 from quorum.core.terminal import say
-from quorum.core.walking import ListedFile, list_data_files
+from quorum.core.walking import list_data_files
 
 _CACHE_FOLDER = Path(".snakemake", "content_digests")
 _UNREADABLE = "unreadable"
@@ -89,23 +89,22 @@ def content_digest(folders: Sequence[Path]) -> str:
     It is the same wherever the folders are, and whatever their files' times. Hidden files don't
     count. The first folder names the `DigestCache`.
     """
-    files: dict[Path, ListedFile] = {}
+    names: dict[Path, str] = {}
     for folder in folders:
         if os.path.isdir(folder):
-            files |= {folder / file.relative_path: file for file in list_data_files(folder)}
+            names |= {folder / name: name for name in list_data_files(folder)}
         elif os.path.isfile(folder):
-            (files[folder],) = list_data_files(folder)
-    if not files:
+            names[folder] = folder.name
+    if not names:
         return ""
     with DigestCache(folders[0]) as cache, ThreadPoolExecutor(_NUM_THREADS) as pool:
-        new_paths = [path for path in files if path not in cache]
-        new_gb = sum(files[path].size_bytes for path in new_paths) / 1e9
+        new_paths = [path for path in names if path not in cache]
+        new_gb = sum(path.stat().st_size for path in new_paths if os.path.isfile(path)) / 1e9
         if new_gb >= _MIN_ANNOUNCED_GB:
             say(f"reading {new_gb:.0f} GB once, to recognise the files later", file=sys.stderr)
         new_digests = dict(zip(new_paths, pool.map(cache.digest, new_paths), strict=True))
         contents = [
-            (file.relative_path, new_digests.get(path) or cache.digest(path))
-            for path, file in files.items()
+            (name, new_digests.get(path) or cache.digest(path)) for path, name in names.items()
         ]
     return sha256_text(ascii(contents))[:16]
 

@@ -33,14 +33,6 @@ class UnusedFile(NamedTuple):
     detail: str = ""
 
 
-class ListedFile(NamedTuple):
-    """A file in a folder, with what shows that it has changed."""
-
-    relative_path: str
-    size_bytes: int
-    modified_ns: int
-
-
 class _PendingFolder(NamedTuple):
     """Sorts so that a folder with several paths is visited by a visible one, ideally its own."""
 
@@ -125,18 +117,16 @@ def warn_of_unreadable(root: str | Path, unreadable: Sequence[UnusedFile]) -> No
         LOG.warning("warning: in %s, %s", root, unreadable_warning(unreadable))
 
 
-def list_data_files(folder: str | Path) -> list[ListedFile]:
-    """Return what `walk` finds, sorted, except what is hidden. A file stands for itself.
+def list_data_files(folder: str | Path) -> dict[str, int]:
+    """Return the size [bytes] of what `walk` finds, sorted by path, except what is hidden.
 
-    Whatever is unreadable has the size and time 0, so the list changes once it can be read.
+    Whatever is unreadable has the size 0.
     """
-    if os.path.isfile(folder):
-        return [_stamp(*os.path.split(folder))]
     entries = list(walk(folder))
     names = (entry for entry in entries if isinstance(entry, str) and not is_hidden(entry))
-    files = [_stamp(folder, name) for name in names]
-    files += [ListedFile(entry.path, 0, 0) for entry in unreadable_among(entries)]
-    return sorted(files)
+    sizes = {name: os.path.getsize(os.path.join(folder, name)) for name in names}
+    sizes |= {entry.path: 0 for entry in unreadable_among(entries)}
+    return dict(sorted(sizes.items()))
 
 
 def _list_entries(folder: str) -> list[os.DirEntry[str]]:
@@ -162,8 +152,3 @@ def _check_file(entry: os.DirEntry[str], name: str) -> str | UnusedFile:
     if not is_plain:
         return UnusedFile(name, _NO_PLAIN_FILE, "a pipe, socket or device")
     return name if os.access(entry, os.R_OK) else UnusedFile(name, UNREADABLE, _NO_PERMISSION)
-
-
-def _stamp(folder: str | Path, name: str) -> ListedFile:
-    status = os.stat(os.path.join(folder, name))
-    return ListedFile(name, status.st_size, status.st_mtime_ns)

@@ -13,7 +13,7 @@ from quorum.core.data_kinds import DataKind
 from quorum.core.errors import Dropped
 from quorum.images.dicom.series_info import SeriesInfo
 from quorum.images.geometry import Axis, Box, Geometry, Range, flip_array
-from quorum.images.issues import CheckResult, Decision
+from quorum.images.issues import CheckResult
 from quorum.images.padding import OUTSIDE_HU
 from quorum.images.resampling import ResampledImage, resample_image
 from quorum.images.settings import ImageChecksConfig
@@ -98,7 +98,6 @@ class Scan:
         root: The folder that the table's paths are relative to.
         repairs: What its check remarked or repaired, if anything.
         voxels: (z, y, x) [HU], once a CT is `in_memory`. Padding is `OUTSIDE_HU`.
-        decision: What its check decided.
         info: Of a user's scan, its patient, study and reconstruction.
         remarks: What must be said with its findings, a sentence each: which series it is, and what
             is in doubt.
@@ -110,11 +109,10 @@ class Scan:
 
     raster: Raster
     rows: pd.DataFrame
-    is_top_down: bool
-    root: str
+    is_top_down: bool = False
+    root: str = ""
     repairs: str | None = None
     voxels: NDArray[np.int16] | None = None
-    decision: Decision = "accepted"
     info: SeriesInfo = field(default_factory=SeriesInfo)
     remarks: tuple[str, ...] = ()
     is_side_known: bool = True
@@ -279,7 +277,7 @@ class ScanIndex:
         if series_uid not in self._slices:
             raise Dropped("no images", "no file of its series was found")
         return [
-            replace(scan, decision=result.decision, repairs=result.reason)
+            replace(scan, repairs=result.reason)
             for scan in scans_of(self._slices[series_uid], self.root)
         ]
 
@@ -418,7 +416,7 @@ def _dicom_scan(slices: pd.DataFrame, root: str) -> Scan:
         raster = _upright_raster(geometry, corners_lps_mm, np.array(slices["shift_px"].tolist()))
     else:
         raster = Raster(geometry, int(first["row0"]), int(first["column0"]))
-    return Scan(raster, slices, is_top_down=False, root=root)
+    return Scan(raster, slices, root=root)
 
 
 def _volume_scan(rows: pd.DataFrame, root: str) -> Scan:

@@ -256,7 +256,7 @@ def test_a_series_outside_the_index_is_partial_if_its_first_instance_numbers_are
     paths = write_series(tmp_path / "images", EVEN_Z_MM[2:13])
     for number, path in enumerate(sorted(paths), start=3):
         edit(path, InstanceNumber=number)
-    assert open_series(tmp_path / "images").decision == "partial"
+    assert open_series(tmp_path / "images").repairs == "only 11 of its 13 slices found"
 
 
 def test_contours_half_a_slice_beside_the_images_are_not_covered(tmp_path):

@@ -151,7 +151,6 @@ class SliceHeader:
     path: str
     frame_index: int | None
     info: SeriesInfo
-    sop_class_uid: str
     sop_instance_uid: str
     modality: str
     data_kind: DataKind
@@ -447,7 +446,6 @@ def _slice_header(
         path=name,
         frame_index=frame,
         info=info,
-        sop_class_uid=str(header.get("SOPClassUID", "")),
         sop_instance_uid=str(header.get("SOPInstanceUID", "")),
         modality=str(header.get("Modality", "")),
         data_kind=data_kind_of(header),

@@ -89,7 +89,7 @@ class RunMasks:
         """
         cube = self.cubes.geometry(self.index_of[sample_id])
         if slices is None:
-            scan = Scan(Raster(cube), pd.DataFrame(), is_top_down=False, root="")
+            scan = Scan(Raster(cube), pd.DataFrame())
         else:
             scan = scan_around(slices[slices["series_uid"] == self.series_uid(sample_id)], cube)
         resampled = [to_series(mask, cube, scan.geometry) for mask in self.on_cube(sample_id)]

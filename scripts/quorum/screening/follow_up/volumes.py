@@ -65,7 +65,7 @@ class Volume:
 
     def as_scan(self) -> Scan:
         """Return it as a scan without files, to read grids from."""
-        return Scan(Raster(self.geometry), pd.DataFrame(), False, root="", voxels=self.image_hu)
+        return Scan(Raster(self.geometry), pd.DataFrame(), voxels=self.image_hu)
 
     def shows(self, center_lps_mm: ArrayLike, radius_mm: float) -> bool:
         """Return whether a point was scanned, and also the six points at this distance from it."""

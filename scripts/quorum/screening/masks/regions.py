@@ -87,7 +87,6 @@ def point_region(
     *,
     name: str,
     enlargement: float = 1,
-    probability: float | None = None,
 ) -> Region:
     """Return the crop around a point.
 
@@ -112,7 +111,7 @@ def point_region(
     shift_zyx_mm = (click_vox - (crop_vox - 1) / 2) * spacing_mm
     center = point - scan.geometry.canonical().direction @ shift_zyx_mm[::-1]
     grid = cube_geometry(scan.geometry, center, shape=model.crop_vox, spacing_mm=spacing_mm)
-    return Region(name, grid, click_vox, probability=probability)
+    return Region(name, grid, click_vox)
 
 
 def box_region(scan: Scan, corners_lps_mm: Corners, model: Metadata, *, name: str) -> Region:

@@ -141,12 +141,7 @@ class RegionSegmenter:
             if point is None:
                 break
             enlarged = point_region(
-                scan,
-                point,
-                self.metadata,
-                name=region.name,
-                enlargement=enlargement,
-                probability=region.probability,
+                scan, point, self.metadata, name=region.name, enlargement=enlargement
             )
             prediction = self.predict(scan, enlarged, lungs)
             nodules = prediction.nodules()

@@ -14,7 +14,6 @@ from quorum.core.walking import warn_of_unreadable
 from quorum.images.dicom.files import count_expected_images
 from quorum.images.dicom.series_info import SeriesInfo, count_patients
 from quorum.images.geometry import Geometry
-from quorum.images.issues import Decision
 from quorum.images.limits import FETCH_AGAIN, BadFile
 from quorum.images.local_files import DAMAGE_REASONS
 from quorum.images.regular_volume import RegularVolume, regular_volume
@@ -118,11 +117,9 @@ def _open_dicom(source: Path, paths: Sequence[str], series_uid: str) -> Scan:
     _check_plausible(volume)
 
     repairs = list(volume.repairs)
-    decision: Decision = "repaired" if repairs else "accepted"
     num_expected = count_expected_images(images)
     if len(images) < num_expected:
         repairs.insert(0, f"only {len(images)} of its {num_expected} slices found")
-        decision = "partial"
 
     chest = RoughChest(volume.hu, volume.geometry)
     # A patient's position may have been entered wrongly at the scanner.
@@ -138,12 +135,9 @@ def _open_dicom(source: Path, paths: Sequence[str], series_uid: str) -> Scan:
     return Scan(
         Raster(volume.geometry),
         rows,
-        is_top_down=False,
-        root="",
         repairs="; ".join(repairs) or None,
         voxels=volume.hu,
         stored_geometry=_right_handed(volume.stored_geometry),
-        decision=decision,
         info=with_slices(replace(first.info, series_uid=series_uid), selection),
         keeps_alive=tuple(files),
         remarks=tuple(doubt for doubt in (side_doubt, shape_doubt) if doubt),
@@ -181,8 +175,6 @@ def _open_volume(file: LocatedFile, name: str) -> Scan:
     return Scan(
         Raster(volume.geometry),
         pd.DataFrame([names]).assign(kind="volume", data_kind="scan"),
-        is_top_down=False,
-        root="",
         repairs="; ".join(volume.repairs) or None,
         voxels=volume.hu,
         stored_geometry=stored,

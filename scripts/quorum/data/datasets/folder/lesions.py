@@ -266,8 +266,6 @@ def to_scan(case: Case, image: CaseImage, repairs: str | None = None) -> Scan:
     return Scan(
         Raster(axial_geometry(image.geometry)),
         rows,
-        is_top_down=False,
-        root="",
         repairs=repairs,
         voxels=axial_array(hu, image.geometry),
     )

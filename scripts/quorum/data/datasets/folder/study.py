@@ -228,10 +228,8 @@ def _used_files(root: Path, table: FileTable) -> UsedFiles:
     elsewhere += [file for path in elsewhere for file in detached_data_files(path)]
     # Without its suffix, a header such as a.mhd also stands for its voxels in a.raw.
     stems = {os.path.splitext(name)[0] for name in names}
-    files = [
-        file for file in list_data_files(root) if os.path.splitext(file.relative_path)[0] in stems
-    ]
-    sizes = [file.size_bytes for file in files]
+    files = list_data_files(root)
+    sizes = [files[name] for name in files if os.path.splitext(name)[0] in stems]
     sizes += map(os.path.getsize, filter(os.path.isfile, elsewhere))
     size = FolderSize(len(sizes), sum(sizes), max(sizes, default=0))
     return UsedFiles(size, list(map(str, elsewhere)))

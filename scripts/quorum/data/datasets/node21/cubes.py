@@ -153,7 +153,7 @@ def open_cube(path: Path) -> Scan:
     uid = series_of(path.name)
     row = {"kind": "volume", "data_kind": "scan", "series_uid": uid, "images_uid": uid}
     rows = pd.DataFrame([row]).assign(latent=None)
-    return Scan(Raster(geometry), rows, is_top_down=False, root="", voxels=whole_hu(voxels[0]))
+    return Scan(Raster(geometry), rows, voxels=whole_hu(voxels[0]))
 
 
 def read_nodule(nodule: NoduleInCube, grid: SamplesConfig) -> Sample:
