@@ -223,8 +223,8 @@
 
 - name: Exported masks are mirrored in series with ImageOrientationPatient -1 0 0 0 -1 0
   file: scripts/quorum/images/series_masks.py
-  old: return SeriesMask(flip_array(resampled, flips), stored_start)
-  new: return SeriesMask(resampled, stored_start)
+  old: return PlacedArray(flip_array(resampled, flips), np.array(stored_start))
+  new: return PlacedArray(resampled, np.array(stored_start))
   tests:
     - tests/cli/test_export_masks.py::test_phantom_masks_lie_where_the_cubes_do_rotated_or_with_a_gap
 

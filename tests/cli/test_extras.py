@@ -45,9 +45,9 @@ def run_without(modules: list[str], code: str, folder) -> subprocess.CompletedPr
     [(None, NOT_IN_PLAIN_INSTALL), ("public", NOT_IN_PLAIN_INSTALL), ("train", EXPORT_MODULES)],
 )
 def test_the_commands_of_an_extra_load_without_the_other_extras(tmp_path, extra, missing):
-    names = [name for name, command in SUBCOMMANDS.items() if command.extra == extra]
+    names = [command.function for command in SUBCOMMANDS.values() if command.extra == extra]
     assert names
-    code = f"from quorum.cli import SUBCOMMANDS\nfor name in {names}: SUBCOMMANDS[name].load()"
+    code = f"import pkgutil\nfor name in {names}: pkgutil.resolve_name(name)"
     run_without(missing, code, tmp_path)
 
 

@@ -6,6 +6,7 @@
 import inspect
 import json
 import os
+import pkgutil
 import sys
 import typing
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -374,7 +375,7 @@ def commands_page() -> str:
 
 
 def _command_section(subcommand: Subcommand) -> Iterator[str]:
-    function = subcommand.load()
+    function = pkgutil.resolve_name(subcommand.function)
     docstring = docstring_parser.parse(_docstring(function), docstring_parser.Style.GOOGLE)
     yield docstring.short_description or ""
     if docstring.long_description:

@@ -2,8 +2,8 @@
 
 import argparse
 import gc
-import importlib
 import os
+import pkgutil
 import sys
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -23,26 +23,17 @@ class Subcommand:
 
     Attributes:
         summary: Its line in `quorum --help`.
-        module: The module of its function.
-        function: The function's name.
+        function: Its function, as `module:name`.
         extra: The extra of the package that installs what it needs, if any.
         passes_flags_on: Whether unknown flags go to the parameter `snakemake_flags`.
         first_flag: The flag that can be left out if its value comes first.
     """
 
     summary: str
-    module: str
     function: str
     extra: str | None = None
     passes_flags_on: bool = False
     first_flag: str | None = None
-
-    def load(self) -> Callable[..., object]:
-        """Import its function."""
-        function: Callable[..., object] = getattr(
-            importlib.import_module(self.module), self.function
-        )
-        return function
 
     def complete(self, flags: list[str]) -> list[str]:
         """Return the arguments, with `first_flag` put in front if they start with a bare value.
@@ -57,112 +48,95 @@ class Subcommand:
 SUBCOMMANDS = {
     "compare": Subcommand(
         "measure how well readers agree, and test any model against them",
-        "quorum.cli.compare",
-        "compare_folder",
+        "quorum.cli.compare:compare_folder",
         first_flag="--folder",
     ),
     "read": Subcommand(
         "find and segment the nodules in a chest CT, and rate their malignancy",
-        "quorum.cli.read_scan",
-        "read_scan",
+        "quorum.cli.read_scan:read_scan",
         extra="public",
         first_flag="--image",
     ),
     "predict": Subcommand(
         "apply your trained models to new images",
-        "quorum.cli.predict",
-        "predict",
+        "quorum.cli.predict:predict",
         first_flag="--images",
     ),
     "evaluate": Subcommand(
         "score your trained models on labelled images from elsewhere",
-        "quorum.cli.evaluate",
-        "evaluate",
+        "quorum.cli.evaluate:evaluate",
         first_flag="--folder",
     ),
     "inspect": Subcommand(
         "show how a folder of your images and masks is understood",
-        "quorum.cli.inspect_folder",
-        "inspect_folder",
+        "quorum.cli.inspect_folder:inspect_folder",
         first_flag="--folder",
     ),
     "train": Subcommand(
         "run a study: from images to trained models and a report",
-        "quorum.cli.workflow",
-        "train",
+        "quorum.cli.workflow:train",
         extra="train",
         passes_flags_on=True,
     ),
     "plan": Subcommand(
         "show a study's jobs, memory, downloads and disk space",
-        "quorum.cli.workflow",
-        "plan",
+        "quorum.cli.workflow:plan",
         extra="train",
         passes_flags_on=True,
     ),
     "doctor": Subcommand(
         "say whether this machine is ready, and how to fix it",
-        "quorum.cli.doctor",
-        "doctor",
+        "quorum.cli.doctor:doctor",
         passes_flags_on=True,
     ),
     "status": Subcommand(
-        "show the progress and the failures of a run", "quorum.cli.workflow", "status"
+        "show the progress and the failures of a run", "quorum.cli.workflow:status"
     ),
     "clean": Subcommand(
-        "remove checkpoints, partial downloads and temporary files", "quorum.cli.workflow", "clean"
+        "remove checkpoints, partial downloads and temporary files", "quorum.cli.workflow:clean"
     ),
     "export masks": Subcommand(
         "write masks as DICOM SEG and SR, or NIfTI",
-        "quorum.cli.export_masks",
-        "export_masks",
+        "quorum.cli.export_masks:export_masks",
         extra="train,export",
     ),
     "export model": Subcommand(
         "write a model as a MONAI bundle with ONNX",
-        "quorum.cli.export_model",
-        "export_model",
+        "quorum.cli.export_model:export_model",
         extra="train,export",
     ),
     "export onnx": Subcommand(
         "write your models as ONNX, to run them without PyTorch",
-        "quorum.cli.export_onnx",
-        "export_onnx",
+        "quorum.cli.export_onnx:export_onnx",
         extra="train",
         first_flag="--models",
     ),
     "export mlflow": Subcommand(
         "copy the runs into MLflow",
-        "quorum.cli.export_mlflow",
-        "export_mlflow",
+        "quorum.cli.export_mlflow:export_mlflow",
         extra="train,export",
     ),
     "export dicom": Subcommand(
         "write a de-identified copy of DICOM files",
-        "quorum.cli.clean_dicom",
-        "clean_dicom",
+        "quorum.cli.clean_dicom:clean_dicom",
     ),
     "export benchmark": Subcommand(
         "write the LIDC-IDRI benchmark's nodules in nnU-Net's format",
-        "quorum.cli.export_benchmark",
-        "export_benchmark",
+        "quorum.cli.export_benchmark:export_benchmark",
         extra="train",
     ),
     "score benchmark": Subcommand(
         "score any model's masks against LIDC-IDRI's four readers",
-        "quorum.cli.score_benchmark",
-        "score_benchmark",
+        "quorum.cli.score_benchmark:score_benchmark",
         extra="train",
     ),
     "score detections": Subcommand(
         "score a detector's candidates by LUNA16's rules",
-        "quorum.cli.score_detections",
-        "score_detections",
+        "quorum.cli.score_detections:score_detections",
     ),
     "fetch": Subcommand(
         "download the 3D viewer for the reports of studies",
-        "quorum.cli.fetch_viewer",
-        "fetch_viewer",
+        "quorum.cli.fetch_viewer:fetch_viewer",
     ),
 }
 
@@ -188,7 +162,7 @@ def _run(name: str, flags: list[str]) -> None:
             _tune_process_for_reading()
         subcommand = SUBCOMMANDS[name]
         try:
-            function = subcommand.load()
+            function = pkgutil.resolve_name(subcommand.function)
             rest = "snakemake_flags" if subcommand.passes_flags_on else None
             function(**parse_flags(function, flags, program=f"quorum {name}", unknown_to=rest))
         except ModuleNotFoundError as error:

@@ -1,27 +1,16 @@
 """Resample masks from cubes back to the grid of their series."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 
 import numpy as np
 import pandas as pd
 
 from quorum.core.arrays import BoolArray, paste
 from quorum.core.errors import InputError
-from quorum.images.cropping import crop_with_margin
+from quorum.images.cropping import PlacedArray, crop_with_margin
 from quorum.images.geometry import Geometry, flip_array
 from quorum.images.resampling import resample_mask
 from quorum.images.scans import Scan, scans_of
-
-
-@dataclass(frozen=True, eq=False)
-class SeriesMask:
-    """A mask in a box of its series."""
-
-    mask: BoolArray
-    """(z, y, x), as the series is stored, but with the lowest slice first."""
-    start: tuple[int, ...]
-    """The index of its first voxel in the series."""
 
 
 def scan_around(slices: pd.DataFrame, cube: Geometry) -> Scan:
@@ -37,11 +26,7 @@ def scan_around(slices: pd.DataFrame, cube: Geometry) -> Scan:
     center_lps_mm = cube.index_to_lps((np.array(cube.shape) - 1) / 2)
     # Only the geometry is used here, so the folder of the image files is left empty.
     for scan in scans_of(slices, ""):
-        positions_mm = scan.geometry.along_axes_mm(center_lps_mm)
-        if all(
-            axis.lower_mm[0] <= position_mm <= axis.upper_mm[-1]
-            for axis, position_mm in zip(scan.geometry.axes, positions_mm, strict=True)
-        ):
+        if scan.geometry.contains(center_lps_mm):
             return scan
     raise InputError(
         f"no image of the series {slices['series_uid'].iloc[0]} contains the nodule at "
@@ -51,7 +36,7 @@ def scan_around(slices: pd.DataFrame, cube: Geometry) -> Scan:
     )
 
 
-def to_series(mask: BoolArray, cube: Geometry, series: Geometry) -> SeriesMask:
+def to_series(mask: BoolArray, cube: Geometry, series: Geometry) -> PlacedArray:
     """Resample a cube's mask (z, y, x) to its series' grid, preserving its volume.
 
     The result covers only a box around the mask; for an empty mask, the series' first voxel.
@@ -60,7 +45,7 @@ def to_series(mask: BoolArray, cube: Geometry, series: Geometry) -> SeriesMask:
     flips = series.canonical_flips()
     canonical = series.flipped(flips)
     if not mask.any():
-        return SeriesMask(np.zeros((1, 1, 1), bool), (0, 0, 0))
+        return PlacedArray(np.zeros((1, 1, 1), bool), np.zeros(3, int))
 
     # The kernel is as wide as the coarser grid's spacing, so this leaves an empty border.
     margin_vox = int(np.ceil(max(canonical.spacing_mm) / cube.spacing_mm[0])) + 2
@@ -78,12 +63,12 @@ def to_series(mask: BoolArray, cube: Geometry, series: Geometry) -> SeriesMask:
         length - stop if is_flipped else start
         for (start, stop), length, is_flipped in zip(box, canonical.shape, flips, strict=True)
     )
-    return SeriesMask(flip_array(resampled, flips), stored_start)
+    return PlacedArray(flip_array(resampled, flips), np.array(stored_start))
 
 
-def join_boxes(masks: Sequence[SeriesMask]) -> tuple[BoolArray, tuple[int, ...]]:
+def join_boxes(masks: Sequence[PlacedArray]) -> tuple[BoolArray, tuple[int, ...]]:
     """Return masks of one series in their common box, (n, z, y, x), and where that box starts."""
     start = np.min([placed.start for placed in masks], axis=0)
-    stop = np.max([np.add(placed.start, placed.mask.shape) for placed in masks], axis=0)
-    pasted = [paste(placed.mask, placed.start - start, stop - start) for placed in masks]
+    stop = np.max([np.add(placed.start, placed.array.shape) for placed in masks], axis=0)
+    pasted = [paste(placed.array, placed.start - start, stop - start) for placed in masks]
     return np.stack(pasted), tuple(start.tolist())

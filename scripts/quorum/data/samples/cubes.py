@@ -1,6 +1,7 @@
 """Cut the cube around a nodule out of its scan. Only the voxels that it needs are read."""
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
 import numpy as np
@@ -8,7 +9,7 @@ from numpy.typing import ArrayLike
 
 from quorum.agreement.consensus import staple_probability
 from quorum.config.samples import SamplesConfig
-from quorum.core.arrays import Array, FloatArray, IntArray, ReaderBits, paste
+from quorum.core.arrays import FloatArray, IntArray, paste
 from quorum.core.errors import Dropped
 from quorum.data.samples.reader_masks import (
     NativeMasks,
@@ -18,7 +19,7 @@ from quorum.data.samples.reader_masks import (
 )
 from quorum.data.samples.sample import MAX_READERS, ListedSample, Sample
 from quorum.images.cropping import crop_with_margin
-from quorum.images.geometry import Geometry, cube_geometry
+from quorum.images.geometry import cube_geometry
 from quorum.images.label_map import LabelMap
 from quorum.images.scans import Scan, read_cube
 
@@ -28,24 +29,6 @@ class CubeGrid(NamedTuple):
 
     shape_vox: tuple[int, int, int]
     spacing_mm: float
-
-
-class Cube(NamedTuple):
-    """A nodule with its surroundings. Arrays are (z, y, x).
-
-    Attributes:
-        image_hu: The CT.
-        coverage: 1 where the scan has data.
-        readers: The readers' masks.
-        geometry: That of the arrays.
-        labels: The values of `quorum.data.samples.fields.CUBE_FIELDS`, except for the image.
-    """
-
-    image_hu: Array
-    coverage: Array
-    readers: ReaderBits
-    geometry: Geometry
-    labels: dict[str, ArrayLike]
 
 
 def cube_grid(config: SamplesConfig) -> CubeGrid:
@@ -61,15 +44,23 @@ def cube_grid(config: SamplesConfig) -> CubeGrid:
 
 
 def cut_cube(
-    scan: Scan, native: NativeMasks, center_lps_mm: FloatArray, config: SamplesConfig
-) -> Cube:
-    """Return the cube around a nodule, with every reader's mask and their STAPLE.
+    scan: Scan,
+    native: NativeMasks,
+    center_lps_mm: FloatArray,
+    config: SamplesConfig,
+    *,
+    sample_id: str,
+    patient_id: str,
+) -> Sample:
+    """Return the cube around a nodule, with every reader's mask and the values of `CUBE_FIELDS`.
 
     Args:
         scan: The nodule's scan.
         native: Its readers' masks, with an empty border of at least one voxel of the cube.
         center_lps_mm: The cube's centre, (x, y, z).
         config: The cube's grid.
+        sample_id: The nodule's id.
+        patient_id: Its patient's.
 
     Raises:
         Dropped: If the scan has no data in the cube.
@@ -96,7 +87,17 @@ def cut_cube(
         "volume_native_mm3": pad_readers(native.volumes_mm3()),
         "consensus_native_mm3": native.consensus_mm3(),
     }
-    return Cube(image_hu, coverage, readers, geometry, labels)
+    return Sample(
+        sample_id=sample_id,
+        patient_id=patient_id,
+        image=image_hu[None],
+        masks=LabelMap.from_readers(readers[None]),
+        num_readers=native.num_readers,
+        coverage=coverage,
+        geometry=geometry,
+        data_kind=scan.data_kind,
+        labels=labels,
+    )
 
 
 def cut_lesion(
@@ -118,20 +119,17 @@ def cut_lesion(
     """
     native = stack_readers(voxels_by_reader, scan.geometry, cube_grid(config).spacing_mm)
     center_lps_mm = scan.geometry.index_to_lps(box_center_vox(voxels_by_reader))
-    cube = cut_cube(scan, native, center_lps_mm, config)
-    ball_diameters_mm = np.cbrt(6 * native.volumes_mm3() / np.pi)
-    return Sample(
+    cube = cut_cube(
+        scan,
+        native,
+        center_lps_mm,
+        config,
         sample_id=listed.sample_id,
         patient_id=listed.patient_id,
-        image=cube.image_hu[None],
-        masks=LabelMap.from_readers(cube.readers[None]),
-        num_readers=native.num_readers,
-        coverage=cube.coverage,
-        geometry=cube.geometry,
-        data_kind=scan.data_kind,
-        labels=cube.labels | {"diameter_mm": ball_diameters_mm.mean()},
-        repairs=scan.repairs,
     )
+    ball_diameters_mm = np.cbrt(6 * native.volumes_mm3() / np.pi)
+    labels = {**cube.labels, "diameter_mm": ball_diameters_mm.mean()}
+    return replace(cube, labels=labels, repairs=scan.repairs)
 
 
 def pad_readers(values: FloatArray | list[float]) -> FloatArray:

@@ -203,7 +203,7 @@ def mask_on_grid(mask: BoolArray, crop: Geometry, grid: Geometry) -> Mask:
     """Return a crop's mask (z, y, x) on the grid of its scan's files, whatever their axes."""
     upright = axial_geometry(grid).canonical()
     placed = to_series(mask, crop, upright)
-    return Mask.of(from_canonical(paste(placed.mask, placed.start, upright.shape), grid))
+    return Mask.of(from_canonical(paste(placed.array, placed.start, upright.shape), grid))
 
 
 def _without_repeats(

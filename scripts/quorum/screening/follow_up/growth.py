@@ -215,7 +215,7 @@ class _SegmentedView:
         if self.nodule is None:
             return np.zeros(grid.shape, bool)
         on_grid = to_series(self.nodule.mask, self.nodule.geometry, grid)
-        return paste(on_grid.mask, on_grid.start, grid.shape)
+        return paste(on_grid.array, on_grid.start, grid.shape)
 
     def density_above_lung_hu(self, grid: Geometry) -> FloatArray:
         """Return the image (z, y, x) minus the lung's density, which depends on the breath."""

@@ -6,11 +6,11 @@ knows nothing of growth.
 Source: McWilliams 2013 (doi 10.1056/NEJMoa1214726), table 2, the full model with spiculation.
 """
 
-import math
 from dataclasses import dataclass
 from typing import Literal, TypeAlias
 
 from pydantic import Field
+from scipy.special import expit
 
 from quorum.core.settings import Settings
 
@@ -107,8 +107,8 @@ def brock_risk(
     count_term = num_nodules - BROCK["mean_num_nodules"]
     logit = BROCK["intercept"] + BROCK["size"] * size_term + BROCK["per_nodule"] * count_term
     return Risk(
-        low=_logistic(logit + sum(min(terms) for terms in possible_terms.values())),
-        high=_logistic(logit + sum(max(terms) for terms in possible_terms.values())),
+        low=float(expit(logit + sum(min(terms) for terms in possible_terms.values()))),
+        high=float(expit(logit + sum(max(terms) for terms in possible_terms.values()))),
         unknown=tuple(name for name, terms in possible_terms.items() if len(terms) > 1),
     )
 
@@ -130,7 +130,3 @@ def _terms(coefficient: str, is_present: bool | None) -> list[float]:
     if is_present is None:
         return [0.0, BROCK[coefficient]]
     return [BROCK[coefficient] if is_present else 0.0]
-
-
-def _logistic(logit: float) -> float:
-    return 1 / (1 + math.exp(-logit))

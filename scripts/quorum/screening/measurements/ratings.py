@@ -73,4 +73,4 @@ def _crop_grid(scan: Scan, nodule: NoduleMask, model: RatingMetadata) -> Geometr
 def _crop_with_mask(scan: Scan, nodule: NoduleMask, grid: Geometry) -> Array:
     """Return the network's input: the crop around a nodule [HU], and its mask; (2, z, y, x)."""
     on_grid = to_series(nodule.mask, nodule.geometry, grid)
-    return np.stack([read_grid(scan, grid).image, paste(on_grid.mask, on_grid.start, grid.shape)])
+    return np.stack([read_grid(scan, grid).image, paste(on_grid.array, on_grid.start, grid.shape)])

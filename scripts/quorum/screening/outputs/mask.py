@@ -24,8 +24,8 @@ def write_mask(path: Path, findings: Sequence[Finding], scan: Scan) -> None:
     for finding in reversed(findings):
         if segmentation := finding.segmentation:
             placed = to_series(segmentation.mask, segmentation.geometry, scan.geometry)
-            box = tuple(map(slice, placed.start, np.add(placed.start, placed.mask.shape)))
-            labels[box][placed.mask] = finding.rank
+            box = tuple(map(slice, placed.start, np.add(placed.start, placed.array.shape)))
+            labels[box][placed.array] = finding.rank
     stored = scan.stored_geometry or scan.geometry
     note = label_of(scan.data_kind).prefix + "findings by rank"
     write_volume(path, orientation_to(scan.geometry, stored).apply(labels), stored, note)

@@ -58,10 +58,10 @@ def _describe_finding(finding: Finding, grid: Geometry) -> dict[str, object]:
         if not mask.any():
             continue
         on_grid = to_series(mask, segmentation.geometry, grid)
-        digits = on_grid.mask.astype(np.uint8) + ord("0")
+        digits = on_grid.array.astype(np.uint8) + ord("0")
         description[name] = {
             "start": [int(position) for position in on_grid.start],
-            "shape": on_grid.mask.shape,
+            "shape": on_grid.array.shape,
             "digits": digits.tobytes().decode(),
         }
     return description

@@ -10,6 +10,7 @@ from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import Row, read_table, table_of, write_table
+from quorum.data.datasets.lidc.marks import z_by_series
 from quorum.data.samples.listing import positions_by_series, read_listing
 from quorum.images.dicom.headers import header_table
 from quorum.images.dicom.series_checks import check_dicom
@@ -83,16 +84,15 @@ def check_images(
     image_files = read_table(files, "files")
     image_files = image_files[image_files["kind"] != "mask"]
     series_table = read_table(series, table_of(series)).set_index("series_uid")
-    z_by_series = _annotated_z(slices, list(nodules_by_series))
+    annotated_z_mm = z_by_series(read_table(slices, "slices")) if slices else {}
 
     issue_rows = []
     slice_rows = []
     for series_uid, nodules in progress(nodules_by_series.items(), "check_images"):
         series_row = series_table.loc[series_uid]
         series_files = image_files[image_files["series_uid"] == series_uid]
-        checked = _check_series(
-            series_files, nodules, series_row, z_by_series[series_uid], root or "", config
-        )
+        z_mm = np.sort(annotated_z_mm.get(series_uid, np.empty(0)))
+        checked = _check_series(series_files, nodules, series_row, z_mm, root or "", config)
         issue_rows.append(_identify(series_row, series_files) | checked.result.to_row())
         slice_rows += checked.slices
     _log_issues(issue_rows)
@@ -102,18 +102,6 @@ def check_images(
         write_table(header_table(used_slices, root or ""), out_headers, "headers")
     write_table(issue_rows, out_issues, "issues")
     write_table(used_slices, out_slices, "series_slices")
-
-
-def _annotated_z(slices: Path | None, series_uids: list[str]) -> dict[str, FloatArray]:
-    """Return the ascending z of each series' annotated slices; none without the table."""
-    if slices is None:
-        return {series_uid: np.empty(0) for series_uid in series_uids}
-    table = read_table(slices, "slices")
-    table = table[table["series_uid"].isin(series_uids)]
-    return {
-        series_uid: np.sort(table.loc[table["series_uid"] == series_uid, "z_mm"])
-        for series_uid in series_uids
-    }
 
 
 def _check_series(

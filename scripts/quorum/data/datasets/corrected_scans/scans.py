@@ -10,7 +10,7 @@ from quorum.chest.lungs import read_lungs
 from quorum.core.errors import Dropped, InputError, reading
 from quorum.data.datasets.lidc_scans.labels import balls_on_grid
 from quorum.data.datasets.lidc_scans.recipe import Ball
-from quorum.data.datasets.lidc_scans.scans import LungScan, scan_name
+from quorum.data.datasets.lidc_scans.scans import LungScan
 from quorum.data.samples.sample import ListedSample
 from quorum.folders.voxels.grids import by_same_form
 from quorum.images.geometry import Geometry
@@ -18,6 +18,7 @@ from quorum.images.image_files import read_image
 from quorum.images.lesions import equivalent_diameter_mm, split_components
 from quorum.images.mask import Mask
 from quorum.screening.measurements.size import MIN_DIAMETER_MM
+from quorum.screening.series.files import without_format
 from quorum.screening.series.opening import open_series
 
 _SPACING_MM = 1.0
@@ -62,7 +63,7 @@ def read_scan(files: ScanWithMask) -> LungScan:
         image_hu, lungs, coverage, grid = read_lungs(scan, _SPACING_MM)
     except InputError as error:
         raise Dropped("no usable scan", str(error)) from error
-    if not all(_contains(grid, ball) for ball in balls):
+    if not all(grid.contains(ball[:3]) for ball in balls):
         detail = f"{files.mask} has a nodule far from the lungs; it may belong to another scan"
         raise Dropped("contours without image", detail)
 
@@ -79,7 +80,7 @@ def _by_name(folder: Path) -> dict[str, Path]:
     for path in paths:
         if path.suffix in (".raw", ".zraw"):  # the voxels of an .mhd or .nhdr file
             continue
-        name = scan_name(path).removesuffix(".seg")  # 3D Slicer saves name.seg.nrrd
+        name = without_format(path.name).removesuffix(".seg")  # 3D Slicer saves name.seg.nrrd
         if name in by_name:
             raise InputError(f"{by_name[name]} and {path} have one name", _LAYOUT, "remove one")
         by_name[name] = path
@@ -99,8 +100,3 @@ def _nodules_in(mask_path: Path, scan_geometry: Geometry) -> Iterator[Ball]:
             for nodule in split_components(Mask.of(layer == label)):
                 x_mm, y_mm, z_mm = geometry.index_to_lps(nodule.center_vox)
                 yield x_mm, y_mm, z_mm, equivalent_diameter_mm(nodule, geometry.spacing_mm)
-
-
-def _contains(grid: Geometry, ball: Ball) -> bool:
-    center_vox = np.rint(grid.lps_to_index(ball[:3]))
-    return bool(np.all((center_vox >= 0) & (center_vox < grid.shape)))

@@ -1,5 +1,7 @@
 """The cube around one of LIDC-IDRI's nodules, with its readers' masks and ratings."""
 
+from dataclasses import replace
+
 import numpy as np
 from numpy.typing import ArrayLike
 
@@ -13,7 +15,6 @@ from quorum.data.samples.cubes import cube_grid, cut_cube, pad_readers
 from quorum.data.samples.reader_masks import NativeMasks, rasterize_readers, resample_readers
 from quorum.data.samples.sample import MAX_READERS, Sample
 from quorum.images.geometry import Axis, Geometry
-from quorum.images.label_map import LabelMap
 from quorum.images.scans import Raster, Scan, ScanIndex, choose_scan
 
 
@@ -48,7 +49,9 @@ def cut_nodule(
     native = rasterize_readers(nodule.contours, drawn_on, margin_mm=spacing_mm)
     if not native.readers.any():
         raise Dropped("no voxel inside", "no reader's contour encloses a voxel")
-    cube = cut_cube(scan, native, center_lps_mm, grid)
+    cube = cut_cube(
+        scan, native, center_lps_mm, grid, sample_id=nodule.sample_id, patient_id=nodule.patient_id
+    )
 
     labels: dict[str, ArrayLike] = {
         **cube.labels,
@@ -60,20 +63,8 @@ def cut_nodule(
         "annotation_ids": " ".join(nodule.annotation_ids),
     }
     if scan.latent_path:
-        labels["latent"] = _latent_mask(
-            scan.latent_path, nodule.sample_id, scan.raster, cube.geometry
-        )
-    return Sample(
-        sample_id=nodule.sample_id,
-        patient_id=nodule.patient_id,
-        image=cube.image_hu[None],
-        masks=LabelMap.from_readers(cube.readers[None]),
-        num_readers=num_readers,
-        coverage=cube.coverage,
-        geometry=cube.geometry,
-        data_kind=scan.data_kind,
-        labels=labels,
-    )
+        labels["latent"] = _latent_mask(scan.latent_path, nodule.sample_id, scan.raster, cube.grid)
+    return replace(cube, labels=labels)
 
 
 def _reader_status(nodule: Nodule) -> Array:

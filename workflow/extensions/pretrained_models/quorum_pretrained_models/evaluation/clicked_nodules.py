@@ -142,7 +142,7 @@ def _score(models: Models, nodule: NoduleInCube, samples: SampleSet) -> Row:
     mask = np.zeros(samples.shape_vox, bool)
     if segmented:
         on_grid = to_series(segmented[0].mask, segmented[0].geometry, samples.geometry(index))
-        mask = paste(on_grid.mask, on_grid.start, samples.shape_vox)
+        mask = paste(on_grid.array, on_grid.start, samples.shape_vox)
     ratings = (
         rate_nodule(models.rating, cube, segmented[0]) if segmented and models.rating else None
     )
