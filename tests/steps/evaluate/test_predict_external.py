@@ -9,6 +9,7 @@ from shard_factory import make_shard
 from quorum.config.evaluation import PredictionConfig
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_text
+from quorum.core.tables import write_table
 from quorum.jobs.study import Study
 from quorum.learning.training.model_files import load_model, pretrained_path
 from quorum.results.prediction.prediction_files import Predictions
@@ -37,10 +38,14 @@ def test_a_model_that_lists_one_of_the_patients_is_flagged(tmp_path):
     assert leakage_of(tmp_path, tmp_path / "model.pt") == "the model saw 1 of the test patients"
 
 
-def test_a_model_that_lists_no_patients_is_flagged(tmp_path):
-    model = tmp_path / "model.pt"
+def test_a_model_that_lists_no_patients_gets_them_from_its_studys_splits(tmp_path):
+    model = tmp_path / "results/train_model/unet/fold0_seed0/model.pt"
     replace(PRETRAINED, patients=()).save(model)
     assert "isn't known which patients" in leakage_of(tmp_path, model)
+
+    patient = {"patient_id": "TEST-0000", "num_samples": 1, "part": "fold1", "site": None}
+    write_table([patient], tmp_path / "results/split_patients/splits.csv", "splits")
+    assert "saw 1 of" in leakage_of(tmp_path, model)
 
 
 def test_a_model_of_another_voxel_size_is_refused(tmp_path):

@@ -11,6 +11,8 @@ from quorum.core.errors import InputError
 from quorum.core.files import atomic_file
 from quorum.core.logs import LOG, progress
 from quorum.core.provenance import current_provenance, step
+from quorum.core.pseudonyms import patient_digest
+from quorum.core.tables import read_table
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.seen_patients import find_seen
 from quorum.data.splits.split import ALL_PARTS
@@ -101,12 +103,26 @@ def _require_fit(model: TrainedModel, samples: SampleSet) -> None:
 def _find_leakage(
     patient_ids: set[str], models: Sequence[TrainedModel], paths: Sequence[Path]
 ) -> str | None:
-    """Return why the patients may not be new to the models; None if they are."""
+    """Return why the patients may not be new to the models; None if they are.
+
+    A model lists the digests of its patients' IDs. If it doesn't, all patients of the study that
+    trained it count.
+    """
     seen_ids: set[str] = set()
     for model, path in zip(models, paths, strict=True):
-        seen = find_seen(patient_ids, model.patients)
+        digests = model.patients or list(map(patient_digest, _patients_of_study(path)))
+        seen = find_seen(patient_ids, digests)
         if seen.doubt:
             LOG.warning("warning: %s may have seen the test patients: %s", path, seen.doubt)
             return "it isn't known which patients the model learned from"
         seen_ids |= seen.patient_ids
     return f"the model saw {len(seen_ids)} of the test patients" if seen_ids else None
+
+
+def _patients_of_study(model: Path) -> list[str]:
+    """Return the patients of the study in whose results a model is; none if it is elsewhere."""
+    for folder in model.resolve().parents:
+        splits = folder.parent / "split_patients" / "splits.csv"
+        if folder.name == "train_model" and splits.is_file():
+            return list(read_table(splits, "splits")["patient_id"])
+    return []
