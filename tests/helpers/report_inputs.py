@@ -311,7 +311,7 @@ def write_flat_shard(path: Path, samples: list[Sample], **options) -> Path:
     ) as writer:
         for sample in samples:
             writer.add(sample)
-        writer.set_length_unit("pixel")
+        writer.length_unit = "pixel"
     return path
 
 

@@ -1,13 +1,12 @@
 """Which parts of a network's map of masses count as masses."""
 
-from typing import NamedTuple
-
 import numpy as np
 from scipy import ndimage
 
 from quorum.chest.lungs import bridge_gaps
 from quorum.core.arrays import Array, BoolArray
 from quorum.images.geometry import tight_box
+from quorum.images.mask import Mask
 
 # ASSUME: a mass is where the probability exceeds a half. It has the volume of a ball of 15 mm, and
 # 30 % of it are within the lungs' convex hulls, or between them along z. These choices are from
@@ -17,16 +16,7 @@ MIN_MASS_MM = 15.0
 MIN_LUNG_SHARE = 0.3
 
 
-class Component(NamedTuple):
-    """A connected component of a scan in which the network sees a mass."""
-
-    box: tuple[slice, ...]
-    """Where it is in the scan, along z, y and x."""
-    mask: BoolArray
-    """(z, y, x), in that box."""
-
-
-def mass_components(probability: Array, lungs: BoolArray, spacing_mm: float) -> list[Component]:
+def mass_components(probability: Array, lungs: BoolArray, spacing_mm: float) -> list[Mask]:
     """Return the components of a map that are large enough for a mass, and are in the lungs.
 
     Args:
@@ -44,5 +34,5 @@ def mass_components(probability: Array, lungs: BoolArray, spacing_mm: float) -> 
     for label, box in enumerate(ndimage.find_objects(labels), start=1):
         mask = labels[box] == label
         if mask.sum() >= min_voxels and is_in_lungs[box][mask].mean() >= MIN_LUNG_SHARE:
-            components.append(Component(box, mask))
+            components.append(Mask(labels.shape, box, mask))
     return components

@@ -13,8 +13,11 @@ from typing import NamedTuple, Self
 
 from pydantic import TypeAdapter
 
-from quorum.core.errors import InputError
-from quorum.core.files import atomic_file, private_files, sha256_file, sha256_text
+from quorum.core.files import (
+    sha256_file,
+    sha256_text,
+    write_private_cache,
+)
 from quorum.core.terminal import say
 from quorum.core.walking import list_data_files
 
@@ -48,15 +51,8 @@ class DigestCache:
         return self
 
     def __exit__(self, *_: object) -> None:
-        if not self._is_changed:
-            return
-        # In a read-only working directory, nothing is saved.
-        with (
-            contextlib.suppress(InputError),
-            private_files(),  # paths can name patients
-            atomic_file(self._path, is_shared=True) as temporary,
-        ):
-            temporary.write_text(json.dumps(self._entries), encoding="utf-8")
+        if self._is_changed:
+            write_private_cache(self._path, json.dumps(self._entries))
 
     def __contains__(self, path: Path) -> bool:
         entry = self._entries.get(ascii(str(path)))

@@ -173,6 +173,12 @@ def write_text(path: str | Path, text: str) -> None:
         temporary.write_text(text, encoding="utf-8", errors="backslashreplace", newline="")
 
 
+def write_private_cache(path: Path, text: str) -> None:
+    """Write a cache that may name patients; in a read-only working directory, nothing is saved."""
+    with contextlib.suppress(InputError), private_files(), atomic_file(path, is_shared=True) as new:
+        new.write_text(text, encoding="utf-8")
+
+
 @contextlib.contextmanager
 def scratch_file() -> Iterator[Path]:
     """Yield the path of an empty file, for a library that reads only files.

@@ -10,8 +10,7 @@ from pathlib import Path
 from threading import Event
 from typing import TypeVar
 
-from quorum.core.errors import InputError
-from quorum.core.files import atomic_file, private_files, sha256_text
+from quorum.core.files import sha256_text, write_private_cache
 
 IN_JOB = Event()
 """It is set if this process is one of Snakemake's jobs."""
@@ -29,11 +28,5 @@ def saved_for_jobs(key: str, compute: Callable[[], _Json]) -> _Json:
             saved: _Json = json.loads(path.read_bytes())
             return saved
     result = compute()
-    # In a read-only working directory, nothing is saved.
-    with (
-        contextlib.suppress(InputError),
-        private_files(),  # paths can name patients
-        atomic_file(path, is_shared=True) as temporary,
-    ):
-        temporary.write_text(json.dumps(result), encoding="utf-8")
+    write_private_cache(path, json.dumps(result))
     return result

@@ -1,7 +1,7 @@
 """What the check of a series found and decided."""
 
 from dataclasses import dataclass, field
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, TypeAlias
 
 from quorum.core.tables import Row
 
@@ -18,12 +18,14 @@ class CheckResult:
         reason: Why it was excluded, how it was repaired, or other remarks.
         measurements: The columns of the table `issues` that were measured until the decision.
         uncovered_nodules: The IDs of the nodules whose contours lie outside the images.
+        slices: Its rows of the table `series_slices`; none if it is excluded.
     """
 
     decision: Decision
     reason: str | None = None
     measurements: Row = field(default_factory=dict)
     uncovered_nodules: list[str] = field(default_factory=list)
+    slices: list[Row] = field(default_factory=list)
 
     def to_row(self) -> Row:
         """Return its columns of the table `issues`."""
@@ -34,13 +36,6 @@ class CheckResult:
         }
 
 
-class CheckedSeries(NamedTuple):
-    """The result for a series, and its rows of the table `series_slices`: none if excluded."""
-
-    result: CheckResult
-    slices: list[Row]
-
-
-def excluded(reason: str, measurements: Row | None = None) -> CheckedSeries:
+def excluded(reason: str, measurements: Row | None = None) -> CheckResult:
     """Return the result of a check that excludes the series."""
-    return CheckedSeries(CheckResult("excluded", reason, measurements or {}), slices=[])
+    return CheckResult("excluded", reason, measurements or {})

@@ -295,10 +295,10 @@ class ScanIndex:
 
         files = self._files[series_uid]
         dicom_files = files[files["kind"] == "dicom"]
-        result, slices = check_dicom(dicom_files, None, self.root, ImageChecksConfig())
-        self._checks[series_uid] = result
+        result = check_dicom(dicom_files, None, self.root, ImageChecksConfig())
+        self._checks[series_uid] = CheckResult(result.decision, result.reason)
         if result.decision != "excluded":
-            self._slices[series_uid] = pd.DataFrame(slices)
+            self._slices[series_uid] = pd.DataFrame(result.slices)
 
 
 def scans_of(rows: pd.DataFrame, root: str | Path) -> list[Scan]:

@@ -39,7 +39,8 @@ def scan_around(slices: pd.DataFrame, cube: Geometry) -> Scan:
 def to_series(mask: BoolArray, cube: Geometry, series: Geometry) -> PlacedArray:
     """Resample a cube's mask (z, y, x) to its series' grid, preserving its volume.
 
-    The result covers only a box around the mask; for an empty mask, the series' first voxel.
+    The result covers only a box around the mask; for an empty mask, the series' first voxel. Its
+    axes are those of `series`.
     """
     # Resampling is done with the series' axes towards +z, +y, +x, and flipped back at the end.
     flips = series.canonical_flips()

@@ -19,7 +19,7 @@ from quorum.images.dicom.series_geometry import (
     why_not_axial,
 )
 from quorum.images.geometry import Geometry
-from quorum.images.issues import CheckedSeries, CheckResult, Decision
+from quorum.images.issues import CheckResult, Decision
 from quorum.images.limits import BadFile
 from quorum.images.volume_files import read_volume_header, read_voxels
 
@@ -60,7 +60,7 @@ def check_volumes(
     *,
     pixel_spacing_mm: float,
     series_z_mm: FloatArray,
-) -> CheckedSeries:
+) -> CheckResult:
     """Check that a series' volumes are complete, lie where they should, and hold its nodules.
 
     Args:
@@ -92,7 +92,7 @@ def check_volumes(
         uncovered -= _contained_nodules(nodules, file, geometry)
     if not usable:
         reason = "; ".join(faults)[:_MAX_REASON_LENGTH]
-        return CheckedSeries(CheckResult("excluded", reason, {}, sorted(uncovered)), slices=[])
+        return CheckResult("excluded", reason, {}, sorted(uncovered))
 
     notes = []
     if faults:
@@ -105,8 +105,8 @@ def check_volumes(
     if len(uncovered) == len(nodules):
         decision = "excluded"
         slices = []
-    result = CheckResult(decision, "; ".join(notes) or None, _measure(usable), sorted(uncovered))
-    return CheckedSeries(result, slices)
+    remarks = "; ".join(notes) or None
+    return CheckResult(decision, remarks, _measure(usable), sorted(uncovered), slices)
 
 
 def volume_row(file: VolumeFile, geometry: Geometry) -> Row:

@@ -1,6 +1,5 @@
 """Table 1 counts patients, series and nodules correctly; Dice per group is its nodules' mean."""
 
-import dataclasses
 import json
 
 import pandas as pd
@@ -196,7 +195,7 @@ def test_a_kept_header_has_no_overlay_but_its_long_sequences(tmp_path, is_implic
 def test_a_real_header_is_parsed_into_the_demographic_fields(real_data):
     path = next((real_data / "lidc-dicom").rglob("*.dcm"))
     demographics = header_demographics(header_json(path))
-    assert set(dataclasses.asdict(demographics)) == {"sex", "age_years", "contrast"}
+    assert set(demographics._fields) == {"sex", "age_years", "contrast"}
     assert demographics.contrast in ("named in the header", "none named")
 
 

@@ -8,6 +8,7 @@ This file has what the data sets for detecting nodules in whole scans share.
 """
 
 from quorum.data.samples.fields import SampleField, box_field
+from quorum.data.samples.source import SourceConfig
 
 MIN_READERS = 3
 """As in LUNA16, a nodule that fewer readers marked is neither a target nor a false positive."""
@@ -30,3 +31,17 @@ IS_CUBE = SampleField("is_cube", "uint8", (), "", "1: only the surroundings of o
 """Cubes measure sensitivity. False positives are counted in the whole scans beside them."""
 
 ONLY_TRAINED = SampleField("only_trained", "uint8", (), "", "1: never scored")
+
+
+class LungScansConfig(SourceConfig):
+    """A data set of the lungs of whole scans, with boxes around their nodules."""
+
+    sample_noun = "scan"
+
+    def structure_names(self) -> tuple[str, ...]:
+        """Return the name of the only mask: the lungs."""
+        return ("lungs",)
+
+    def sample_fields(self) -> tuple[SampleField, ...]:
+        """Return the fields of the nodules."""
+        return DETECTION_FIELDS

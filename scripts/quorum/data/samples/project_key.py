@@ -22,7 +22,8 @@ def project_pseudonyms() -> Pseudonyms:
     if not PROJECT_KEY_FILE.is_file():
         for results in [STUDIES.parent, *STUDIES.parent.glob("*/"), *STUDIES.glob("*/")]:
             require_key_of(results)
-        _make_key_folder()
+        # The working directory may be the user's own Git repository.
+        write_text(PROJECT_KEY_FILE.with_name(".gitignore"), "*\n")
     return Pseudonyms(PROJECT_KEY_FILE)
 
 
@@ -44,11 +45,6 @@ def require_key_of(results: Path) -> None:
             f"{results / 'list_samples'}; the next run of that study then gives new pseudonyms, "
             "and trains again",
         )
-
-
-def _make_key_folder() -> None:
-    # The working directory may be the user's own Git repository.
-    write_text(PROJECT_KEY_FILE.with_name(".gitignore"), "*\n")
 
 
 def _used_key_id(results: Path) -> str:

@@ -192,9 +192,7 @@ class Sample:
     @property
     def spacing_mm(self) -> tuple[float, ...]:
         """The voxels' spacing along z, y, x; 1 if pixels have no physical size."""
-        if self.geometry is None:
-            return (1.0, 1.0, 1.0)
-        return tuple(self.geometry.spacing_mm)
+        return self.grid.spacing_mm
 
 
 def nodule_id(scan_id: str, number: int) -> str:

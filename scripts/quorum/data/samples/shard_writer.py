@@ -96,7 +96,7 @@ class ShardWriter:
         }
         # Opening a dataset takes longer than writing a small image.
         self._datasets: dict[str, h5py.Dataset] = {}
-        self._length_unit: LengthUnit | None = None
+        self.length_unit: LengthUnit | None = None  # set it if lengths aren't in mm
 
         self._stream = _ErrorKeepingFile(path, "w+")
         self._file = h5py.File(self._stream, "w", libver=("earliest", "v110"))
@@ -123,10 +123,6 @@ class ShardWriter:
                 self._finish()
         if error_type is None:
             self._stream.raise_kept_error()
-
-    def set_length_unit(self, unit: LengthUnit) -> None:
-        """Record what lengths are in, if not in mm."""
-        self._length_unit = unit
 
     def add(self, sample: Sample, native: Sample | None = None) -> tuple[LabelMap, Geometry]:
         """Append a sample.
@@ -314,8 +310,8 @@ class ShardWriter:
 
     def _finish(self) -> None:
         """Write the small columns and, in an empty shard, the arrays' datasets."""
-        if self._length_unit:
-            self._file.attrs["length_unit"] = self._length_unit
+        if self.length_unit:
+            self._file.attrs["length_unit"] = self.length_unit
         kinds = map(str, self._columns["data_kind"])
         self._file.attrs["data_kind"] = common_kind(kinds, [self._path])
         # (1, 1, 1) is the size of an empty shard.

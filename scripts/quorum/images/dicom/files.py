@@ -163,8 +163,6 @@ class SliceHeader:
     slice_thickness_mm: float
     num_rows: int
     num_columns: int
-    samples_per_pixel: int
-    photometric: str
     slope: float
     intercept: float
     rescale_type: str
@@ -458,8 +456,6 @@ def _slice_header(
         slice_thickness_mm=_float(value("PixelMeasuresSequence", "SliceThickness"), math.nan),
         num_rows=pixels.shape[0],
         num_columns=pixels.shape[1],
-        samples_per_pixel=pixels.samples_per_pixel,
-        photometric=pixels.photometric,
         slope=_float(slope, default=math.nan if is_ct else 1.0),
         intercept=_float(intercept, default=math.nan if is_ct else 0.0),
         rescale_type=str(rescale_type or "").upper(),

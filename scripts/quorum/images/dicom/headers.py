@@ -1,11 +1,10 @@
 """DICOM headers, stored after the images are deleted, and the patient data in them."""
 
-import dataclasses
 import functools
 import json
 from collections.abc import Iterable
-from dataclasses import dataclass
 from pathlib import Path
+from typing import NamedTuple
 
 import pandas as pd
 import pydicom
@@ -31,8 +30,7 @@ _PATIENT_AGE = "00101010"
 _CONTRAST_BOLUS_AGENT = "00180010"
 
 
-@dataclass(frozen=True)
-class Demographics:
+class Demographics(NamedTuple):
     """What a header says about the patient and the contrast agent.
 
     A missing agent proves nothing: LIDC-IDRI's anonymised headers mostly omit it if none was
@@ -85,8 +83,8 @@ def read_demographics(paths: Iterable[str | Path]) -> pd.DataFrame:
         table = pq.read_table(path, columns=["series_uid", "header"])
         for index, series_uid in table["series_uid"].to_pandas().drop_duplicates().items():
             demographics = header_demographics(table["header"][index].as_py())
-            rows.append({"series_uid": series_uid, **dataclasses.asdict(demographics)})
-    columns = ["series_uid", *(field.name for field in dataclasses.fields(Demographics))]
+            rows.append((series_uid, *demographics))
+    columns = ["series_uid", *Demographics._fields]
     return pd.DataFrame(rows, columns=columns).drop_duplicates("series_uid")
 
 

@@ -58,7 +58,8 @@ def why_no_slice(image: SliceHeader, modalities: Sequence[str]) -> BadFile | Non
         )
     if image.is_ct and is_map:
         return BadFile("no HU", "its values aren't HU, but a map that was computed from them")
-    if image.samples_per_pixel != 1 or not image.photometric.startswith("MONOCHROME"):
+    pixels = image.stored_pixels
+    if pixels.samples_per_pixel != 1 or not pixels.photometric.startswith("MONOCHROME"):
         return BadFile("no grey pixels", "its pixels are colours")
     if detail := _why_no_geometry(image):
         return BadFile("no geometry", detail)

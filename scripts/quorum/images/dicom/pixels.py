@@ -191,7 +191,7 @@ def read_image_2d(path: Path) -> tuple[Array, Geometry]:
     """
     header, geometry = read_header_2d(path)
     with unreadable():
-        stored = pixel_array(read_dicom(path), raw=header.samples_per_pixel == 1)
+        stored = pixel_array(read_dicom(path), raw=header.stored_pixels.samples_per_pixel == 1)
     has_colours = stored.ndim == 3
     if has_colours:
         return np.moveaxis(stored, -1, 0)[:, None], geometry
@@ -200,7 +200,7 @@ def read_image_2d(path: Path) -> tuple[Array, Geometry]:
     values = _drop_unused_bits(stored, header.stored_pixels.bits_stored)
     if (header.slope, header.intercept) != (1, 0):
         values = (values * header.slope + header.intercept).astype(np.float32)
-    if header.photometric == "MONOCHROME1":
+    if header.stored_pixels.photometric == "MONOCHROME1":
         # NumPy needs `initial` for the case that all pixels are padding.
         highest_measured = values.max(where=~is_padding, initial=values.min())
         values = highest_measured - values

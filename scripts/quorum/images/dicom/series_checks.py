@@ -4,6 +4,7 @@
 these are never interpolated here: they must be evenly spaced, and cover the nodules.
 """
 
+from dataclasses import replace
 from pathlib import Path
 from statistics import mode
 
@@ -33,7 +34,7 @@ from quorum.images.dicom.series_geometry import (
 )
 from quorum.images.dicom.series_info import stored_uid
 from quorum.images.dicom.slice_selection import SliceSelection, select_slices
-from quorum.images.issues import CheckedSeries, CheckResult, Decision, excluded
+from quorum.images.issues import CheckResult, Decision, excluded
 from quorum.images.limits import BadFile
 from quorum.images.settings import ImageChecksConfig
 
@@ -58,7 +59,7 @@ def check_dicom(
     root: str | Path,
     config: ImageChecksConfig,
     num_expected: int | None = None,
-) -> CheckedSeries:
+) -> CheckResult:
     """Accept, repair or exclude a series of DICOM files; the step check_images says how.
 
     Args:
@@ -116,8 +117,8 @@ def check_dicom(
         is_tilted=is_tilted,
     )
     if result.decision == "excluded":
-        return CheckedSeries(result, slices=[])
-    return CheckedSeries(result, _slice_rows(stack, first_file, root, is_tilted=is_tilted))
+        return result
+    return replace(result, slices=_slice_rows(stack, first_file, root, is_tilted=is_tilted))
 
 
 def _why_other_images(images: list[SliceHeader], images_uid: str, data_kind: str) -> str | None:

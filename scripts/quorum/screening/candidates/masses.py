@@ -8,10 +8,11 @@ import numpy as np
 from scipy import ndimage
 
 from quorum.chest.lungs import LungCrop, read_lungs
-from quorum.chest.mass_components import Component, mass_components
+from quorum.chest.mass_components import mass_components
 from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.core.logs import LOG
 from quorum.images.geometry import Geometry, tight_box
+from quorum.images.mask import Mask
 from quorum.images.points import Point, rounded_point
 from quorum.images.scans import Scan
 from quorum.screening.candidates.aorta import segment_aorta
@@ -52,30 +53,27 @@ def find_masses(network: Network[MassMetadata], scan: Scan) -> list[Mass]:
     if components:
         probability *= _outside_aorta(components, crop.image_hu, metadata.spacing_mm)
         components = mass_components(probability, crop.lungs, metadata.spacing_mm)
-    components.sort(key=lambda component: -component.mask.sum())
+    components.sort(key=lambda component: -component.num_voxels)
     return [_as_mass(component, probability, crop) for component in components]
 
 
-def _outside_aorta(
-    components: Sequence[Component], image_hu: Array, spacing_mm: float
-) -> BoolArray:
+def _outside_aorta(components: Sequence[Mask], image_hu: Array, spacing_mm: float) -> BoolArray:
     """Return the mask (z, y, x) of all components without the aorta. A tumour next to it stays."""
     aorta = segment_aorta(image_hu, spacing_mm)
     outside = np.zeros_like(aorta)
-    for box, mask in components:
-        rest = mask & ~aorta[box]
-        share = aorta[box][mask].mean()
+    for component in components:
+        rest = component.inside & ~aorta[component.box]
+        share = aorta[component.box][component.inside].mean()
         if share > _MOSTLY_AORTA:
             LOG.info("%.0f %% of a candidate for a mass are aorta, which isn't listed", 100 * share)
             rest = ndimage.binary_opening(rest, iterations=math.ceil(_AORTIC_RIM_MM / spacing_mm))
-        outside[box] |= rest
+        outside[component.box] |= rest
     return outside
 
 
-def _as_mass(component: Component, probability: FloatArray, crop: LungCrop) -> Mass:
+def _as_mass(component: Mask, probability: FloatArray, crop: LungCrop) -> Mass:
     """Cut a component out of the crop, and out of the network's map (z, y, x) of that crop."""
-    mask = np.zeros(probability.shape, bool)
-    mask[component.box] = component.mask
+    mask = component.to_array()
     # With a margin, only a mass at the crop's edge counts as truncated.
     box = tight_box(mask, margin=1)
     geometry = crop.geometry.part([(side.start, side.stop) for side in box])

@@ -48,7 +48,7 @@ def follow_nodule(
         _observe(earlier, locate_nodule(sizes, earlier, registration), comparer)
         for earlier, registration in registrations.items()
     ]
-    view = _view(present, sizes.center_lps_mm, sizes.long_axis_mm)
+    view = present.view_at(sizes.center_lps_mm, sizes.long_axis_mm)
     observations.append(Observation(examination=present.examination, view=view, measurements=sizes))
     return _with_changes(observations, comparer)
 
@@ -70,17 +70,13 @@ def days_between(earlier: datetime.date | None, later: datetime.date | None) -> 
     return (later - earlier).days if earlier and later else None
 
 
-def _view(record: ScanRecord, location_lps_mm: Point, long_axis_mm: float) -> View:
-    return View(location_lps_mm, record.cube_around(location_lps_mm, long_axis_mm), record.lungs)
-
-
 def _observe(
     record: ScanRecord, location: Point | NotShown, comparer: NoduleComparer
 ) -> Observation:
     """Return what is segmented at a location in an earlier scan, if that scan shows it."""
     if isinstance(location, str):
         return Observation(examination=record.examination, not_shown=location)
-    view = _view(record, location, comparer.long_axis_mm)
+    view = record.view_at(location, comparer.long_axis_mm)
     nodule = comparer.segment(view)
     measurements = nodule.measurements if nodule else None
     return Observation(examination=record.examination, view=view, measurements=measurements)

@@ -61,7 +61,8 @@ def requested_regions(
     for number, box in enumerate(boxes, start=1):
         regions.append(box_region(scan, box, model, name=f"box{number}"))
     if whole_scan:
-        regions.append(whole_scan_region(scan, model))
+        grid = whole_geometry(scan.geometry, model.spacing_mm, min_shape=model.crop_vox)
+        regions.append(Region("scan", grid))
     return regions
 
 
@@ -96,7 +97,6 @@ def point_region(
         model: It decides the crop's size and spacing.
         name: The region's name.
         enlargement: How many times as long as in training the voxels are.
-        probability: The detector's, if the point is its candidate.
 
     Raises:
         InputError: If the point is outside the scan.
@@ -136,11 +136,6 @@ def box_region(scan: Scan, corners_lps_mm: Corners, model: Metadata, *, name: st
     inside = tuple(map(slice, start.tolist(), (start + box_vox).tolist()))
     center_vox = (shape - 1) / 2
     return Region(name, grid, center_vox, inside)
-
-
-def whole_scan_region(scan: Scan, model: Metadata) -> Region:
-    """Return the region over all of a scan; it is at least one of the model's crops."""
-    return Region("scan", whole_geometry(scan.geometry, model.spacing_mm, model.crop_vox))
 
 
 def _require_inside(geometry: Geometry, point_lps_mm: FloatArray) -> None:

@@ -30,7 +30,11 @@ def close_ups(findings: Sequence[Finding], follow_up: FollowUp) -> dict[int, lis
 
 def landmarks(follow_up: FollowUp) -> list[tuple[Point, Point]]:
     """Return locations [mm, LPS] in the present scan, each with the same in the one before."""
-    return [*_grid_landmarks(follow_up), *_nodule_landmarks(follow_up)]
+    pairs = _grid_landmarks(follow_up)
+    for *_, earlier, present in follow_up.nodules.values():
+        if earlier.view and present.view:
+            pairs.append((present.view.center_lps_mm, earlier.view.center_lps_mm))
+    return pairs
 
 
 def caption_of(record: ScanRecord, follow_up: FollowUp) -> str:
@@ -50,13 +54,3 @@ def _grid_landmarks(follow_up: FollowUp) -> list[tuple[Point, Point]]:
     voxels = itertools.product(*(range(0, length, step_vox) for length in grid.shape))
     points = [rounded_point(grid.index_to_lps(voxel)) for voxel in voxels]
     return [(point, registration.estimate(point)) for point in points]
-
-
-def _nodule_landmarks(follow_up: FollowUp) -> list[tuple[Point, Point]]:
-    """Return each nodule's location in the present scan and in the one before, if that shows it."""
-    last_two = [observations[-2:] for observations in follow_up.nodules.values()]
-    return [
-        (present.view.center_lps_mm, earlier.view.center_lps_mm)
-        for earlier, present in last_two
-        if earlier.view and present.view
-    ]

@@ -67,7 +67,7 @@ def through_archives(
     for entry in entries:
         if isinstance(entry, UnusedFile):
             yield entry
-        elif _is_resource_fork(entry):
+        elif PurePosixPath(entry).name.startswith("._"):
             yield UnusedFile(entry, "not DICOM", "a resource file of macOS")
         elif re.search(_UNSUPPORTED_ARCHIVES, entry.lower()):
             yield UnusedFile(entry, "unreadable", "unpack this kind of archive yourself")
@@ -98,10 +98,6 @@ def _entries_of_archive(source: Path, name: str) -> Iterator[str | UnusedFile]:
             yield entry._replace(path=f"{name}/{entry.path}")
         else:
             yield f"{name}/{entry}"
-
-
-def _is_resource_fork(name: str) -> bool:
-    return PurePosixPath(name).name.startswith("._")
 
 
 @functools.lru_cache(maxsize=_NUM_KEPT_HEADERS)

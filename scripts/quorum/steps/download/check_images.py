@@ -14,7 +14,7 @@ from quorum.data.datasets.lidc.marks import z_by_series
 from quorum.data.samples.listing import positions_by_series, read_listing
 from quorum.images.dicom.headers import header_table
 from quorum.images.dicom.series_checks import check_dicom
-from quorum.images.issues import CheckedSeries, excluded
+from quorum.images.issues import CheckResult, excluded
 from quorum.images.settings import ImageChecksConfig
 from quorum.images.volume_checks import check_volumes
 
@@ -93,7 +93,7 @@ def check_images(
         series_files = image_files[image_files["series_uid"] == series_uid]
         z_mm = np.sort(annotated_z_mm.get(series_uid, np.empty(0)))
         checked = _check_series(series_files, nodules, series_row, z_mm, root or "", config)
-        issue_rows.append(_identify(series_row, series_files) | checked.result.to_row())
+        issue_rows.append(_identify(series_row, series_files) | checked.to_row())
         slice_rows += checked.slices
     _log_issues(issue_rows)
 
@@ -111,7 +111,7 @@ def _check_series(
     z_mm: FloatArray,
     root: str | Path,
     config: ImageChecksConfig,
-) -> CheckedSeries:
+) -> CheckResult:
     """Return whether a series is accepted, repaired or excluded, with its usable slices.
 
     Args:

@@ -20,7 +20,7 @@ def download_images(
     *,
     assignment: Path,
     series: Path,
-    shards: Path | None = None,
+    shards: Path,
     partial: Path,
     out_folder: Path,
     out_files: Path,
@@ -56,10 +56,9 @@ def download_images(
     """
     wanted = _wanted_series(assignment, read_table(series, table_of(series)))
     paths = ShardPaths(partial=partial, folder=out_folder, files=out_files, manifest=out_manifest)
-    all_shards = read_table(shards, "shard_sizes") if shards else _only_shard(paths.name, wanted)
     download_shard(
         wanted,
-        all_shards,
+        read_table(shards, "shard_sizes"),
         paths,
         config,
         concurrent_shards=concurrent_shards,
@@ -81,10 +80,3 @@ def _wanted_series(assignment: Path, index: pd.DataFrame) -> list[RemoteSeries]:
             "recreate both tables with the same release of the index",
         )
     return remote_series(index[index["series_uid"].isin(wanted_uids)].sort_values("series_uid"))
-
-
-def _only_shard(name: str, wanted: list[RemoteSeries]) -> pd.DataFrame:
-    """Return the table `shard_sizes` of a download that consists of this shard."""
-    num_bytes = sum(series.num_bytes for series in wanted)
-    row = {"shard": name, "num_series": len(wanted), "num_bytes": num_bytes, "samples_mb": 0}
-    return pd.DataFrame([row])

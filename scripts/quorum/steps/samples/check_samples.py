@@ -158,13 +158,9 @@ def _check_shard(shard: SampleSet, scope: str, shard_checks: _ShardChecks) -> No
         if are_nodules:
             sizes.append(checks.measure_masks(shard, index))
 
-    shard_checks.image_hashes.update(
-        {
-            content.sample_id: content.perceptual_hash
-            for content in contents
-            if content.perceptual_hash
-        }
-    )
+    for content in contents:
+        if content.perceptual_hash:
+            shard_checks.image_hashes[content.sample_id] = content.perceptual_hash
     shard_checks.checks.extend(checks.check_content(shard, scope, contents))
     if are_nodules:
         shard_checks.checks.extend(checks.check_centers(shard, scope))

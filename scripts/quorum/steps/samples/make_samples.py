@@ -178,7 +178,7 @@ def _fill_shard(
             native = reorient(native, orientation, writer.fields.values())
         is_in_pixels = _is_photograph(native) or writer.legend.has_spacing is False
         if is_in_pixels:
-            writer.set_length_unit(PIXEL)
+            writer.length_unit = PIXEL
         tables.pairs.extend(_pair_rows(native, writer, PIXEL if is_in_pixels else MM))
         in_files = native if writer.shape_vox is None else None
         if writer.legend.common_size_px:

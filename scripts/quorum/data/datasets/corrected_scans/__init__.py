@@ -2,19 +2,18 @@
 
 from collections.abc import Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, ClassVar
+from typing import TYPE_CHECKING
 
-from quorum.data.datasets import DETECTION_FIELDS
-from quorum.data.samples.fields import SampleField
+from quorum.data.datasets import LungScansConfig
 from quorum.data.samples.sample import ListedSample, Sample
-from quorum.data.samples.source import DATASETS, SourceConfig
+from quorum.data.samples.source import DATASETS
 
 if TYPE_CHECKING:
     from quorum.data.samples.context import ReadContext
 
 
 @DATASETS.register
-class CorrectedScansConfig(SourceConfig):
+class CorrectedScansConfig(LungScansConfig):
     """The lungs of your own chest CTs, with the nodules of their masks, to train a detector.
 
     `root` has the folders scans and masks. Each patient has one scan, in any form that
@@ -22,7 +21,6 @@ class CorrectedScansConfig(SourceConfig):
     """
 
     title = "your own chest CTs"
-    sample_noun: ClassVar[str] = "scan"
 
     def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
         """Return one sample per scan."""
@@ -35,11 +33,3 @@ class CorrectedScansConfig(SourceConfig):
         from quorum.data.datasets.corrected_scans.scans import ScanWithMask, read_scan
 
         return read_scan(listed.recipe_as(ScanWithMask)).as_sample(listed)
-
-    def structure_names(self) -> tuple[str, ...]:
-        """Return the name of the only mask: the lungs."""
-        return ("lungs",)
-
-    def sample_fields(self) -> tuple[SampleField, ...]:
-        """Return the fields of the nodules."""
-        return DETECTION_FIELDS

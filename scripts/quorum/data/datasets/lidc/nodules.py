@@ -1,7 +1,7 @@
 """List LIDC-IDRI's nodules as samples."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import Self, TypeAlias
 
@@ -48,20 +48,13 @@ class Nodule(NoduleLocation):
     @classmethod
     def from_row(cls, row: pd.Series, contours_of: Mapping[str, Sequence[Contour]]) -> Self:
         """Return the nodule in a row of the table `nodules`, given each annotation's contours."""
+        location = {field.name: float(row[field.name]) for field in fields(NoduleLocation)}
         return cls(
             sample_id=row["sample_id"],
             patient_id=row["patient_id"],
             series_uid=row["series_uid"],
             annotation_ids=list(row["annotation_ids"]),
-            center_row_px=float(row["center_row_px"]),
-            center_column_px=float(row["center_column_px"]),
-            center_z_mm=float(row["center_z_mm"]),
-            min_row=float(row["min_row"]),
-            max_row=float(row["max_row"]),
-            min_column=float(row["min_column"]),
-            max_column=float(row["max_column"]),
-            min_z_mm=float(row["min_z_mm"]),
-            max_z_mm=float(row["max_z_mm"]),
+            **location,
             diameter_mm=float(row["diameter_mm"]),
             ratings={rating: list(row[f"{rating}_values"]) for rating in RATINGS},
             median_ratings={rating: float(row[f"{rating}_median"]) for rating in RATINGS},

@@ -16,11 +16,10 @@ from pydantic import Field, PositiveFloat
 
 from quorum.core.errors import DropReason, check_name
 from quorum.core.paths import CONFIG
-from quorum.data.datasets import DETECTION_FIELDS
+from quorum.data.datasets import LungScansConfig
 from quorum.data.datasets.lidc_scans.recipe import Ball, ScanRecipe
-from quorum.data.samples.fields import SampleField
 from quorum.data.samples.sample import ImageSize, ListedSample, Sample
-from quorum.data.samples.source import DATASETS, INDEX_TABLE, SourceConfig
+from quorum.data.samples.source import DATASETS, INDEX_TABLE
 
 if TYPE_CHECKING:
     from quorum.data.samples.context import ReadContext
@@ -33,7 +32,7 @@ _NOT_IN_ROOT = DropReason(
 
 
 @DATASETS.register
-class LidcScansConfig(SourceConfig):
+class LidcScansConfig(LungScansConfig):
     """The lungs of whole chest CTs, with boxes around their nodules.
 
     Without a `root`, they are downloaded: those of `series_list`, or all of LIDC-IDRI.
@@ -43,7 +42,6 @@ class LidcScansConfig(SourceConfig):
     citation: ClassVar[str] = (
         "LIDC-IDRI, Armato 2011 (10.1118/1.3528204), CC BY 3.0; rules: Setio 2017 (LUNA16)"
     )
-    sample_noun: ClassVar[str] = "scan"
     public_collection: ClassVar[str | None] = "lidc_idri"
     # Measured: the mean box around the lungs of 19 real scans.
     typical_extent_mm = (300, 220, 300)
@@ -132,14 +130,6 @@ class LidcScansConfig(SourceConfig):
         from quorum.data.datasets.lidc_scans.scans import read_lung_scan
 
         return read_lung_scan(listed.recipe_as(ScanRecipe).path, None, self.spacing_mm).size
-
-    def structure_names(self) -> tuple[str, ...]:
-        """Return the name of the only mask: the lungs."""
-        return ("lungs",)
-
-    def sample_fields(self) -> tuple[SampleField, ...]:
-        """Return the fields of the nodules."""
-        return DETECTION_FIELDS
 
     def _list_scans_in_root(self) -> list[ListedSample]:
         """Return the scans that match `lungs`; raises an InputError as `list_samples` does."""

@@ -7,17 +7,16 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar
 
-from quorum.data.datasets import DETECTION_FIELDS
-from quorum.data.samples.fields import SampleField
+from quorum.data.datasets import LungScansConfig
 from quorum.data.samples.sample import ListedSample, Sample
-from quorum.data.samples.source import DATASETS, SourceConfig
+from quorum.data.samples.source import DATASETS
 
 if TYPE_CHECKING:
     from quorum.data.samples.context import ReadContext
 
 
 @DATASETS.register
-class Luna16Config(SourceConfig):
+class Luna16Config(LungScansConfig):
     """The lungs of LUNA16's scans, with boxes around its nodules, in its own folds.
 
     `root` holds the folders subset0 to subset9 and, anywhere below it, annotations.csv,
@@ -29,7 +28,6 @@ class Luna16Config(SourceConfig):
         "Setio et al. 2017, doi 10.1016/j.media.2017.06.015, CC BY 4.0; images: LIDC-IDRI, "
         "Armato et al. 2011, doi 10.1118/1.3528204, CC BY 3.0"
     )
-    sample_noun: ClassVar[str] = "scan"
     owner_noun: ClassVar[str] = "scan"
     manual_collection: ClassVar[str | None] = "luna16"
 
@@ -44,11 +42,3 @@ class Luna16Config(SourceConfig):
         from quorum.data.datasets.luna16.scans import Luna16Recipe, read_scan
 
         return read_scan(listed.recipe_as(Luna16Recipe)).as_sample(listed)
-
-    def structure_names(self) -> tuple[str, ...]:
-        """Return the name of the only mask: the lungs."""
-        return ("lungs",)
-
-    def sample_fields(self) -> tuple[SampleField, ...]:
-        """Return the fields of the nodules."""
-        return DETECTION_FIELDS

@@ -24,6 +24,8 @@ _WINDOW_MARGIN_MM = 5.0
 _HEIGHT_MARGIN_MM = 8.0
 # Rendering this many takes about 150 MB.
 _SLICES_PER_CHUNK = 16
+# The standard deviation of the correlated noise.
+_NOISE_HU = 25.0
 _MAX_NOISE_CORRELATION = 0.9
 
 
@@ -105,7 +107,6 @@ def scan_patient(
     patient: Patient,
     nodules: Sequence[Nodule],
     cube_mm: Sequence[float] | None,
-    noise_hu: float,
     rng: np.random.Generator,
 ) -> Iterator[NDArray[np.int16]]:
     """Yield each slice from the lowest up, (rows, columns) [HU].
@@ -119,7 +120,7 @@ def scan_patient(
     # The texture is periodic, so all chunks can share it without a seam.
     texture = scanner.lung_texture(first_chunk, rng)
     noise_planes = scanner.noise_slices(
-        shape, sigma_hu=noise_hu, correlation=_noise_correlation(slab), rng=rng
+        shape, sigma_hu=_NOISE_HU, correlation=_noise_correlation(slab), rng=rng
     )
     for start in range(0, len(slab.z_mm), _SLICES_PER_CHUNK):
         z_mm = slab.z_mm[start : start + _SLICES_PER_CHUNK]

@@ -28,8 +28,6 @@ _ROTATED_PATIENTS = frozenset(
     f"LIDC-IDRI-{number:04d}"
     for number in (262, 291, 311, 313, 415, 423, 671, 697, 785, 796, 850, 938)
 )
-# The standard deviation of the correlated noise.
-_NOISE_HU = 25.0
 
 
 @dataclass(frozen=True)
@@ -113,5 +111,5 @@ def simulate_series(
         series_uid=real.series_uid,
     )
     noise_rng = seeded_rng(seed, real.series_uid, "noise")
-    planes_hu = scan_patient(patient, nodules, cube_mm, _NOISE_HU, noise_rng)
+    planes_hu = scan_patient(patient, nodules, cube_mm, noise_rng)
     return write_slices(folder, header, patient.slab, planes_hu)

@@ -11,22 +11,20 @@ from typing import TYPE_CHECKING, ClassVar
 
 from pydantic import NonNegativeInt, PositiveInt
 
-from quorum.data.datasets import DETECTION_FIELDS
-from quorum.data.samples.fields import SampleField
+from quorum.data.datasets import LungScansConfig
 from quorum.data.samples.sample import ImageSize, ListedSample, Sample
-from quorum.data.samples.source import DATASETS, SourceConfig
+from quorum.data.samples.source import DATASETS
 
 if TYPE_CHECKING:
     from quorum.data.samples.context import ReadContext
 
 
 @DATASETS.register
-class PhantomLungsConfig(SourceConfig):
+class PhantomLungsConfig(LungScansConfig):
     """Simulated lungs with boxes around their nodules, to try detectors."""
 
     title = "simulated lungs"
     citation: ClassVar[str] = "simulated by Quorum's phantom scanner, no patients"
-    sample_noun: ClassVar[str] = "scan"
     owner_noun: ClassVar[str] = "phantom"
 
     num_scans: PositiveInt = 100
@@ -52,11 +50,3 @@ class PhantomLungsConfig(SourceConfig):
         from quorum.data.datasets.phantom_lungs.simulation import measure_lungs
 
         return measure_lungs(listed, self.seed)
-
-    def structure_names(self) -> tuple[str, ...]:
-        """Return the name of the only mask: the lungs, as `find_lungs` finds them."""
-        return ("lungs",)
-
-    def sample_fields(self) -> tuple[SampleField, ...]:
-        """Return the fields of the nodules."""
-        return DETECTION_FIELDS

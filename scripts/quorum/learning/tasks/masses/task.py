@@ -183,7 +183,7 @@ class MassTask(Task[MassBatch, Calibration]):
         device = store.part(row, row + 1).arrays["image"].device
         probability = mass_map(predict, torch.from_numpy(lungs.image_hu).to(device), self.settings)
         components = mass_components(probability, lungs.hulls, self.run.spacing_mm)
-        return sum(bool(lungs.is_known[box][mask].mean() > 0.5) for box, mask in components)
+        return sum(bool(lungs.is_known[each.box][each.inside].mean() > 0.5) for each in components)
 
 
 def is_usable_background(samples: SampleSet, index: int) -> bool:
