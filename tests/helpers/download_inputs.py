@@ -66,7 +66,11 @@ class RemoteShard:
         ]
         write_listing(nodules, self.folder / "assignment.parquet")
         write_table(fill_rows("series", self.rows), self.folder / "series.csv", "series")
+        num_bytes = sum(row["num_bytes"] for row in self.rows)
+        size = {"shard": SHARD, "num_series": len(self.rows), "num_bytes": num_bytes}
+        write_table(fill_rows("shard_sizes", [size]), self.folder / "shards.csv", "shard_sizes")
         return {
+            "shards": self.folder / "shards.csv",
             "assignment": self.folder / "assignment.parquet",
             "series": self.folder / "series.csv",
             "partial": self.results / ".partial",

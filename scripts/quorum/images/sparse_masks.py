@@ -187,17 +187,13 @@ def _are_every_few(slices: BoolArray, labelled: IntArray) -> bool:
         return False
     runs = np.split(labelled, after_gaps)
     containments = [
-        _containment(slices[before[-1]], slices[after[0]])
+        Mask.of(slices[None, before[-1]]).containment(Mask.of(slices[None, after[0]]))
         for before, after in itertools.pairwise(runs)
     ]
     # Pairs of slices count too, if they recur. Only two of them may well be two thin structures.
     max_length = 2 if len(runs) > 2 else 1
     lone_share = sum(len(run) for run in runs if len(run) <= max_length) / len(labelled)
     return bool(lone_share >= _MIN_LONE_SHARE and np.median(containments) >= _MIN_CONTAINMENT)
-
-
-def _containment(first: BoolArray, second: BoolArray) -> float:
-    return float((first & second).sum() / min(first.sum(), second.sum()))
 
 
 def _surroundings(is_segmented: BoolArray, spacing_mm: tuple[float, ...]) -> tuple[slice, ...]:

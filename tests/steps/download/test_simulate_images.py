@@ -199,7 +199,7 @@ def test_two_cubes_have_the_pixels_of_the_whole_slices(files, inputs, other_colu
     patient = make_patient([nodule], slab, (z_mm[0] - 100, z_mm[-1] + 100), seed=0)
     nodules = [nodule, dataclasses.replace(nodule, center_column_px=other_column)]
     whole, cubes = (
-        np.stack(list(scan_patient(patient, nodules, cube_mm, 25.0, np.random.default_rng(0))))
+        np.stack(list(scan_patient(patient, nodules, cube_mm, np.random.default_rng(0))))
         for cube_mm in (None, (40.0, 80.0, 80.0))
     )
     assert cubes.size < whole.size

@@ -107,6 +107,11 @@ class RunSpec(Settings):
     """A pretrained network whose features are additional inputs, if any."""
 
     @property
+    def id_columns(self) -> dict[str, object]:
+        """The columns that identify this run in a table."""
+        return {"experiment": self.experiment.name, "fold": self.fold, "seed": self.seed}
+
+    @property
     def settings(self) -> TrainingConfig:
         """The experiment's settings."""
         return self.experiment.settings

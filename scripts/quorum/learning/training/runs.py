@@ -187,9 +187,7 @@ def _history_table(result: TrainingResult, run: RunSpec) -> pd.DataFrame:
         history = pd.DataFrame(
             columns=[name for name in column_names("history") if "*" not in name]
         )
-    return history.assign(
-        experiment=run.experiment.name, fold=run.fold, seed=run.seed, data_kind=run.data_kind
-    )
+    return history.assign(**run.id_columns, data_kind=run.data_kind)
 
 
 def _whole_image_sizes(samples: SampleSet, crop_vox: Sequence[int]) -> WholeImageSizes | None:

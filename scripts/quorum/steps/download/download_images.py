@@ -41,7 +41,7 @@ def download_images(
     Args:
         assignment: Table `listed_samples`: the shard's samples.
         series: Table `series` or `dataset_series`: where each series is, and its size.
-        shards: Table `shard_sizes`, to check the disk space for all shards instead of this one.
+        shards: Table `shard_sizes`, to check the disk space for all shards.
         partial: Folder for unfinished downloads. No rule declares it, so a killed job can resume.
         out_folder: Folder to write, `<series_uid>/<file>.dcm`. Its name is the shard's.
         out_files: Table `files` to write.

@@ -286,9 +286,7 @@ class _Explainer:
             evidence = self._task.list_evidence(self._model, self._network, inputs)
 
         sample_columns: Row = {
-            "experiment": self._model.run.experiment.name,
-            "fold": self._model.run.fold,
-            "seed": self._model.run.seed,
+            **self._model.run.id_columns,
             "data_kind": self._samples.data_kind,
             "sample_id": target.sample_id,
         }

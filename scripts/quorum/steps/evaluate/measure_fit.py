@@ -111,9 +111,7 @@ def measure_fit(
                 fits = _mask_fits(predicted.masks, native, run)
             rows += [
                 {
-                    "experiment": run.experiment.name,
-                    "fold": run.fold,
-                    "seed": run.seed,
+                    **run.id_columns,
                     "data_kind": run.data_kind,
                     "sample_id": str(samples.sample_id[index]),
                     "structure": structure,

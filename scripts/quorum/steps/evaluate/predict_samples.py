@@ -168,11 +168,7 @@ def _ablate_inputs(model: TrainedModel, samples: SampleSet, indices: list[int]) 
     predict, device = load_predictor_for(model, samples)
     store = StreamedStore(samples, indices, arrays=task.arrays, columns=task.columns, device=device)
     return leave_inputs_out(task, predict, store).assign(
-        experiment=model.run.experiment.name,
-        fold=model.run.fold,
-        seed=model.run.seed,
-        data_kind=samples.data_kind,
-        num_samples=len(store),
+        **model.run.id_columns, data_kind=samples.data_kind, num_samples=len(store)
     )
 
 

@@ -146,12 +146,7 @@ class _Scorer:
             if model.settings.clinical:
                 left_out = leave_inputs_out(task, predict, store).assign(num_samples=len(store))
 
-        run_columns = {
-            "experiment": model.run.experiment.name,
-            "fold": model.run.fold,
-            "seed": model.run.seed,
-            "data_kind": self.samples.data_kind,
-        }
+        run_columns = model.run.id_columns | {"data_kind": self.samples.data_kind}
         patients = [str(self.samples.patient_id[index]) for index in indices]
         patient_of = dict(zip(store.sample_id, patients, strict=True))
         scores = scores.assign(**run_columns, patient_id=scores["sample_id"].map(patient_of))

@@ -90,9 +90,7 @@ def _run_row(record: RunRecord) -> Row:
     run = record.run
     training = record.training
     return {
-        "experiment": run.experiment.name,
-        "fold": run.fold,
-        "seed": run.seed,
+        **run.id_columns,
         "data_kind": run.data_kind,
         "diff": json.dumps(run.experiment.changes, sort_keys=True),
         **_method_columns(run.settings),
