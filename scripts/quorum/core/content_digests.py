@@ -13,11 +13,7 @@ from typing import NamedTuple, Self
 
 from pydantic import TypeAdapter
 
-from quorum.core.files import (
-    sha256_file,
-    sha256_text,
-    write_private_cache,
-)
+from quorum.core.files import sha256_file, sha256_text, write_private_cache
 from quorum.core.terminal import say
 from quorum.core.walking import list_data_files
 
