@@ -16,6 +16,7 @@ OUTSIDE_THE_SITE = [
     "README.md",
     "config/README.md",
     "envs/README.md",
+    "results/published/README.md",
     "scripts/README.md",
     "workflow/profiles/slurm/README.md",
     "workflow/notebooks/first_steps.ipynb",

@@ -1,13 +1,18 @@
 """The benchmark's own scorers, which share no code with Quorum's. Values are worked out by hand."""
 
 import json
+import shutil
 
 import numpy as np
 import pandas as pd
 import pytest
 from image_folders import write
 from score import score_boxes, score_instances, score_masks
-from summarize import format_table, measure, read_runs
+from summarize import PUBLISHED, SETS, format_table, measure, read_runs, with_current_tables
+
+from quorum.cli.workflow import clean
+from quorum.core.output_folders import check_rule_folders, file_digests
+from quorum.jobs.results_folder import is_claimed, known_results
 
 
 def write_row(path, values):
@@ -52,12 +57,48 @@ def test_a_second_box_on_an_object_is_false_and_a_missed_object_limits_the_recal
     assert measure(scores, "AP50") == pytest.approx((34 * 1 + 33 * 2 / 3) / 101)
 
 
-def test_the_table_resamples_patients_and_not_their_cases(tmp_path):
-    folder = tmp_path / "run"
+def table_of(published, name, **scores):
+    folder = published / f"{name}_budget1_seed0"
     folder.mkdir()
-    record = {"title": "Hearts", "measure": "Dice", "budget": 1, "seed": 0, "published": "0.9"}
-    (folder / "run.json").write_text(json.dumps({**record, "training_cpu_s": 120}))
-    scores = {"case": range(20), "patient": np.arange(20) // 2, "value": [0.6, 1.0] * 10}
+    (folder / "run.json").write_text(json.dumps({"budget": 1, "seed": 0, "training_cpu_s": 120}))
     pd.DataFrame(scores).to_csv(folder / "scores.csv")
-    row = "| Hearts | 20 | 1 | 0 | Dice 0.800 (0.800 to 0.800) | 2 | 0.9 |"
-    assert row in format_table(read_runs(tmp_path))
+    return format_table(read_runs(published))
+
+
+def test_the_table_resamples_patients_and_not_their_cases(tmp_path):
+    cases = np.arange(20)
+    table = table_of(tmp_path, "acdc", case=cases, patient=cases // 2, value=[0.6, 1.0] * 10)
+    assert "| 1 | 2 | 20 | Dice 0.800 (0.800\N{EN DASH}0.800) |" in table
+
+
+def test_the_table_counts_the_false_positives_that_the_dice_leaves_out(tmp_path):
+    cases = {"case": range(3), "patient": range(3), "value": [0.5, None, None]}
+    counts = {"num_components": [4, 0, 0], "num_found": [3, 0, 0], "num_false": [1, 2, 0]}
+    table = table_of(tmp_path, "busi", **cases, **counts)
+    assert "0.500 (too few patients); finds 3 of 4 lesions, and marks 1 of 2 healthy" in table
+
+
+def test_the_documents_tables_show_the_published_scores():
+    """If this fails, run `make docs`."""
+    runs = read_runs(PUBLISHED)
+    assert set(runs["set"]) == set(SETS)
+    assert not runs["has_uncommitted_changes"].any()
+    for path, text in with_current_tables(runs).items():
+        assert path.read_text(encoding="utf-8") == text
+
+
+def test_the_published_results_are_small_and_have_no_images():
+    files = [path for path in PUBLISHED.rglob("[!.]*") if path.is_file()]
+    assert {path.suffix for path in files} == {".csv", ".json", ".md"}
+    assert sum(path.stat().st_size for path in files) < 2e6
+
+
+def test_the_published_results_are_no_study_and_are_not_cleaned(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    results = tmp_path / "results"
+    shutil.copytree(PUBLISHED, results / "published")
+    assert not is_claimed(results)
+    assert not known_results(tmp_path)
+    check_rule_folders(results)
+    clean(earlier_models=True)
+    assert file_digests(results / "published") == file_digests(PUBLISHED)

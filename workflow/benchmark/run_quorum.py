@@ -29,7 +29,8 @@ def main() -> None:
     folder = options.out_record.parent
     is_resumed = (folder / "results").exists()
     commit = _output_of("git", "describe", "--always", "--exclude=*")
-    changes = _output_of("git", "status", "--porcelain", "--", ":/", ":(top,exclude)results")
+    outputs = [f":(top,exclude){path}" for path in ("results", "docs", "README.md")]
+    changes = _output_of("git", "status", "--porcelain", "--", ":/", *outputs)
 
     settings = ["pathvars={results: results}", f"seeds=[{options.seed}]", *entry["config"]]
     flags = ["--cores", "1", "--config", *settings]
@@ -46,9 +47,7 @@ def main() -> None:
     plans = sorted(folder.glob("results/plan_experiment/*.yaml"))
     record = {
         "set": options.name,
-        "title": entry["title"],
         "measure": entry["measure"],
-        "published": entry["published"],
         "budget": options.budget,
         "seed": options.seed,
         "commit": commit,

@@ -1,14 +1,17 @@
 # The data sets of `make benchmark SETS=folder`.
-#   sources    the folders that SETS must have, and where their files are published
-#   budgets    one run each; 1 is a first run
-#   config     what `quorum train` is told. With `run_folds=[]`, it holds out no further cases
-#   published  a figure from a GPU, mostly on another split
+#   sources         the folders that SETS must have, and where their files are published
+#   budgets         one run each; 1 is a first run
+#   config          what `quorum train` is told. With `run_folds=[]`, it holds out no further cases
+#   published       a figure from a GPU, mostly on another split
+#   readme_task     the first cell of its row, if the README shows the set
+#   counts_lesions  whether the table also gives the found lesions and the false positives
 breast:
   title: BrEaST, cancer in ultrasound, at an unseen hospital
   measure: AUROC
   budgets: [1]
   config: []
   published: ""
+  readme_task: "[Classification](docs/guides/classifier.md)"
   sources:
     busi: &busi benign, malignant and normal of https://scholar.cu.edu.eg/?q=afahmy/pages/dataset
     breast_usg: the images' folder and the workbook of https://www.cancerimagingarchive.net/collection/breast-lesions-usg
@@ -18,6 +21,7 @@ btcv:
   budgets: [1]
   config: []
   published: nnU-Net 0.83
+  readme_task: Segmentation
   sources:
     btcv: the folder data of https://github.com/QYAOYang/VLAlignSeg-, a reduced copy of https://www.synapse.org/Synapse:syn3193805
 lgg:
@@ -26,6 +30,7 @@ lgg:
   budgets: [1]
   config: []
   published: 0.84, without that split
+  readme_task: ""
   sources:
     lgg: the folder kaggle_3m of https://www.kaggle.com/datasets/mateuszbuda/lgg-mri-segmentation
 kvasir:
@@ -34,6 +39,7 @@ kvasir:
   budgets: [1]
   config: ["run_folds=[]"]
   published: PraNet 0.90
+  readme_task: ""
   sources:
     kvasir: images and masks of https://datasets.simula.no/kvasir-seg
 busi:
@@ -42,6 +48,8 @@ busi:
   budgets: [1, 6]
   config: ["run_folds=[]"]
   published: U-Net 0.77
+  readme_task: ""
+  counts_lesions: true
   sources:
     busi: *busi
 bccd:
@@ -50,6 +58,7 @@ bccd:
   budgets: [1, 6]
   config: ["run_folds=[]"]
   published: YOLOv7 0.90
+  readme_task: "[Detection](docs/guides/objects.md)"
   sources:
     bccd: the folder BCCD of https://github.com/Shenggan/BCCD_Dataset
 monuseg:
@@ -58,6 +67,7 @@ monuseg:
   budgets: [1, 6]
   config: ["source={instances: true}"]
   published: best entry 0.69
+  readme_task: "[Instance segmentation](docs/guides/objects.md)"
   sources:
     monuseg_instances: the folder dataset of https://github.com/bruceyang2012/Miccai_challenge_MONUSEG
     monuseg_xml: MoNuSegTestData of https://monuseg.grand-challenge.org/Data
@@ -78,11 +88,12 @@ acdc:
   sources:
     acdc: the folder Dataset of https://github.com/PedroMarim/Cardiac-Pathology-Prediction, a copy of https://www.creatis.insa-lyon.fr/Challenge/acdc
 metastases:
-  title: Lung nodules, pasted into chest CTs
+  title: Pasted metastases, in chest CT
   measure: Dice
   budgets: [1]
   config: []
   published: ""
+  counts_lesions: true
   sources:
     lidc: a folder of DICOM files, such as LIDC-IDRI-0001, for each patient in metastases.py, from https://doi.org/10.7937/k9/tcia.2015.lo9ql9sx
     lidc-vois: the folder of that name that `make test-data` downloads

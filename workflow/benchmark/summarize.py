@@ -1,55 +1,67 @@
-"""Write the published runs' table, README.md, and their figure, from each case's score."""
+"""Write the tables of the README and of benchmarks.md, and their figure, from results/published."""
 
-import argparse
 import json
+import re
 from pathlib import Path
 
 import matplotlib
 import numpy as np
 import pandas as pd
+import yaml
 from matplotlib.figure import Figure
 from sklearn.metrics import roc_auc_score
 
+PROJECT = Path(__file__).resolve().parents[2]
+PUBLISHED = PROJECT / "results/published"
+SETS = yaml.safe_load(Path(__file__).with_name("sets.yaml").read_text(encoding="utf-8"))
 NUM_RESAMPLES = 1000
 MIN_PATIENTS = 10
 RECALLS = np.linspace(0, 1, 101)
+# A document's generated table is the one with this column.
+_TABLE = re.compile(r"^\|.*\| Published, on a GPU \|\n(\|.*\n)+", re.MULTILINE)
 
 
 def main() -> None:
-    """Summarise the folder that the command line names."""
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("published", type=Path)
-    published = parser.parse_args().published
-    runs = read_runs(published)
-    table = format_table(runs)
-    (published / "README.md").write_text(table, encoding="utf-8")
-    _draw(runs, published / "score_by_time.svg")
-    print(table)
+    """Bring the documents up to date, and print the table of all runs."""
+    runs = read_runs(PUBLISHED)
+    for path, text in with_current_tables(runs).items():
+        path.write_text(text, encoding="utf-8")
+    _draw(runs, PROJECT / "docs/images/score_by_time.svg")
+    print(format_table(runs))
 
 
 def read_runs(published: Path) -> pd.DataFrame:
-    """Return each run's record, with its `value` and the 95 % interval from `low` to `high`.
-
-    The interval is a bootstrap over patients. It is nan for fewer than ten.
-    """
+    """Return a row per run: its set's entry, its record, and a summary of its cases' scores."""
     runs = []
-    for path in sorted(published.glob("*/run.json")):
-        run = json.loads(path.read_text())
-        scores = pd.read_csv(path.with_name("scores.csv"))
-        if run["measure"] in ("Dice", "AJI"):
-            scores = scores.groupby(["patient", "case"])["value"].mean().dropna().reset_index()
-        patients = list(scores.groupby("patient").indices.values())
-        low = high = np.nan
-        if len(patients) >= MIN_PATIENTS:
-            draws = np.random.default_rng(0).choice(len(patients), (NUM_RESAMPLES, len(patients)))
-            resamples = (np.concatenate([patients[number] for number in draw]) for draw in draws)
-            values = [measure(scores.iloc[rows], run["measure"]) for rows in resamples]
-            low, high = np.nanpercentile(values, (2.5, 97.5))
-        run["value"] = measure(scores, run["measure"])
-        run["num_cases"] = scores["case"].nunique()
-        run["cpu_minutes"] = (run["training_cpu_s"] or np.nan) / 60
-        runs.append({**run, "low": low, "high": high})
+    for name, entry in SETS.items():
+        for path in sorted(published.glob(f"{name}_*/run.json")):
+            run = entry | json.loads(path.read_text())
+            scores = pd.read_csv(path.with_name("scores.csv"))
+            run["details"] = _details(scores, counts_lesions=entry.get("counts_lesions", False))
+            if run["measure"] in ("Dice", "AJI"):
+                scores = scores.groupby(["patient", "case"])["value"].mean().dropna().reset_index()
+            run["value"] = measure(scores, run["measure"])
+            run["interval"] = _interval(scores, run["measure"])
+            run["num_cases"] = scores["case"].nunique()
+            run["cpu_minutes"] = (run["training_cpu_s"] or np.nan) / 60
+            runs.append(run)
+    if not runs:
+        raise SystemExit(f"{published} has no runs; to get ours back, run: git restore results")
     return pd.DataFrame(runs)
+
+
+def with_current_tables(runs: pd.DataFrame) -> dict[Path, str]:
+    """Return the text of each document, with its table made from the result of `read_runs`."""
+    tables = {
+        PROJECT / "README.md": _format_first_runs(runs),
+        PROJECT / "docs/explanations/benchmarks.md": format_table(runs),
+    }
+    texts = {}
+    for path, table in tables.items():
+        texts[path], num_tables = _TABLE.subn(table, path.read_text(encoding="utf-8"))
+        if num_tables != 1:
+            raise SystemExit(f"{path} must have one table that ends in 'Published, on a GPU'")
+    return texts
 
 
 def measure(scores: pd.DataFrame, name: str) -> float:
@@ -64,17 +76,67 @@ def measure(scores: pd.DataFrame, name: str) -> float:
 
 def format_table(runs: pd.DataFrame) -> str:
     """Return the result of `read_runs` as Markdown."""
-    lines = [
-        "| Data set | Cases | Budget | Seed | Score (95 % interval) | CPU minutes | Published |",
-        "|---|---|---|---|---|---|---|",
+    rows = [
+        {
+            "Data set": f"{run.title}, with seed {run.seed}" if run.seed else run.title,
+            "Budget": run.budget,
+            "CPU minutes": "unknown" if pd.isna(run.cpu_minutes) else f"{run.cpu_minutes:.0f}",
+            "Held-out cases": run.num_cases,
+            "Score (95 % interval)": _format_score(run, digits=3) + run.details,
+            "Published, on a GPU": run.published,
+        }
+        for _, run in runs.iterrows()
     ]
-    for run in runs.itertuples():
-        interval = "too few patients" if pd.isna(run.low) else f"{run.low:.3f} to {run.high:.3f}"
-        score = f"{run.measure} {run.value:.3f} ({interval})"
-        minutes = "resumed" if pd.isna(run.cpu_minutes) else f"{run.cpu_minutes:.0f}"
-        cells = (run.title, run.num_cases, run.budget, run.seed, score, minutes, run.published)
-        lines.append(f"| {' | '.join(map(str, cells))} |")
+    return _markdown(rows)
+
+
+def _format_first_runs(runs: pd.DataFrame) -> str:
+    shown = runs.query("budget == 1 and seed == 0").dropna(subset="readme_task")
+    rows = [
+        {
+            "Task": run.readme_task,
+            "Data set": run.title,
+            "Held-out score (95 % interval)": _format_score(run, digits=2),
+            "Published, on a GPU": run.published,
+        }
+        for _, run in shown.iterrows()
+    ]
+    return _markdown(rows)
+
+
+def _format_score(run: pd.Series, *, digits: int) -> str:
+    interval = "\N{EN DASH}".join(f"{end:.{digits}f}" for end in run.interval)
+    return f"{run.measure} {run.value:.{digits}f} ({interval or 'too few patients'})"
+
+
+def _markdown(rows: list[dict[str, object]]) -> str:
+    lines = [f"| {' | '.join(rows[0])} |", "|---" * len(rows[0]) + "|"]
+    lines += [f"| {' | '.join(map(str, row.values()))} |" for row in rows]
     return "\n".join(lines) + "\n"
+
+
+def _interval(scores: pd.DataFrame, name: str) -> list[float]:
+    """Return the ends of a 95 % bootstrap interval over patients; none for fewer than ten."""
+    patients = list(scores.groupby("patient").indices.values())
+    if len(patients) < MIN_PATIENTS:
+        return []
+    draws = np.random.default_rng(0).choice(len(patients), (NUM_RESAMPLES, len(patients)))
+    resamples = (np.concatenate([patients[number] for number in draw]) for draw in draws)
+    values = [measure(scores.iloc[rows], name) for rows in resamples]
+    return list(np.nanpercentile(values, (2.5, 97.5)))
+
+
+def _details(scores: pd.DataFrame, *, counts_lesions: bool) -> str:
+    """Return what a mean Dice doesn't show, as clauses that follow it."""
+    if "reader_value" in scores:
+        return f"; a radiologist has {scores['reader_value'].mean():.3f}"
+    if not counts_lesions:
+        return ""
+    found = f"; finds {scores['num_found'].sum()} of {scores['num_components'].sum()} lesions"
+    is_marked = scores.query("num_components == 0")["num_false"] > 0
+    if is_marked.empty:
+        return f"{found}, with {scores['num_false'].mean():.1f} false positives per case"
+    return f"{found}, and marks {is_marked.sum()} of {len(is_marked)} healthy cases"
 
 
 def _average_precision(boxes: pd.DataFrame) -> float:
@@ -91,10 +153,13 @@ def _draw(runs: pd.DataFrame, path: Path) -> None:
     figure = Figure(figsize=(8, 4.5), layout="constrained")
     axes = figure.subplots()
     axes.set_prop_cycle(color=matplotlib.color_sequences["tab20"])
-    for (name, measure_name), rows in runs.groupby(["set", "measure"]):
+    # The legend has the order of the first runs' scores.
+    ranked = runs.sort_values(["budget", "value"], ascending=[True, False])
+    for (title, name), rows in ranked.groupby(["title", "measure"], sort=False):
         means = rows.groupby("budget")[["cpu_minutes", "value"]].mean()
-        axes.plot(means["cpu_minutes"], means["value"], "o-", label=f"{name}, {measure_name}")
-    axes.set(xlabel="CPU minutes from the folder to the report", ylabel="held-out score")
+        label = f"{title.partition(',')[0]} ({name})"
+        axes.plot(means["cpu_minutes"], means["value"], "o-", label=label)
+    axes.set(xlabel="CPU minutes from the folder to the report", ylabel="held-out score", xlim=0)
     figure.legend(loc="outside right center", frameon=False)
     with matplotlib.rc_context({"svg.hashsalt": "", "svg.fonttype": "none"}):
         figure.savefig(path, metadata={"Date": None})

@@ -47,7 +47,7 @@ from quorum.jobs.precedence import (
 )
 from quorum.jobs.profiles import Site
 from quorum.jobs.repeats import outdated_shard_warnings
-from quorum.jobs.results_folder import claim_results, refuse_other_results
+from quorum.jobs.results_folder import claim_results, is_claimed, refuse_other_results
 from quorum.jobs.slurm import check_gpu_type, check_slurm, keep_slurm_conf
 from quorum.jobs.snakemake_internals import (
     check_major_version,
@@ -142,7 +142,7 @@ def start_run(workflow: "WorkflowExecutorInterface", study: Study) -> None:
             keep_slurm_conf()
             check_slurm()
             check_gpu_type(Site.parse(default_resources(workflow)).gpu_resources())
-        if any(config.results.is_dir() for config in configs):
+        if any(is_claimed(config.results) for config in configs):
             check_reruns()
         wait_for_leftover_jobs(Path(), wait_s=0)
         register_run(config.results for config in configs)

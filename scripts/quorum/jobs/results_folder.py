@@ -85,6 +85,11 @@ def claim_results(results: Path, source: SourceConfig) -> None:
     note_history(results)
 
 
+def is_claimed(folder: Path) -> bool:
+    """Return whether a run has used a folder. A new clone's `results` only holds `published`."""
+    return os.path.isfile(folder / _MARKER)
+
+
 def note_history(results: Path) -> None:
     """Note in `.snakemake` that it has the history of a results folder."""
     if path := _history_file(results):
@@ -96,7 +101,7 @@ def known_results(folder: Path) -> list[Path]:
     noted = [path.read_text(encoding="utf-8") for path in folder.glob(".snakemake/results_*")]
     usual = [folder / "results", *folder.glob("results/*"), *(folder / STUDIES).glob("*")]
     paths = [*(folder / name for name in noted), *usual]
-    distinct = {path.resolve(): path for path in paths if os.path.isfile(path / _MARKER)}
+    distinct = {path.resolve(): path for path in paths if is_claimed(path)}
     return sorted(distinct.values())
 
 
@@ -108,7 +113,7 @@ def has_lost_history(results: Path) -> bool:
 
 def results_of(output: str) -> Path | None:
     """Return the results folder that a file belongs to. One can be inside another."""
-    return next((folder for folder in Path(output).parents if (folder / _MARKER).is_file()), None)
+    return next(filter(is_claimed, Path(output).parents), None)
 
 
 def other_results(results: Path, source: SourceConfig) -> list[Path]:

@@ -63,9 +63,12 @@ def test_git_tells_the_commit_and_whether_files_differ(tmp_path):
     assert git_state(tmp_path) is None
     git("init", "-q")
     (tmp_path / "file").write_text("one\n")
-    git("add", "file")
+    (tmp_path / "results").mkdir()
+    (tmp_path / "results/scores.csv").touch()
+    git("add", ".")
     git("commit", "-q", "-m", "one")
     commit = git("rev-parse", "HEAD").strip()
+    (tmp_path / "results/scores.csv").unlink()
     assert git_state(tmp_path) == GitState(commit=commit, is_changed=False)
     (tmp_path / "file").write_text("two\n")
     assert git_state(tmp_path) == GitState(commit=commit, is_changed=True)

@@ -45,7 +45,8 @@ def git_state(folder: Path) -> GitState | None:
     # A repository further up is someone else's, and its configuration can make git run commands.
     if not (folder / ".git").exists():
         return None
-    return _git_status(folder, "--untracked-files=no")
+    # Deleting `results` also deletes our published scores, but changes no code.
+    return _git_status(folder, "--untracked-files=no", "--", ":!results")
 
 
 def extension_states() -> dict[str, GitState | None]:
