@@ -2,7 +2,7 @@
 # on the benchmark's frozen split.
 #   quorum train --study nodules
 # This trains one fold. For all, add: --config 'run_folds=[0, 1, 2, 3, 4]'
-# The test set stays locked; docs/guides/benchmark.md shows how to open it.
+# The test set stays locked; docs/explanations/benchmarks.md shows how to open it.
 pathvars:
   results: results/studies/nodules
 

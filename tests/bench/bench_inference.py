@@ -1,15 +1,14 @@
 """Measure an exported model: its speed, and whether it gives what torch and the report give.
 
-    python tests/bench/bench_inference.py RESULTS IMAGES --before CLONE
+    python tests/bench/bench_inference.py RESULTS IMAGES
 
 RESULTS is the results folder of a study on a user's folder, such as one of `make benchmark`.
 IMAGES is a folder of new images, such as held_out/images, which it leaves there.
-CLONE is a clone of version 1.0.0, which gets the same weights.
 
 For each ensemble of the study, it prints:
 
-    speed    CPU seconds of the whole command for one image and for all, beside CLONE's and beside
-             the network alone: ONNX Runtime on as many crops, with its start
+    speed    CPU seconds of the whole command for one image and for all, beside the network alone:
+             ONNX Runtime on as many crops, with its start
     torch    the Dice between the file's masks and torch's, or the number of equal classes
     report   the report's score beside that of the file, which gets the held-out cases' own files.
              Both are scored on the samples' grid
@@ -55,34 +54,6 @@ crop = numpy.random.default_rng(0).random(session.get_inputs()[0].shape, numpy.f
 for _ in range(int(sys.argv[2])):
     session.run(["output"], {"image": crop})
 """
-# What version 1.0.0 needs to apply a model. It refuses keys that it doesn't know.
-OLD_KEYS = {
-    "run": "fold num_folds seed data_kind spacing_zyx_mm image_unit num_channels structures "
-    "num_readers classes clinical encoder",
-    "legend": "channels structures readers background ignored has_spacing common_size_px",
-    "settings": "method task network inputs crop_vox activation target",
-    "calibration": "thresholds class_weights negative_class",
-}
-
-
-def save_for_version_1(path: Path, out: Path) -> None:
-    """Write a model.pt with the same network in the format of version 1.0.0."""
-
-    def old_part(block: dict, name: str) -> dict:
-        return {key: block[key] for key in OLD_KEYS[name].split() if key in block}
-
-    content = torch.load(path, weights_only=True)
-    run = content["run"]
-    experiment = run["experiment"]
-    settings = old_part(experiment["settings"], "settings")
-    settings["hu_window"] = experiment["settings"]["intensity_window"]
-    settings["largest_component"] = content["calibration"].get("largest_component", [])
-    content["run"] = old_part(run, "run") | {
-        "legend": old_part(run["legend"], "legend"),
-        "experiment": {"name": experiment["name"], "consensus": "majority", "settings": settings},
-    }
-    content["calibration"] = old_part(content["calibration"], "calibration")
-    torch.save(content, out)
 
 
 def cpu_seconds(command: list[object], folder: Path, **variables: str) -> float:
@@ -93,12 +64,12 @@ def cpu_seconds(command: list[object], folder: Path, **variables: str) -> float:
     return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
 
 
-def command_s(clone: Path, images: Path, models: Sequence[Path], threads: int, work: Path) -> float:
-    """Return the CPU time of a clone's `quorum predict`, with its default outputs [s]."""
+def command_s(images: Path, model: Path, threads: int, work: Path) -> float:
+    """Return the CPU time of `quorum predict`, with its default outputs [s]."""
     shutil.rmtree(work / "out", ignore_errors=True)
-    flags = ["--models", *models, "--out-folder", "out", "--threads", threads]
+    flags = ["--models", model, "--out-folder", "out", "--threads", threads]
     command = [sys.executable, "-m", "quorum", "predict", images, *flags]
-    return round(cpu_seconds(command, work, PYTHONPATH=str(clone / "scripts")), 1)
+    return round(cpu_seconds(command, work, PYTHONPATH=str(PROJECT / "scripts")), 1)
 
 
 def count_crops(predictor: Predictor, files: Sequence[Path]) -> int:
@@ -115,29 +86,18 @@ def count_crops(predictor: Predictor, files: Sequence[Path]) -> int:
 
 
 def measure_speed(
-    ensemble: Ensemble,
-    exported: Path,
-    files: Sequence[Path],
-    before: Path | None,
-    threads: int,
-    work: Path,
+    exported: Path, files: Sequence[Path], threads: int, work: Path
 ) -> dict[str, float]:
     images = work / "images"
     shutil.rmtree(images, ignore_errors=True)
     images.mkdir()
     for file in files:
         shutil.copy(file, images)
-    row = {"images": len(files), "file": command_s(PROJECT, images, [exported], threads, work)}
+    row = {"images": len(files), "file": command_s(images, exported, threads, work)}
     num_crops = count_crops(quorum.load_predictor(exported), files)
     alone = [sys.executable, "-c", NETWORK_ALONE, exported, num_crops]
     row["network alone"] = round(cpu_seconds(alone, work), 1)
     row["over network"] = round(row["file"] / row["network alone"], 2)
-    if before:
-        old_files = [work / f"old{number}.pt" for number in range(len(ensemble.files))]
-        for path, old_file in zip(ensemble.files, old_files, strict=True):
-            save_for_version_1(path, old_file)
-        row["before"] = command_s(before, images, old_files, threads, work)
-        row["over before"] = round(row["file"] / row["before"], 2)
     return row
 
 
@@ -215,7 +175,6 @@ def parse_options() -> argparse.Namespace:
     )
     parser.add_argument("results", type=Path)
     parser.add_argument("images", type=Path)
-    parser.add_argument("--before", type=Path, metavar="CLONE")
     parts = ["speed", "torch", "report"]
     parser.add_argument("--parts", nargs="+", choices=parts, default=parts)
     parser.add_argument("--kinds", nargs="+", default=["masks", "classes"])
@@ -228,7 +187,6 @@ def main() -> None:
     options = parse_options()
     torch.set_num_threads(1)
     files = sorted(options.images.resolve().iterdir())[: options.max_images]
-    before = options.before and options.before.resolve()
     with tempfile.TemporaryDirectory() as temporary:
         work = Path(temporary)
         for ensemble in load_ensembles([options.results]):
@@ -238,10 +196,10 @@ def main() -> None:
             predictor = quorum.load_predictor(exported, threads=1)
             rows = []
             if "speed" in options.parts:
-                # The first start of each clone compiles its files.
-                measure_speed(ensemble, exported, files[:1], before, options.threads, work)
+                # The first start compiles the files.
+                measure_speed(exported, files[:1], options.threads, work)
                 for some in (files[:1], files):
-                    row = measure_speed(ensemble, exported, some, before, options.threads, work)
+                    row = measure_speed(exported, some, options.threads, work)
                     rows.append(("speed", row))
             if "torch" in options.parts:
                 rows.append(("torch", compare_with_torch(ensemble, predictor, files)))

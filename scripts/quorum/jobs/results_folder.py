@@ -64,7 +64,7 @@ def refuse_other_results(results: Path, source: SourceConfig) -> None:
             f"the folder {results} contains results of the source {owner.source()}, "
             f"but this run uses {ours.source()}",
             "one results folder per source",
-            "move that folder away, or choose another: --config 'pathvars={results: other}'. "
+            "choose another with --config 'pathvars={results: other}', or move that folder away. "
             f"Only if these are the same data, remove {marker} instead",
         )
 

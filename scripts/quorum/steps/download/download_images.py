@@ -20,7 +20,7 @@ def download_images(
     *,
     assignment: Path,
     series: Path,
-    shards: Path,
+    shards: Path | None = None,
     partial: Path,
     out_folder: Path,
     out_files: Path,
@@ -41,7 +41,7 @@ def download_images(
     Args:
         assignment: Table `listed_samples`: the shard's samples.
         series: Table `series` or `dataset_series`: where each series is, and its size.
-        shards: Table `shard_sizes`, to check the disk space for all shards.
+        shards: Table `shard_sizes`, to check the disk space for all shards instead of this one.
         partial: Folder for unfinished downloads. No rule declares it, so a killed job can resume.
         out_folder: Folder to write, `<series_uid>/<file>.dcm`. Its name is the shard's.
         out_files: Table `files` to write.
@@ -56,9 +56,10 @@ def download_images(
     """
     wanted = _wanted_series(assignment, read_table(series, table_of(series)))
     paths = ShardPaths(partial=partial, folder=out_folder, files=out_files, manifest=out_manifest)
+    all_shards = read_table(shards, "shard_sizes") if shards else _only_shard(paths.name, wanted)
     download_shard(
         wanted,
-        read_table(shards, "shard_sizes"),
+        all_shards,
         paths,
         config,
         concurrent_shards=concurrent_shards,
@@ -80,3 +81,10 @@ def _wanted_series(assignment: Path, index: pd.DataFrame) -> list[RemoteSeries]:
             "recreate both tables with the same release of the index",
         )
     return remote_series(index[index["series_uid"].isin(wanted_uids)].sort_values("series_uid"))
+
+
+def _only_shard(name: str, wanted: list[RemoteSeries]) -> pd.DataFrame:
+    """Return the table `shard_sizes` of a download that consists of this shard."""
+    num_bytes = sum(series.num_bytes for series in wanted)
+    row = {"shard": name, "num_series": len(wanted), "num_bytes": num_bytes, "samples_mb": 0}
+    return pd.DataFrame([row])
