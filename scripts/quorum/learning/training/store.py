@@ -204,7 +204,7 @@ class StreamedStore(Store):
         self.samples = samples
         self.indices = list(indices)
         self.device = device
-        self.sample_id = samples.sample_id[self.indices].tolist()
+        self.sample_id = _sample_ids(samples, self.indices)
         self.columns = _read_columns(samples, self.indices, columns)
         self.shape_vox = tuple(samples.shape_vox)
         self._array_names = arrays
@@ -315,7 +315,7 @@ def load_store(
         }
     else:
         tensors = _read_one_by_one(samples, indices, arrays, device, workers if is_many else 0)
-    sample_ids = samples.sample_id[indices].tolist()
+    sample_ids = _sample_ids(samples, indices)
     return MemoryStore(sample_ids, tensors, _read_columns(samples, indices, columns))
 
 
@@ -362,6 +362,10 @@ def fits_memory(
     available_mb = min(host_mb / num_processes, device_mb)
     needed_mb = num_voxels * bytes_per_vox / memory.MEGABYTE
     return needed_mb <= _MEMORY_SHARE * available_mb
+
+
+def _sample_ids(samples: SampleSet, indices: list[int]) -> list[str]:
+    return [str(samples.sample_id[index]) for index in indices]
 
 
 def _read_one_by_one(
