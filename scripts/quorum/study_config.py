@@ -180,6 +180,11 @@ class StudyConfig(Settings):
         """The `external_models` that are folders of masks."""
         return [name for name in self.external_models if name not in self.tested_models]
 
+    @property
+    def uses_folds(self) -> bool:
+        """Whether any model is trained or scored on the study's folds."""
+        return bool(self.experiments or self.imported_models or self.train_nnunet.schedules)
+
     def experiment_names(self) -> list[str]:
         """Return the experiments to run, with each sweep expanded to its points."""
         names: list[str] = []
@@ -272,8 +277,7 @@ class StudyConfig(Settings):
             )
 
     def _keep_external_models_from_a_test_set(self) -> None:
-        uses_folds = self.experiments or self.imported_models or self.train_nnunet.schedules
-        if self.tested_models and uses_folds:
+        if self.tested_models and self.uses_folds:
             raise InputError(
                 "a model file in external_models is scored on all nodules, also on the "
                 "experiments' test set",

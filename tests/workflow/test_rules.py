@@ -9,7 +9,7 @@ import pytest
 from rule_steps import SCRIPTS, parse_command, step_module, step_of
 from script_files import script_files
 from steps_in_process import Command, planned_commands
-from workflow_copy import ROOT, copy_project, shared_dry_run, snakemake
+from workflow_copy import ROOT, copy_project, planned_jobs, shared_dry_run, snakemake
 
 from quorum.core.command_line import parse_flags
 
@@ -140,6 +140,13 @@ def test_a_dry_run_imports_nothing_slow(project):
     snakefile.write_text(f"{snakefile.read_text()}\n{check}\n")
     result = snakemake(project, "-n")
     assert result.returncode == 0, result.stdout
+
+
+@pytest.mark.slow
+def test_nnunet_is_scored_without_any_other_experiment(project):
+    settings = ("experiments=[]", "train_nnunet={schedules: [small]}")
+    jobs = planned_jobs(snakemake(project, "-n", "--config", *settings))
+    assert {"score_segmentations", "compare_experiments"} <= {job.split(":")[0] for job in jobs}
 
 
 @pytest.mark.slow

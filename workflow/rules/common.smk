@@ -113,8 +113,7 @@ else:
     RESOURCES = JobResources(STUDY, workflow.resource_settings.cores or 1, NUM_GPUS)
 EXPERIMENTS = RUNS.experiments
 SEGMENTATIONS = RUNS.segmentations
-USES_SPLIT = bool(EXPERIMENTS or CONFIG.imported_models)
-SCORES_MASKS = bool(SEGMENTATIONS or CONFIG.external_models)
+SCORES_MASKS = bool(RUNS.scored_runs("{run}"))
 OTHER_TASKS = [name for name in RUNS.scored if name not in SEGMENTATIONS]
 BASELINES = [name for name in EXPERIMENTS if RUNS.settings_of(name).method != "network"]
 FINAL_MODELS = STUDY.final_models()

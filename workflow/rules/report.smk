@@ -53,7 +53,7 @@ if CONFIG.make_samples.shape_vox is None:
 if RUNS.scored:
     REPORT_DOCUMENTS = expand("<results>/write_cards/{file}", file=CARD_FILES) + REPORT_DOCUMENTS
 
-if USES_SPLIT:
+if CONFIG.uses_folds:
     REPORT_TABLES.append(rules.split_patients.output.splits)
 
 if EXPERIMENTS:
@@ -85,7 +85,7 @@ if SCORES_MASKS and CONFIG.make_samples.shape_vox is None:
         *RUNS.test_runs("<results>/score_segmentations/{run}.lesion_counts.csv"),
     ]
 
-if SCORES_MASKS and USES_SPLIT and COHORT_TABLES:
+if SCORES_MASKS and CONFIG.uses_folds and COHORT_TABLES:
     REPORT_TABLES += rules.describe_splits.output
 
 if IS_XML:

@@ -92,7 +92,7 @@ rule check_samples:
         listed=rules.list_samples.output.samples,
         left_out=rules.list_samples.output.dropped,
         description=rules.list_samples.output.description,
-        splits=branch(USES_SPLIT, "<results>/split_patients/splits.csv"),
+        splits=branch(CONFIG.uses_folds, "<results>/split_patients/splits.csv"),
         shards=SHARD_FILES,
         samples=DATA.all_shards("<results>/make_samples/{shard}.samples.csv"),
         structure_agreement=DATA.all_shards(
