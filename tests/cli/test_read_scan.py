@@ -250,6 +250,7 @@ def test_the_library_returns_typed_findings_and_writes_nothing(models, tmp_path,
     assert reading.known_misses == KNOWN_MISSES
     assert reading.limitations[0].startswith("Thick slices")  # those of `chest` are 5 mm apart
     (row,) = reading.table().to_dict("records")
+    assert row.keys() == finding.row.keys(), "a measurement has no column in the schema"
     assert row["volume_mm3"] == 9**3
     assert row["lung_rads"] == finding.recommendations["lung_rads"].answer
 
