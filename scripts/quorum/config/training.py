@@ -85,9 +85,9 @@ BUDGET_KEYS = ("budget", "fine_tuning_budget", "gpu_memory_gb")
 MIN_GPU_MEMORY_GB = 2
 """The smallest GPU memory that the planner supports [GB]."""
 GPU_BUDGET = 1000
-"""From this budget on, a segmentation gets nnU-Net's recipe."""
+"""From this budget on, a segmentation gets nnU-Net's recipe, but with Muon as its optimizer."""
 FULL_BUDGET = 50_000
-"""From this budget on, a segmenter from scratch also trains for as many steps as nnU-Net."""
+"""From this budget on, that recipe has nnU-Net's SGD, and from scratch, also as many steps."""
 DEFAULT_NETWORK = "compact_unet"
 LINEAR_PROBE = "dinov2_probe"
 
@@ -230,8 +230,8 @@ class TrainingConfig(AugmentationSettings):
 
     With a budget, the planner chooses resolution, network, crops, augmentation, optimizer and steps
     from the data, except for what you set yourself. A budget of 1 takes a few minutes on one core
-    of a laptop. From 1000 on, a segmentation gets nnU-Net's recipe, which needs a GPU. From 50000
-    on, a segmenter from scratch gets nnU-Net's 250,000 steps, however much work they are.
+    of a laptop. From 1000 on, a segmentation gets nnU-Net's recipe with Muon, and needs a GPU. From
+    50000 on, it gets nnU-Net's SGD, and from scratch its 250,000 steps, however much work they are.
     """
     fine_tuning_budget: NonNegativeFloat | None = 0
     """The budget from which a classifier's whole network is trained; empty for never.

@@ -339,6 +339,15 @@ def test_a_gpus_plan_says_where_it_differs_from_nnunet(budget, is_said):
     assert not differs["bias_field.probability"]
 
 
+@pytest.mark.parametrize(("budget", "name"), [(1000, "muon"), (49999, "muon"), (50000, "sgd")])
+def test_only_the_full_budget_trains_nnunets_network_with_sgd(budget, name):
+    experiment = plan(data((16, 32, 32)), budget=budget)
+    settings = experiment.settings
+    assert (settings.network.name, settings.optimizer.name) == ("dynunet", name)
+    (choice,) = (choice for choice in experiment.plan.choices if "optimizer.name" in choice.values)
+    assert ("Unlike in nnU-Net" in choice.reason) == (name == "muon")
+
+
 KIDNEYS = ("left kidney", "right kidney")
 
 

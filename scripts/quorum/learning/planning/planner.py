@@ -3,7 +3,7 @@
 import math
 
 from quorum.config.experiment import Plan
-from quorum.config.training import GPU_BUDGET, TrainingConfig
+from quorum.config.training import FULL_BUDGET, GPU_BUDGET, TrainingConfig
 from quorum.learning.planning.architecture import (
     MIN_BATCH_SIZE,
     choose_architecture,
@@ -209,8 +209,14 @@ def _useful_steps(draft: Draft) -> tuple[str, float]:
 
 def _choose_optimizer(draft: Draft) -> None:
     settings = draft.settings
-    if follows_nnunet(draft):
+    if follows_nnunet(draft) and draft.budget >= FULL_BUDGET:
         draft.choose({"optimizer.name": "sgd"}, "as in nnU-Net")
+    elif follows_nnunet(draft):
+        draft.choose(
+            {"optimizer.name": "muon"},
+            "the budget is below that of a full training. Unlike in nnU-Net, Muon replaces SGD, "
+            "since it learned in fewer steps in our trials on small images",
+        )
     elif settings.start_from.weights:
         draft.choose({"optimizer.name": "adamw"}, "its small steps preserve what was pretrained")
     else:
