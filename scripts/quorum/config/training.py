@@ -87,7 +87,7 @@ MIN_GPU_MEMORY_GB = 2
 GPU_BUDGET = 1000
 """From this budget on, a segmentation gets nnU-Net's recipe, but with Muon as its optimizer."""
 FULL_BUDGET = 50_000
-"""From this budget on, that recipe has nnU-Net's SGD, and from scratch, also as many steps."""
+"""From this budget on, that recipe uses SGD. A segmenter from scratch also gets nnU-Net's steps."""
 DEFAULT_NETWORK = "compact_unet"
 LINEAR_PROBE = "dinov2_probe"
 
