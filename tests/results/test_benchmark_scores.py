@@ -81,7 +81,8 @@ def test_the_table_counts_the_false_positives_that_the_dice_leaves_out(tmp_path)
 def test_the_documents_tables_show_the_published_scores():
     """If this fails, run `make docs`."""
     runs = read_runs(PUBLISHED)
-    assert set(runs["set"]) == set(SETS)
+    for name, entry in SETS.items():
+        assert set(entry["budgets"]) <= set(runs.loc[runs["set"] == name, "budget"]), name
     assert not runs["has_uncommitted_changes"].any()
     for path, text in with_current_tables(runs).items():
         assert path.read_text(encoding="utf-8") == text
