@@ -78,6 +78,7 @@ def test_the_table_counts_the_false_positives_that_the_dice_leaves_out(tmp_path)
     assert "0.500 (too few patients); finds 3 of 4 lesions, and marks 1 of 2 healthy" in table
 
 
+@pytest.mark.slow
 def test_the_documents_tables_show_the_published_scores():
     """If this fails, run `make docs`."""
     runs = read_runs(PUBLISHED)

@@ -69,8 +69,9 @@ def measure(scores: pd.DataFrame, name: str) -> float:
     if name == "AUROC":
         return float(roc_auc_score(scores["is_true"], scores["value"]))
     if name == "AP50":
-        classes = [boxes for _, boxes in scores.groupby("label") if boxes["is_true"].any()]
-        return float(np.mean([_average_precision(boxes) for boxes in classes]))
+        labels, values, is_true = (scores[key].to_numpy() for key in ("label", "value", "is_true"))
+        classes = [labels == label for label in sorted(set(labels[is_true]))]
+        return float(np.mean([_average_precision(values[rows], is_true[rows]) for rows in classes]))
     return float(scores["value"].mean())
 
 
@@ -139,13 +140,14 @@ def _details(scores: pd.DataFrame, *, counts_lesions: bool) -> str:
     return f"{found}, and marks {is_marked.sum()} of {len(is_marked)} healthy cases"
 
 
-def _average_precision(boxes: pd.DataFrame) -> float:
-    """Return COCO's mean of the best precision at 101 recalls."""
-    ranked = boxes[boxes["value"].notna()].sort_values("value", ascending=False, kind="stable")
-    num_found = ranked["is_true"].to_numpy().cumsum()
+def _average_precision(confidences: np.ndarray, is_true: np.ndarray) -> float:
+    """Return COCO's mean of the best precision at 101 recalls. NaN stands for a missed box."""
+    is_predicted = ~np.isnan(confidences)
+    ranked = np.argsort(-confidences[is_predicted], kind="stable")
+    num_found = is_true[is_predicted][ranked].cumsum()
     precisions = np.append(num_found / np.arange(1, len(ranked) + 1), 0)
     best_from_here = np.maximum.accumulate(precisions[::-1])[::-1]
-    recalls = num_found / boxes["is_true"].sum()
+    recalls = num_found / is_true.sum()
     return float(best_from_here[np.searchsorted(recalls, RECALLS)].mean())
 
 
