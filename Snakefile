@@ -2,20 +2,11 @@
 #
 #   1. filter     read_annotations, group_annotations, select_nodules
 #                 Keeps the 897 nodules that all four readers marked; it needs no image.
-#                 Code: select_cohort() in scripts/quorum/data/splits/criteria.py
 #   2. download   download_images, check_images
 #                 The CT series that have a selected nodule, in batches.
 #   3. samples    make_samples, check_samples
-#                 One job does three things, so that its CTs can be deleted at once:
-#                 - Consensus. It keeps each reader's mask as one bit of an array, and adds their
-#                   STAPLE consensus. From these bits, train_model computes its training target
-#                   (the setting `train_model.target`), and score_segmentations its reference mask
-#                   (the setting `consensus`).
-#                   Code: consensus_mask() in scripts/quorum/agreement/consensus.py
-#                   Code: make_targets() in scripts/quorum/learning/tasks/segmentation/targets.py
-#                 - Cubes. It crops the image and the masks around each nodule, with 1 mm voxels.
-#                   Code: cut_cube() in scripts/quorum/data/samples/cubes.py
-#                 - Shards. It writes each batch's cubes to one HDF5 file.
+#                 Resamples each nodule and its readers' masks to 1 mm, adds their consensus, cuts a
+#                 cube, and writes it to an HDF5 shard. The batch's CTs can then be deleted.
 #   4. train      split_patients, plan_experiment, train_model
 #   5. evaluate   predict_samples, score_segmentations, compare_experiments, judge_fifth_reader
 #   6. report     write_report

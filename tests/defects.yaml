@@ -82,7 +82,7 @@
 # Shards and splits
 - name: Nodules that can't be cut out vanish without a reason
   file: scripts/quorum/steps/samples/make_samples.py
-  old: tables.dropped.append(dropped_row(entry, dropped, source))
+  old: dropped_rows.append(dropped_row(entry, dropped, source))
   new: continue
   tests: [tests/data/datasets/test_nodules.py::test_no_nodule_vanishes_without_a_reason]
 

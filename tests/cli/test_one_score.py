@@ -89,7 +89,7 @@ def run_study(folder, samples):
     run |= {"method": "network", "made_by": {}, "threshold": 0.5}
     predictions = folder / "net.h5"
     indices = list(range(len(samples)))
-    with PredictionsWriter(predictions, run, samples, indices, wants_probabilities=False) as writer:
+    with PredictionsWriter(predictions, run, samples, indices) as writer:
         for index, case in enumerate(samples.sample_id):
             writer.put_image(index, LabelMap.from_readers(bar(CASES[case][0])[None]), None)
     plan = freeze(folder)

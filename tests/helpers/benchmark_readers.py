@@ -11,11 +11,11 @@ from quorum.agreement.structure import StructureMasks
 from quorum.cli.score_benchmark import summarize_scores
 from quorum.config.samples import SamplesConfig
 from quorum.core.tables import Row, read_table
+from quorum.data.datasets.lidc.cubes import annotate_nodule
 from quorum.data.datasets.lidc.nodules import Nodule
 from quorum.data.samples.cubes import cut_cube
 from quorum.data.samples.listing import read_listing
-from quorum.data.samples.reader_masks import rasterize_readers
-from quorum.data.samples.sample import Sample
+from quorum.data.samples.sample import ListedSample, Sample
 from quorum.images.geometry import Axis, Geometry
 from quorum.images.mask import Mask
 from quorum.images.scans import Raster, Scan
@@ -51,24 +51,14 @@ def blank_scan(slice_z_mm: pd.Series, pixel_spacing_mm: float) -> Scan:
     axes = (Axis.uneven(np.unique(slice_z_mm)), in_plane, in_plane)
     geometry = Geometry(axes, origin_lps_mm=np.zeros(3), direction=np.eye(3))
     voxels = np.broadcast_to(np.int16(0), geometry.shape)
-    rows = pd.DataFrame({"images_uid": ["blank"], "data_kind": "scan"})
+    rows = pd.DataFrame({"images_uid": ["blank"], "data_kind": "scan", "latent": None})
     return Scan(Raster(geometry), rows, voxels=voxels)
 
 
 def blank_cube(nodule: Nodule, scan: Scan) -> Sample:
     """Return a nodule's cube in a `blank_scan`, with its readers' masks."""
-    center_lps_mm = scan.raster.center_lps_mm(
-        nodule.center_row_px, nodule.center_column_px, nodule.center_z_mm
-    )
-    native = rasterize_readers(nodule.contours, scan.raster, margin_mm=1)
-    return cut_cube(
-        scan,
-        native,
-        center_lps_mm,
-        SamplesConfig(),
-        sample_id=nodule.sample_id,
-        patient_id=nodule.patient_id,
-    )
+    lesion = annotate_nodule(nodule, scan, SamplesConfig(), drawn_on=scan.raster)
+    return cut_cube(ListedSample(nodule.sample_id, nodule.patient_id), lesion, SamplesConfig())
 
 
 def _score_readers(nodule: Nodule, cube: Sample) -> list[Row]:

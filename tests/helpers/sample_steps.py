@@ -16,10 +16,13 @@ from quorum.config.cohort import SplitConfig
 from quorum.config.samples import SamplesConfig, ShardsConfig
 from quorum.core.tables import read_table, read_tables, write_table
 from quorum.data.datasets.lidc.nodules import list_nodules
+from quorum.data.samples.context import ReadContext
+from quorum.data.samples.cubes import cut_cube
 from quorum.data.samples.description import describe_data_set, write_description
 from quorum.data.samples.listing import write_listing
+from quorum.data.samples.sample import ListedSample, Sample
 from quorum.data.samples.shards import SampleSet, open_shards
-from quorum.data.samples.source import DATASETS
+from quorum.data.samples.source import DATASETS, SourceConfig
 from quorum.images.contours import contours_by_annotation
 from quorum.steps.filter.list_samples import list_samples
 from quorum.steps.filter.plan_shards import plan_shards, shard_name
@@ -83,6 +86,11 @@ def make_cubes(
         **files,
     )
     return open_shards(files["out_shard"])
+
+
+def cube_of(source: SourceConfig, listed: ListedSample, grid: SamplesConfig) -> Sample:
+    """Return the cube of a data set that needs no checked series, without writing it."""
+    return cut_cube(listed, source.read_lesion(listed, ReadContext(grid=grid)), grid)
 
 
 def list_data_set(

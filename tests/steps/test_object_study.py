@@ -61,7 +61,7 @@ def predict_all_but_the_first_object(samples, path):
     run = {"experiment": "unet", "fold": 0, "seed": 0, "part": "fold0", "data_kind": "scan"}
     run |= {"method": "network", "made_by": {}, "threshold": None}
     indices = list(range(len(samples)))
-    with PredictionsWriter(path, run, samples, indices, wants_probabilities=False) as writer:
+    with PredictionsWriter(path, run, samples, indices) as writer:
         for index in indices:
             native = samples.native_masks(index)
             true = majority_instances(list(native.instances.values()), samples.legend.object_kind)

@@ -51,9 +51,7 @@ def write_first_reader(path, samples, fold, finds_tumour, has_probabilities):
     if not finds_tumour:
         tumour = np.zeros_like(tumour)
     masks = np.stack([liver, tumour])
-    with PredictionsWriter(
-        path, attributes, samples, [fold], wants_probabilities=has_probabilities
-    ) as writer:
+    with PredictionsWriter(path, attributes, samples, [fold]) as writer:
         writer.put_image(
             0, LabelMap.from_readers(masks), masks * 0.9 if has_probabilities else None
         )

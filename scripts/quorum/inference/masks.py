@@ -123,7 +123,7 @@ class SegmentedImage:
         reoriented = segmentation.masks
         values = np.ascontiguousarray(image.orientation.undo(reoriented.values))
         self.masks = LabelMap(values, reoriented.table).without(~image.original.coverage)
-        if self._has_labels and self._model.has_masks:
+        if self._has_labels:
             self.masks = LabelMap(self.masks.values, self._as_label_file(self.masks.table))
 
     @property
@@ -152,11 +152,8 @@ class SegmentedImage:
         return [measure(each) for each in self.objects]
 
     def coco_image(self, root: Path) -> Block | None:
-        """Return the instances or boxes of a 2D image, which is named by its path below `root`."""
-        if not self.legend.object_kind or self.masks.shape[0] > 1:
-            return None
-        path = Path(os.path.relpath(self.image.case.files_on_disk(root)[0], root))
-        return coco_image(path.as_posix(), self.masks.shape, self.objects, self.legend)
+        """Return the image's entry of a COCO file. Plain masks have none."""
+        return None
 
     def labels(self) -> IntArray:
         """Return one label per voxel (z, y, x). Where structures overlap, the innermost counts."""
@@ -174,8 +171,6 @@ class SegmentedImage:
 
     def write_masks(self, folder: Path, name: str, dicom_format: DicomFormat) -> None:
         """Write the files of this name into `masks`, `dicom` and `instances` in a folder."""
-        if not self._model.has_masks:
-            return
         image = self.image
         new_masks = (
             NewMask.of(structure, self.masks.mask(number))
@@ -219,9 +214,8 @@ class SegmentedImage:
         )
 
     def object_outlines(self) -> list[Outline]:
-        """Return those of the kept instances or boxes. Lesions are drawn as their structures."""
-        kept = [each for each in self.objects if not each.is_dropped]
-        return object_outlines(kept, self.legend) if self.legend.object_kind else []
+        """Return no outlines, since lesions are drawn as their structures."""
+        return []
 
     def draw_close_ups(self) -> list[CloseUp]:
         """Return the `draw_objects` of its lesions."""
@@ -249,11 +243,8 @@ class SegmentedImage:
         return [self._confidences[number]] if name in self._dropped_vox else []
 
     def _structure_row(self, number: int, size_vox: int) -> Row:
-        unit = self._size_unit
         structure = self.legend.structures[number]
         name = structure.name
-        removed_vox = self._dropped_vox.get(name, 0)
-        removed_vox += sum(each.num_voxels for each in self.removals if each.structure == name)
         num_dropped = len(self._dropped_confidences(number))
         row: Row = {
             "image": self.image.case.name,
@@ -264,9 +255,15 @@ class SegmentedImage:
             row["num_lesions"] = len(self._objects_of(name)) - num_dropped
             row["num_dropped_lesions"] = num_dropped
             row["num_specks"] = self._num_specks.get(name, 0)
-        if not self._model.has_masks:
-            return row
-        return row | {
+        return row | self._mask_columns(number, size_vox)
+
+    def _mask_columns(self, number: int, size_vox: int) -> Row:
+        unit = self._size_unit
+        structure = self.legend.structures[number]
+        removals = [each for each in self.removals if each.structure == structure.name]
+        removed_vox = self._dropped_vox.get(structure.name, 0)
+        removed_vox += sum(each.num_voxels for each in removals)
+        return {
             "value": structure.label if self._has_labels else None,
             "num_voxels": size_vox,
             "volume_ml": unit.volume_ml(size_vox),
@@ -286,15 +283,17 @@ class SegmentedImage:
         return len(self._dropped_confidences(number)) + num_specks
 
     def _shown_row(self, number: int, row: Record) -> StructureRow:
+        confidence = row.get("confidence")
+        if row["is_dropped"] and confidence is not None:
+            confidence = max(self._dropped_confidences(number))
+        kept, removed = self._describe_sizes(number, row)
+        agreement = row.get("dice_between_runs")
+        return StructureRow(row["structure"], kept, removed, confidence, agreement)
+
+    def _describe_sizes(self, number: int, row: Record) -> tuple[str, str]:
+        """Return how much of a structure was kept, and how much removed."""
         unit = self._size_unit
         name = row["structure"]
-        confidence = row.get("confidence")
-        if row["is_dropped"] and self._model.has_masks:
-            confidence = max(self._dropped_confidences(number))
-        if self.legend.object_kind:
-            kept = describe_counts(row["num_lesions"], called="object") or "not found"
-            dropped = describe_counts(row["num_dropped_lesions"], called="object")
-            return StructureRow(name, kept, dropped, confidence, row.get("dice_between_runs"))
         size = unit.describe(row["num_voxels"]) if row["num_voxels"] else "not found"
         removed = unit.describe(row["removed_voxels"]) if row["removed_voxels"] else ""
         if self._model.is_lesion(number):
@@ -303,7 +302,7 @@ class SegmentedImage:
                 size = f"{kept}, {size}"
             if dropped := describe_counts(row["num_dropped_lesions"], num_dropped_specks):
                 removed = f"{dropped}, {removed}"
-        return StructureRow(name, size, removed, confidence, row["dice_between_runs"])
+        return size, removed
 
     def _expected_quality(self, sizes_vox: Sequence[int]) -> float:
         model = self._model
@@ -359,6 +358,44 @@ class SegmentedImage:
         labels = self._labels_of(table)
         is_inside = [np.isin(labels, structure.values) for structure in self.legend.structures]
         return np.stack(is_inside, 1).astype(np.uint8)
+
+
+class ImageWithInstances(SegmentedImage):
+    """Its objects are counted and drawn one by one."""
+
+    def coco_image(self, root: Path) -> Block | None:
+        """Return the objects of a 2D image, which is named by its path below `root`."""
+        if self.masks.shape[0] > 1:
+            return None
+        path = Path(os.path.relpath(self.image.case.files_on_disk(root)[0], root))
+        return coco_image(path.as_posix(), self.masks.shape, self.objects, self.legend)
+
+    def object_outlines(self) -> list[Outline]:
+        """Return those of the kept objects."""
+        return object_outlines([each for each in self.objects if not each.is_dropped], self.legend)
+
+    def _describe_sizes(self, number: int, row: Record) -> tuple[str, str]:
+        kept = describe_counts(row["num_lesions"], called="object") or "not found"
+        return kept, describe_counts(row["num_dropped_lesions"], called="object")
+
+
+class ImageWithBoxes(ImageWithInstances):
+    """Its objects have no masks to write or to measure, and may overlap."""
+
+    def write_masks(self, folder: Path, name: str, dicom_format: DicomFormat) -> None:
+        """Write nothing."""
+
+    def _mask_columns(self, number: int, size_vox: int) -> Row:
+        return {}
+
+    def _as_label_file(self, table: ReaderBits) -> ReaderBits:
+        return table
+
+
+def segmented_image_type(model: SegmenterDescription) -> type[SegmentedImage]:
+    """Return the class of a model's results."""
+    types = {None: SegmentedImage, "instances": ImageWithInstances, "boxes": ImageWithBoxes}
+    return types[model.legend.object_kind]
 
 
 def draw_objects(

@@ -34,7 +34,12 @@ from quorum.inference.in_memory import (
     spacing_zyx_mm,
 )
 from quorum.inference.listing import channel_sources, list_images, require_same_channels, root_of
-from quorum.inference.masks import DicomFormat, SegmentedImage, structure_legend
+from quorum.inference.masks import (
+    DicomFormat,
+    SegmentedImage,
+    segmented_image_type,
+    structure_legend,
+)
 from quorum.inference.objects import OBJECTS_TABLE, instance_map
 from quorum.inference.page import draw_contours
 from quorum.inference.preparation import (
@@ -385,7 +390,8 @@ class Predictor:
         ]
         segmented = classified = None
         if self.segmenter:
-            segmented = SegmentedImage(self.segmenter, prepared[0], constants[0], storage)
+            image_type = segmented_image_type(self.segmenter.model)
+            segmented = image_type(self.segmenter, prepared[0], constants[0], storage)
         if self.classifier:
             classified = ClassifiedImage(self.classifier, prepared[-1], constants[-1])
         return segmented, classified

@@ -5,13 +5,13 @@ from pathlib import Path
 import numpy as np
 import pytest
 import SimpleITK as sitk
+from sample_steps import cube_of
 
 from quorum.config.samples import SamplesConfig
 from quorum.core.errors import InputError
 from quorum.data.datasets.folder import FolderSource
 from quorum.data.datasets.folder.lesions import reason_to_drop
 from quorum.data.samples.alignment import judge_alignment, judge_own_alignment, shifted
-from quorum.data.samples.context import ReadContext
 from quorum.images.lesions import match_readers
 from quorum.images.mask import Mask
 from quorum.jobs.call import SnakemakeCall
@@ -71,7 +71,7 @@ def test_a_cube_holds_its_lesion_and_only_the_readers_who_marked_it(tmp_path, is
     source = open_folder(write_folder(tmp_path, is_sagittal=is_sagittal), min_readers=2)
     kept = [sample for sample in source.list_samples({}) if not sample.dropped]
     grid = SamplesConfig(shape_vox=source.cube_shape_vox(kept, SamplesConfig(shape_vox="auto")))
-    cubes = [source.read_sample(sample, ReadContext(grid=grid)) for sample in kept[:2]]
+    cubes = [cube_of(source, sample, grid) for sample in kept[:2]]
 
     assert source.legend().lesions == ("roi",)
     assert sorted(cube.labels["reader_names"] for cube in cubes) == ["ann, bob", "ann, bob, cem"]
@@ -91,8 +91,8 @@ def test_instances_that_touch_get_a_cube_each(tmp_path):
     (tmp_path / "quorum.yaml").write_text("instances: true")
     source = open_folder(tmp_path)
     listed = source.list_samples({})
-    context = ReadContext(grid=SamplesConfig(shape_vox=(40, 40, 40)))
-    volumes = [source.read_sample(each, context).labels["consensus_native_mm3"] for each in listed]
+    grid = SamplesConfig(shape_vox=(40, 40, 40))
+    volumes = [cube_of(source, each, grid).labels["consensus_native_mm3"] for each in listed]
     assert sorted(volumes) == [(second & ~first).sum()] * 2 + [first.sum()] * 2
 
 

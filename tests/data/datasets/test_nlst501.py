@@ -4,13 +4,14 @@ import numpy as np
 import pandas as pd
 import pytest
 from nlst_factory import ORIGIN_ZYX_MM, SHAPE_VOX, SPACING_MM, Ball, write_ct, write_read
+from sample_steps import cube_of
 
+from quorum.config.samples import SamplesConfig
 from quorum.core.errors import InputError
 from quorum.core.paths import CONFIG
 from quorum.core.tables import read_table
 from quorum.data.download.idc_index import analysis_series_uids
 from quorum.data.samples.checks import check_counts
-from quorum.data.samples.context import ReadContext
 from quorum.data.samples.source import DATASETS
 from quorum.steps.download.list_dataset import list_dataset
 
@@ -41,7 +42,7 @@ def test_each_reads_mask_joins_its_nodule_whatever_the_order_of_the_segments(tmp
     source, (low, high) = list_scan(tmp_path, reads)
     assert (low.dropped, high.dropped) == (None, None)
 
-    cube = source.read_sample(low, ReadContext())
+    cube = cube_of(source, low, SamplesConfig())
     volumes_mm3 = [ball.mask().sum() * np.prod(SPACING_MM) for ball in lower_balls]
     assert cube.labels["volume_native_mm3"][:4] == pytest.approx(volumes_mm3)
     voxels_on_grid = [(cube.readers >> read & 1).sum() for read in range(4)]

@@ -7,6 +7,7 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 import pytest
+from sample_steps import cube_of
 from workflow_copy import copy_project, reuse_annotations, snakemake
 
 from quorum.chest.rating_scales import RATINGS
@@ -94,11 +95,16 @@ def test_a_doubtful_origin_is_not_guessed(change):
         find_origin([PUBLISHED], [ANNOTATED._replace(**change)], GRID_POINT_MM)
 
 
+def cut(nodule):
+    source = DATASETS.parse({"kind": "node21"})
+    return cube_of(source, ListedSample("a", "P1", nodule), SamplesConfig())
+
+
 @pytest.mark.parametrize("sign", [1, -1])
 def test_the_mask_is_on_the_nodule_and_the_image_is_not_blurred(sign, tmp_path):
     nodule = square_in_cube(tmp_path, sign)
     assert mean_centroid(nodule.contours) == pytest.approx([126, 224, 25])
-    sample = read_nodule(nodule, SamplesConfig())
+    sample = cut(nodule)
     assert np.array_equal(sample.image, np.where(sample.readers, 0, -900))
     assert sample.coverage.sum() == 40 * 50 * 50
     assert not sample.labels["is_truncated"]
@@ -106,7 +112,7 @@ def test_the_mask_is_on_the_nodule_and_the_image_is_not_blurred(sign, tmp_path):
 
 def test_a_nodule_that_leaves_its_cube_is_marked(tmp_path):
     nodule = square_in_cube(tmp_path, first_z_mm=25)
-    assert read_nodule(nodule, SamplesConfig()).labels["is_truncated"]
+    assert cut(nodule).labels["is_truncated"]
 
 
 def test_a_damaged_cube_is_dropped_by_name(tmp_path):

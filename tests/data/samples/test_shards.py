@@ -22,7 +22,7 @@ from quorum.data.samples.fields import COMMON_FIELDS, GRID, TEXT, SampleField, b
 from quorum.data.samples.sample import MAX_READERS, Sample
 from quorum.data.samples.shard_writer import ShardWriter
 from quorum.data.samples.shards import SampleSet, open_shards
-from quorum.images.geometry import Geometry, flip_array
+from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
 
 SMALL = (8, 12, 12)
@@ -85,23 +85,13 @@ def write_samples(path, samples, spacing_mm=SPACING_MM, shape_vox=None):
     return path
 
 
-def assert_same_arrays(stored, index, sample, flips):
-    """Check that a `SampleSet` has a sample's arrays at `index`: flipped, centred, and no more."""
-    start = np.subtract(stored.size_vox[index], sample.shape_vox) // 2
-    box = tuple(map(slice, start, start + sample.shape_vox))
-
-    def as_given(array):
-        """Undo the centring and the flips."""
-        return flip_array(array[..., *box], flips)
-
+def assert_same_arrays(stored, index, sample):
     coverage = np.ones(sample.shape_vox) if sample.coverage is None else sample.coverage
-    assert np.array_equal(as_given(stored.coverage(index)), coverage)
-    assert stored.coverage(index).sum() == coverage.sum()  # so it is 0 outside the box
+    assert np.array_equal(stored.coverage(index), coverage)
     assert stored.image(index).dtype == sample.image.dtype
-    assert np.array_equal(as_given(stored.image(index)), sample.image)
-    assert np.array_equal(as_given(stored.readers(index)), sample.readers)
-    assert np.array_equal(as_given(stored.array("depth", index)), sample.labels["depth"])
-    assert stored.readers(index).sum(dtype=int) == sample.readers.sum(dtype=int)
+    assert np.array_equal(stored.image(index), sample.image)
+    assert np.array_equal(stored.readers(index), sample.readers)
+    assert np.array_equal(stored.array("depth", index), sample.labels["depth"])
 
 
 def assert_boxes_keep_their_place_in_lps(stored, index, sample):
@@ -117,33 +107,26 @@ def assert_boxes_keep_their_place_in_lps(stored, index, sample):
     given_corners = sample.labels["boxes"].reshape(-1, 3) - 0.5
     before_mm = [sample.geometry.index_to_lps(corner) for corner in given_corners]
     before_mm = np.reshape(before_mm, (-1, 2, 3))
-    # A flip exchanges a box's two ends along that axis, so the lower and upper ones are compared.
-    assert np.allclose(after_mm.min(axis=1), before_mm.min(axis=1))
-    assert np.allclose(after_mm.max(axis=1), before_mm.max(axis=1))
+    assert np.allclose(after_mm, before_mm)
 
 
 @settings(deadline=None, max_examples=40)
-@given(samples=sample_lists(), is_size_given=st.booleans(), num_first=st.integers(0, 4))
+@given(samples=sample_lists(), num_first=st.integers(0, 4))
 @pytest.mark.slow
 def test_samples_of_any_kind_and_size_are_read_as_they_were_written(
-    tmp_path_factory, samples, is_size_given, num_first
+    tmp_path_factory, samples, num_first
 ):
     largest = tuple(np.max([sample.shape_vox for sample in samples] or [(1, 1, 1)], axis=0))
-    shape_vox = largest if is_size_given else None
     folder = tmp_path_factory.mktemp("any")
-    first = write_samples(folder / "a.h5", samples[:num_first], shape_vox=shape_vox)
-    second = write_samples(folder / "b.h5", samples[num_first:], shape_vox=shape_vox)
+    first = write_samples(folder / "a.h5", samples[:num_first])
+    second = write_samples(folder / "b.h5", samples[num_first:])
 
     stored = open_shards([first, second])
     assert len(stored) == len(samples)
     assert stored.shape_vox == largest
     for index, sample in enumerate(samples):
-        # Cut-out samples are flipped by the writer, and whole images reoriented before it.
-        flips = sample.geometry.canonical_flips() if is_size_given else (False,) * 3
-        assert_same_arrays(stored, index, sample, flips)
-        assert np.array_equal(
-            stored.direction[index].reshape(3, 3), sample.geometry.flipped(flips).direction
-        )
+        assert_same_arrays(stored, index, sample)
+        assert np.array_equal(stored.direction[index].reshape(3, 3), sample.geometry.direction)
         assert stored.columns["class"][index] == sample.labels["class"]
         assert np.array_equal(stored.columns["age"][index], sample.labels["age"], equal_nan=True)
         assert_boxes_keep_their_place_in_lps(stored, index, sample)

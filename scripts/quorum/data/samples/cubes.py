@@ -1,16 +1,20 @@
-"""Cut the cube around a nodule out of its scan. Only the voxels that it needs are read."""
+"""A nodule's way from its scan and its readers' masks to a cube in a shard."""
 
-from collections.abc import Sequence
-from dataclasses import replace
-from typing import NamedTuple
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import NamedTuple, Self
 
 import numpy as np
 from numpy.typing import ArrayLike
 
 from quorum.agreement.consensus import staple_probability
 from quorum.config.samples import SamplesConfig
-from quorum.core.arrays import FloatArray, IntArray, paste
+from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, ReaderBits, paste
 from quorum.core.errors import Dropped
+from quorum.data.samples.grid import intensity_window, lesion_window
+from quorum.data.samples.maker import SampleMaker, require_contrast, sample_row
 from quorum.data.samples.reader_masks import (
     NativeMasks,
     box_center_vox,
@@ -18,10 +22,110 @@ from quorum.data.samples.reader_masks import (
     stack_readers,
 )
 from quorum.data.samples.sample import MAX_READERS, ListedSample, Sample
+from quorum.data.samples.shard_writer import ShardWriter
 from quorum.images.cropping import crop_with_margin
-from quorum.images.geometry import cube_geometry
+from quorum.images.geometry import Geometry, cube_geometry
 from quorum.images.label_map import LabelMap
 from quorum.images.scans import Scan, read_cube
+
+
+class CubeMaker(SampleMaker):
+    """Makes a cube around each nodule, or each of a user's lesions."""
+
+    def add(self, listed: ListedSample, shard: ShardWriter) -> None:
+        """Read a nodule's scan and its readers' masks, cut its cube, and write that."""
+        lesion = self._source.read_lesion(listed, self._context)
+        cube = cut_cube(listed, lesion, self._context.grid)
+        require_contrast(cube)
+        shard.add(cube)
+        window = lesion_window(cube) if self._legend.lesions else intensity_window(cube)
+        self.sample_rows.append(sample_row(cube, listed, window))
+
+
+def cut_cube(listed: ListedSample, lesion: AnnotatedLesion, config: SamplesConfig) -> Sample:
+    """Return the cube around a lesion, resampled to `config.spacing_mm`: by default, 1 mm.
+
+    It has each reader's mask as one bit of an array (z, y, x), and their STAPLE consensus. The
+    majority isn't stored: `quorum.agreement.consensus.consensus_mask` computes it from these bits
+    for scoring, and `quorum.learning.tasks.segmentation.targets.make_targets` for training.
+
+    Raises:
+        Dropped: If the scan has no data in the cube.
+    """
+    scan = lesion.scan
+    shape, spacing_mm = cube_grid(config)
+    grid = cube_geometry(scan.geometry, lesion.center_lps_mm, shape=shape, spacing_mm=spacing_mm)
+
+    # Resample the image and each reader's mask.
+    image_hu, coverage = read_cube(scan, grid)
+    if not coverage.any():
+        raise Dropped("outside the images", "the series has no data in the cube")
+    whole_masks, start = resample_readers(lesion.masks, grid)
+
+    # Add STAPLE. It sees the whole lesion, even where that extends beyond the cube.
+    whole_masks, start = crop_with_margin(whole_masks, start, config.staple_padding_vox)
+    whole_staple = staple_probability(whole_masks, lesion.masks.num_readers)
+
+    # Cut both to the cube.
+    readers = paste(whole_masks, start, shape)
+    staple = paste(whole_staple.astype(np.float16), start, shape)
+    is_truncated = _count_visible(lesion, readers, coverage) < np.count_nonzero(whole_masks)
+    return Sample(
+        sample_id=listed.sample_id,
+        patient_id=listed.patient_id,
+        image=image_hu[None],
+        masks=LabelMap.from_readers(readers[None]),
+        num_readers=lesion.masks.num_readers,
+        coverage=coverage,
+        ignored=_ignored_in_cube(lesion, readers, grid),
+        geometry=grid,
+        data_kind=scan.data_kind,
+        labels={**_lesion_labels(lesion, grid), "staple": staple, "is_truncated": is_truncated},
+        repairs=lesion.repairs,
+    )
+
+
+@dataclass(frozen=True, eq=False)
+class AnnotatedLesion:
+    """What a data set supplies for a cube: a lesion in its scan, as its readers marked it."""
+
+    scan: Scan
+    masks: NativeMasks
+    """On the grid that the readers drew on, with an empty border of at least a cube's voxel."""
+    center_lps_mm: FloatArray
+    """Where to centre the cube: (x, y, z)."""
+    labels: Mapping[str, ArrayLike] = field(default_factory=dict)
+    """The values of the data set's own fields. `cut_cube` adds those of `CUBE_FIELDS`."""
+    other_masks: Mapping[str, NativeMasks] = field(default_factory=dict)
+    """Its fields that are resampled like `masks`, such as a phantom's true surface."""
+    ignored: BoolArray | None = None
+    """The scan's voxels (z, y, x) that count in neither loss nor scores."""
+    is_scan_cropped: bool = False
+    """Whether the readers saw more than this scan, so that a mask beyond it is truncated."""
+    repairs: str | None = None
+    """What was repaired in its series, for the table `samples`."""
+
+    @classmethod
+    def from_voxels(
+        cls,
+        scan: Scan,
+        voxels_by_reader: Sequence[IntArray],
+        labels: Mapping[str, ArrayLike],
+        config: SamplesConfig,
+    ) -> Self:
+        """Return a lesion whose masks are on its scan's grid, centred on the box around them.
+
+        Args:
+            scan: Its scan.
+            voxels_by_reader: For each reader, the indices (z, y, x) of the marked voxels: (n, 3).
+            labels: The data set's own values. The diameter of `LESION_FIELDS` is added.
+            config: The cube's grid.
+        """
+        masks = stack_readers(voxels_by_reader, scan.geometry, cube_grid(config).spacing_mm)
+        center_lps_mm = scan.geometry.index_to_lps(box_center_vox(voxels_by_reader))
+        ball_diameters_mm = np.cbrt(6 * masks.volumes_mm3() / np.pi)
+        labels = {**labels, "diameter_mm": ball_diameters_mm.mean()}
+        return cls(scan, masks, center_lps_mm, labels, repairs=scan.repairs)
 
 
 class CubeGrid(NamedTuple):
@@ -43,97 +147,41 @@ def cube_grid(config: SamplesConfig) -> CubeGrid:
     return CubeGrid(config.fixed_shape_vox, config.spacing_mm[0])
 
 
-def cut_cube(
-    scan: Scan,
-    native: NativeMasks,
-    center_lps_mm: FloatArray,
-    config: SamplesConfig,
-    *,
-    sample_id: str,
-    patient_id: str,
-) -> Sample:
-    """Return the cube around a nodule, with every reader's mask and the values of `CUBE_FIELDS`.
-
-    Args:
-        scan: The nodule's scan.
-        native: Its readers' masks, with an empty border of at least one voxel of the cube.
-        center_lps_mm: The cube's centre, (x, y, z).
-        config: The cube's grid.
-        sample_id: The nodule's id.
-        patient_id: Its patient's.
-
-    Raises:
-        Dropped: If the scan has no data in the cube.
-        InputError: As `cube_grid` does.
-    """
-    shape_vox, spacing_mm = cube_grid(config)
-    geometry = cube_geometry(scan.geometry, center_lps_mm, shape=shape_vox, spacing_mm=spacing_mm)
-    image_hu, coverage = read_cube(scan, geometry)
-    if not coverage.any():
-        raise Dropped("outside the images", "the series has no data in the cube")
-
-    # STAPLE sees the whole nodule, even where it extends beyond the cube.
-    whole_masks, start = resample_readers(native, geometry)
-    whole_masks, start = crop_with_margin(whole_masks, start, config.staple_padding_vox)
-    staple = staple_probability(whole_masks, native.num_readers).astype(np.float16)
-    readers = paste(whole_masks, start, shape_vox)
-
-    labels: dict[str, ArrayLike] = {
-        "staple": paste(staple, start, shape_vox),
-        "is_truncated": np.count_nonzero(readers) < np.count_nonzero(whole_masks),
-        "center_lps_mm": center_lps_mm,
-        "native_spacing_mm": np.array(scan.geometry.spacing_mm),
-        "images_uid": scan.images_uid,
-        "volume_native_mm3": pad_readers(native.volumes_mm3()),
-        "consensus_native_mm3": native.consensus_mm3(),
-    }
-    return Sample(
-        sample_id=sample_id,
-        patient_id=patient_id,
-        image=image_hu[None],
-        masks=LabelMap.from_readers(readers[None]),
-        num_readers=native.num_readers,
-        coverage=coverage,
-        geometry=geometry,
-        data_kind=scan.data_kind,
-        labels=labels,
-    )
-
-
-def cut_lesion(
-    listed: ListedSample, scan: Scan, voxels_by_reader: Sequence[IntArray], config: SamplesConfig
-) -> Sample:
-    """Return the cube of a lesion whose masks are on its scan's grid, centred on their box.
-
-    Args:
-        listed: The lesion's ids.
-        scan: Its scan.
-        voxels_by_reader: For each reader, the indices (z, y, x) of the marked voxels: (n, 3).
-        config: The cube's grid.
-
-    Returns:
-        A sample with the values of `LESION_FIELDS`.
-
-    Raises:
-        Dropped: As `cut_cube` does.
-    """
-    native = stack_readers(voxels_by_reader, scan.geometry, cube_grid(config).spacing_mm)
-    center_lps_mm = scan.geometry.index_to_lps(box_center_vox(voxels_by_reader))
-    cube = cut_cube(
-        scan,
-        native,
-        center_lps_mm,
-        config,
-        sample_id=listed.sample_id,
-        patient_id=listed.patient_id,
-    )
-    ball_diameters_mm = np.cbrt(6 * native.volumes_mm3() / np.pi)
-    labels = {**cube.labels, "diameter_mm": ball_diameters_mm.mean()}
-    return replace(cube, labels=labels, repairs=scan.repairs)
-
-
 def pad_readers(values: FloatArray | list[float]) -> FloatArray:
     """Return one value for each of the eight readers, (8,); nan for those that don't exist."""
     padded = np.full(MAX_READERS, np.nan)
     padded[: len(values)] = values
     return padded
+
+
+def _lesion_labels(lesion: AnnotatedLesion, cube: Geometry) -> dict[str, ArrayLike]:
+    labels = dict(lesion.labels)
+    for name, masks in lesion.other_masks.items():
+        resampled, start = resample_readers(masks, cube)
+        labels[name] = paste(resampled, start, cube.shape)
+    return labels | {
+        "center_lps_mm": lesion.center_lps_mm,
+        "native_spacing_mm": np.array(lesion.masks.geometry.spacing_mm),
+        "images_uid": lesion.scan.images_uid,
+        "volume_native_mm3": pad_readers(lesion.masks.volumes_mm3()),
+        "consensus_native_mm3": lesion.masks.consensus_mm3(),
+    }
+
+
+def _count_visible(lesion: AnnotatedLesion, readers: ReaderBits, coverage: Array) -> int:
+    return int(np.count_nonzero(readers[coverage > 0] if lesion.is_scan_cropped else readers))
+
+
+def _ignored_in_cube(
+    lesion: AnnotatedLesion, readers: ReaderBits, cube: Geometry
+) -> BoolArray | None:
+    if lesion.ignored is None:
+        return None
+    scan = lesion.scan.geometry
+    # The cube is parallel to the scan, so each axis has its own nearest voxels.
+    first_mm = np.array(scan.along_axes_mm(cube.index_to_lps((0, 0, 0))))
+    last_mm = np.array(scan.along_axes_mm(cube.index_to_lps(np.subtract(cube.shape, 1))))
+    positions_mm = map(np.linspace, first_mm, last_mm, cube.shape)
+    nearest = [axis.nearest(along) for axis, along in zip(scan.axes, positions_mm, strict=True)]
+    ignored: BoolArray = lesion.ignored[np.ix_(*nearest)] & (readers == 0)
+    return ignored

@@ -95,13 +95,13 @@ LESION_FIELDS = (
         meaning="mean over the readers of the diameter of a ball with the mask's volume",
     ),
 )
-"""The fields of a cube from `cut_lesion`."""
+"""The fields of a cube from `AnnotatedLesion.from_voxels`."""
 
 
 def box_field(name: str, meaning: str = "") -> SampleField:
     """Return a field of any number of boxes: z0 y0 x0 z1 y1 x1, half-open, in voxels.
 
-    They follow the image when it is reoriented, resampled or padded.
+    They follow the image when it is reoriented or resampled.
     """
     return SampleField(name, "float64", (None, 6), "voxel", meaning, is_boxes=True)
 

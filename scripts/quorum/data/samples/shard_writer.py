@@ -17,7 +17,6 @@ from quorum.core.data_kinds import DATA_KINDS
 from quorum.core.errors import InputError
 from quorum.core.provenance import current_provenance
 from quorum.data.samples.fields import COMMON_FIELDS, GRID, TEXT, SampleField, structure_fields
-from quorum.data.samples.grid import reorient
 from quorum.data.samples.native_masks import NATIVE_MASKS, write_native_masks
 from quorum.data.samples.sample import MAX_READERS, Sample, common_kind
 from quorum.data.samples.shards import (
@@ -28,10 +27,9 @@ from quorum.data.samples.shards import (
     LengthUnit,
     padding_value,
 )
-from quorum.images.geometry import Geometry, tight_box
+from quorum.images.geometry import tight_box
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend
-from quorum.images.orientation import Orientation
 
 if TYPE_CHECKING:
     from _typeshed import ReadableBuffer
@@ -53,8 +51,7 @@ class ShardWriter:
     Args:
         path: The file. Make it a temporary one with `quorum.core.files.atomic_file`.
         spacing_mm: The spacing that all samples have, along z, y, x.
-        shape_vox: The size of samples that are cut out; smaller ones are centred in it. None for
-            samples of any size.
+        shape_vox: The size that all samples have, as cubes do; None for samples of any size.
         structures: The names of what readers segmented. Only shards of whole images have them.
         legend: What the values of the images and masks stand for.
         fields: The fields of the samples' `labels`. One named like a common field replaces it.
@@ -73,26 +70,27 @@ class ShardWriter:
         attributes: Mapping[str, object] | None = None,
     ) -> None:
         self._path = path
-        self.spacing_mm = tuple(float(step) for step in spacing_mm)
-        self.shape_vox = None if shape_vox is None else tuple(int(side) for side in shape_vox)
-        self.legend = legend or Legend()
-        self.structures = tuple(structures)
-        self.fields = {field.name: field for field in (*COMMON_FIELDS, *fields)}
-        self._label_names = set(self.fields) - {field.name for field in COMMON_FIELDS}
-        bits_dtype = reader_dtype(len(self.legend.readers)).name
+        self._spacing_mm = tuple(float(step) for step in spacing_mm)
+        self._shape_vox = None if shape_vox is None else tuple(int(side) for side in shape_vox)
+        legend = legend or Legend()
+        self._max_readers = max(len(legend.readers), MAX_READERS)
+        self._structures = tuple(structures)
+        self._fields = {field.name: field for field in (*COMMON_FIELDS, *fields)}
+        self._label_names = set(self._fields) - {field.name for field in COMMON_FIELDS}
+        bits_dtype = reader_dtype(len(legend.readers)).name
         self._num_structures = max(len(structures), 1)
-        self.fields["reader_bits"] = self.fields["reader_bits"]._replace(dtype=bits_dtype)
-        self.fields["label_table"] = self.fields["label_table"]._replace(
+        self._fields["reader_bits"] = self._fields["reader_bits"]._replace(dtype=bits_dtype)
+        self._fields["label_table"] = self._fields["label_table"]._replace(
             dtype=bits_dtype, shape=(None, self._num_structures)
         )
         if structures:
-            self.fields |= {field.name: field for field in structure_fields(len(structures))}
+            self._fields |= {field.name: field for field in structure_fields(len(structures))}
         if len(structures) > 1:
-            self.fields["drawn_by"] = self.fields["reader_bits"]._replace(
+            self._fields["drawn_by"] = self._fields["reader_bits"]._replace(
                 name="drawn_by", shape=(len(structures),), meaning="reader_bits of each structure"
             )
         self._columns: dict[str, list[ArrayLike]] = {
-            field.name: [] for field in self.fields.values() if not field.is_array
+            field.name: [] for field in self._fields.values() if not field.is_array
         }
         # Opening a dataset takes longer than writing a small image.
         self._datasets: dict[str, h5py.Dataset] = {}
@@ -104,14 +102,14 @@ class ShardWriter:
             schema=SCHEMA,
             schema_version=SCHEMA_VERSION,
             axis_order=GRID,
-            spacing_mm=self.spacing_mm,
+            spacing_mm=self._spacing_mm,
             made_by=json.dumps(current_provenance(), sort_keys=True),
         )
         if structures:
             self._file.attrs["structures"] = list(structures)
             self._file.create_group(NATIVE_MASKS)
-        if self.legend != Legend():
-            self._file.attrs["legend"] = json.dumps(asdict(self.legend))
+        if legend != Legend():
+            self._file.attrs["legend"] = json.dumps(asdict(legend))
         self._file.attrs.update(attributes or {})
 
     def __enter__(self) -> Self:
@@ -124,46 +122,32 @@ class ShardWriter:
         if error_type is None:
             self._stream.raise_kept_error()
 
-    def add(self, sample: Sample, native: Sample | None = None) -> tuple[LabelMap, Geometry]:
-        """Append a sample.
-
-        A whole image keeps its axes. One that is cut out is flipped towards +z, +y and +x.
+    def add(self, sample: Sample, native: Sample | None = None) -> None:
+        """Append a sample as it is.
 
         Args:
             sample: On the shard's grid.
-            native: A whole image before it was resampled, whose masks are kept for scoring.
-
-        Returns:
-            Its masks as they are stored, and their geometry.
+            native: A whole image before it was resampled, if its masks are needed for scoring.
 
         Raises:
             InputError: If its labels, size, spacing or number of readers don't fit the shard.
             OSError: If the disk is full.
         """
         self._require_fit(sample)
-        if self.shape_vox:
-            flipped = Orientation((0, 1, 2), tuple(sample.grid.canonical_flips()))
-            sample = reorient(sample, flipped, self.fields.values())
-        geometry = sample.grid
-        if not np.allclose(geometry.spacing_mm, self.spacing_mm, rtol=1e-3):
-            raise _mismatch_error(sample, f"voxels of {geometry.spacing_mm} mm", self.spacing_mm)
-
-        unpadded = sample.masks or LabelMap.empty(sample.shape_vox, self._num_structures)
-        arrays = self._stored_arrays(sample, unpadded)
-        masks = LabelMap(arrays["label_map"], unpadded.table)
+        masks = sample.masks or LabelMap.empty(sample.shape_vox, self._num_structures)
+        arrays = self._stored_arrays(sample, masks)
         # The box holds ignored voxels too, since networks only see the image within it.
         coverage_box = covered_box(arrays["coverage"])
         if sample.ignored is not None:
-            ignored = _pad_around(sample.ignored, self._stored_size(sample), repeats_edge=False)
-            arrays["coverage"] = arrays["coverage"] * ~ignored
+            arrays["coverage"] = arrays["coverage"] * ~sample.ignored
         for name, array in arrays.items():
-            self._append_array(sample, self.fields[name], array)
-        if native and _needs_native_masks(native, sample):
+            self._append_array(sample, self._fields[name], array)
+        if native:
             row = len(self._columns["sample_id"])
             group = self._file[NATIVE_MASKS].create_group(str(row))
-            write_native_masks(group, native, self.structures)
+            write_native_masks(group, native, self._structures)
         values = {
-            **self._column_values(sample, geometry),
+            **self._column_values(sample),
             **self._mask_values(masks),
             "coverage_box": coverage_box,
             "sha256": _sha256([*arrays.values(), masks.table]),
@@ -171,35 +155,31 @@ class ShardWriter:
         for name, column in self._columns.items():
             column.append(values[name])
         self._stream.raise_kept_error()
-        direction = np.reshape(values["direction"], (3, 3))
-        origin_lps_mm = values["origin_lps_mm"]
-        return masks, Geometry.regular(masks.shape, self.spacing_mm, origin_lps_mm, direction)
 
     def _require_fit(self, sample: Sample) -> None:
-        """Refuse a sample whose labels, size, kind or number of readers this shard can't hold."""
+        """Refuse a sample whose labels, grid, kind or number of readers this shard can't hold."""
         if wrong_labels := sorted(set(sample.labels) ^ self._label_names):
             raise _mismatch_error(
                 sample, f"missing or unknown labels {wrong_labels}", self._label_names
             )
-        size_vox = self._stored_size(sample)
-        if sample.image.ndim != 4 or np.any(np.greater(sample.shape_vox, size_vox)):
+        size_vox = self._shape_vox or sample.shape_vox
+        if sample.image.ndim != 4 or sample.shape_vox != size_vox:
             raise _mismatch_error(sample, f"an image of {sample.image.shape}", size_vox)
+        if not np.allclose(sample.spacing_mm, self._spacing_mm, rtol=1e-3):
+            raise _mismatch_error(sample, f"voxels of {sample.spacing_mm} mm", self._spacing_mm)
         if sample.masks and sample.masks.num_structures != self._num_structures:
             raise _mismatch_error(
                 sample, f"{sample.masks.num_structures} structures", self._num_structures
             )
         if sample.data_kind not in DATA_KINDS:
             raise _mismatch_error(sample, f"the data_kind {sample.data_kind!r}", DATA_KINDS)
-        max_readers = max(len(self.legend.readers), MAX_READERS)
-        if not 0 <= sample.num_readers <= max_readers:
-            raise _mismatch_error(sample, f"{sample.num_readers} readers", f"0 to {max_readers}")
-
-    def _stored_size(self, sample: Sample) -> tuple[int, ...]:
-        """Return the size (z, y, x) in which a sample is stored: the shard's, or else its own."""
-        return self.shape_vox or sample.shape_vox
+        if not 0 <= sample.num_readers <= self._max_readers:
+            raise _mismatch_error(
+                sample, f"{sample.num_readers} readers", f"0 to {self._max_readers}"
+            )
 
     def _stored_arrays(self, sample: Sample, masks: LabelMap) -> dict[str, Array]:
-        """Return a sample's arrays by name, centred."""
+        """Return a sample's arrays by name."""
         coverage = sample.coverage
         if coverage is None:
             coverage = np.ones(sample.shape_vox, np.uint8)
@@ -211,46 +191,38 @@ class ShardWriter:
         }
 
         arrays = {}
-        for name, field in self.fields.items():
+        for name, field in self._fields.items():
             if not field.is_array:
                 continue
             array = np.asarray(values[name])
             if array.shape[-3:] != sample.shape_vox:
                 raise _mismatch_error(sample, f"{name} of {array.shape}", sample.shape_vox)
-            arrays[name] = _pad_around(
-                array, self._stored_size(sample), repeats_edge=name == "image"
-            )
+            arrays[name] = array
         return arrays
 
     def _mask_values(self, masks: LabelMap) -> dict[str, ArrayLike]:
         """Return the columns that describe a sample's stored masks."""
-        if not self.structures:
+        if not self._structures:
             return {"label_table": masks.table}
         sizes_vox = masks.counts @ (masks.table > 0)
         boxes = np.array([_corners(masks.box(number)) for number in range(masks.num_structures)])
         boxes[sizes_vox == 0] = 0
         return {"label_table": masks.table, "structure_vox": sizes_vox, "structure_box": boxes}
 
-    def _column_values(self, sample: Sample, geometry: Geometry) -> dict[str, ArrayLike]:
-        """Return a sample's value for each column, with positions that match its stored arrays."""
-        size_vox = self._stored_size(sample)
-        # Where `_pad_around` has put the first voxel of the sample. Boxes and origin move with it.
-        offset_vox = np.subtract(size_vox, sample.shape_vox) // 2
-
+    def _column_values(self, sample: Sample) -> dict[str, ArrayLike]:
         labels = dict(sample.labels)
-        for name, field in self.fields.items():
+        for name, field in self._fields.items():
             if field.is_boxes:
-                labels[name] = np.reshape(labels[name], (-1, 6)) + np.tile(offset_vox, 2)
-
+                labels[name] = np.reshape(labels[name], (-1, 6))
         return {
             **labels,
-            "size_vox": size_vox,
-            "origin_lps_mm": geometry.index_to_lps(-offset_vox),
-            "direction": np.ravel(geometry.direction),
+            "size_vox": sample.shape_vox,
+            "origin_lps_mm": sample.grid.index_to_lps((0, 0, 0)),
+            "direction": np.ravel(sample.grid.direction),
             "num_readers": sample.num_readers,
             "is_sparse": sample.is_sparse,
             "reader_bits": sample.reader_bits,
-            "drawn_by": [sample.readers_of(k) for k in range(len(self.structures))],
+            "drawn_by": [sample.readers_of(k) for k in range(len(self._structures))],
             "sample_id": sample.sample_id,
             "patient_id": sample.patient_id,
             "data_kind": sample.data_kind,
@@ -316,10 +288,10 @@ class ShardWriter:
         self._file.attrs["data_kind"] = common_kind(kinds, [self._path])
         # (1, 1, 1) is the size of an empty shard.
         sizes_vox = np.array([(1, 1, 1), *self._columns["size_vox"]])
-        shape_vox = self.shape_vox or tuple(sizes_vox.max(axis=0))
+        shape_vox = self._shape_vox or tuple(sizes_vox.max(axis=0))
         self._file.attrs["shape_vox"] = shape_vox
 
-        for field in self.fields.values():
+        for field in self._fields.values():
             # Only an array has a text as its shape: the names of its axes.
             if not isinstance(field.shape, str):
                 column = _stack_column(self._columns[field.name], field.dtype, field.shape)
@@ -373,15 +345,6 @@ class _ErrorKeepingFile(io.FileIO):
             raise self._error
 
 
-def _needs_native_masks(native: Sample, stored: Sample) -> bool:
-    """Return whether an image has objects, or can be scored and has been resampled."""
-    if native.instances:
-        return True
-    if native.masks is None or not native.num_readers or native.is_sparse:
-        return False
-    return (native.shape_vox, native.spacing_mm) != (stored.shape_vox, stored.spacing_mm)
-
-
 def _mismatch_error(sample: Sample, actual: str, expected: object) -> InputError:
     """Return the error for a sample that has `actual` where the shard needs `expected`."""
     what = f"the sample {sample.sample_id} has {actual}"
@@ -412,16 +375,6 @@ def _chunk_shape(shape_vox: tuple[int, ...]) -> tuple[int, ...]:
         chunk[axis] = min(int(shape_vox[axis]), round(remaining_vox ** (1 / num_open_sides)))
         remaining_vox /= chunk[axis]
     return tuple(chunk)
-
-
-def _pad_around(array: Array, shape_vox: tuple[int, ...], *, repeats_edge: bool) -> Array:
-    """Return an array (..., z, y, x) centred in `shape_vox`, amid zeros or its repeated edge."""
-    if array.shape[-3:] == shape_vox:
-        return array
-    widths = [(0, 0)] * (array.ndim - 3)
-    for spare in np.subtract(shape_vox, array.shape[-3:]):
-        widths.append((spare // 2, spare - spare // 2))
-    return np.pad(array, widths, mode="edge" if repeats_edge else "constant")
 
 
 def _stack_column(

@@ -2,7 +2,7 @@
 
 To add a data set, put a module into `quorum/data/datasets` or into an extension's `datasets`. It
 registers a subclass of `SourceConfig` that has a `citation` and implements `list_samples` and
-`read_sample`. `quorum.data.datasets.hippocampus` is a short example.
+`read_sample` or, for cubes, `read_lesion`. `quorum.data.datasets.hippocampus` is a short example.
 """
 
 from collections.abc import Mapping, Sequence
@@ -26,6 +26,7 @@ from quorum.images.legend import Legend
 
 if TYPE_CHECKING:
     from quorum.data.samples.context import ReadContext
+    from quorum.data.samples.cubes import AnnotatedLesion
     from quorum.data.samples.fields import SampleField
     from quorum.data.samples.sample import ImageSize, ListedSample, Sample
 
@@ -249,12 +250,25 @@ class SourceConfig(Settings):
         return self.list_samples({})
 
     def read_sample(self, listed: "ListedSample", context: "ReadContext") -> "Sample":
-        """Return a sample's arrays and labels. Whole images stay on their own grid.
+        """Return a whole image with its masks and labels, on its own grid.
 
         Raises:
             Dropped: To leave this sample out. It is counted, and the others are still made.
         """
         raise NotImplementedError
+
+    def read_lesion(self, listed: "ListedSample", context: "ReadContext") -> "AnnotatedLesion":
+        """Return the scan, the readers' masks and the centre of a lesion to cut a cube around.
+
+        Raises:
+            Dropped: To leave this sample out.
+            InputError: If the data set has only whole images.
+        """
+        raise InputError(
+            f"make_samples.shape_vox is set, but the data set {self.kind} has whole images",
+            "a size only for cubes around lesions",
+            "remove it: --config 'make_samples={shape_vox: null}'",
+        )
 
     def editable_files(self, listed: "ListedSample") -> list[Path]:
         """Return the files that a sample is made from, if users may correct or replace them.

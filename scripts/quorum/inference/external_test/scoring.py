@@ -2,7 +2,7 @@
 
 import math
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cache, lru_cache, partial
 from pathlib import Path
@@ -136,31 +136,30 @@ class Scorer:
             readers, model, masks.geometry, legend=case.legend, coverage=_coverage(masks)
         )
 
-    def _structure_rows(
+    def _score_labelled(
         self, case: Case, masks: CaseMasks, predicted: Prediction
-    ) -> dict[str, list[Row]]:
-        rows: dict[str, list[Row]] = defaultdict(list)
-        for name, match in self.structures.items():
-            if not self._readers(case, masks, name):
-                continue
-            structure = self._structure(case, masks, predicted, name)
-            scored = score_case(structure, self.rules, ALL_SCORES)
-            has_test = len(case.legend.readers) > 1 and not self.object_kind
-            key: Row = {"structure": name}
-            add_scores(rows, scored, key, has_test=has_test)
-            if name in self.lesions and not self.object_kind:
-                objects = [each for each in predicted.objects if each.structure in match.outputs]
-                mask = structure.whole_models[MODEL]
-                lesions, counts = scored.lesion_scorer().score_model(mask, objects, key)
-                rows[LESION_SCORES] += lesions
-                rows[LESION_COUNTS] += counts
-        return rows
+    ) -> Iterator[tuple[str, CaseScores]]:
+        """Yield the name and the scores of each structure that has a consensus."""
+        for name in self.structures:
+            if self._readers(case, masks, name):
+                structure = self._structure(case, masks, predicted, name)
+                yield name, score_case(structure, self.rules, ALL_SCORES)
 
     def _score_structures(
         self, case: Case, root: Path, masks: CaseMasks, predicted: Prediction
     ) -> _ScoredMasks:
         """Score masks and their lesions. The picture shows the worst structure."""
-        rows = self._structure_rows(case, masks, predicted)
+        rows: dict[str, list[Row]] = defaultdict(list)
+        for name, scored in self._score_labelled(case, masks, predicted):
+            key: Row = {"structure": name}
+            add_scores(rows, scored, key, has_test=len(case.legend.readers) > 1)
+            if name in self.lesions:
+                outputs = self.structures[name].outputs
+                objects = [each for each in predicted.objects if each.structure in outputs]
+                mask = scored.masks.whole_models[MODEL]
+                lesions, counts = scored.lesion_scorer().score_model(mask, objects, key)
+                rows[LESION_SCORES] += lesions
+                rows[LESION_COUNTS] += counts
         read_image = cache(partial(read_channels, case, root))
 
         @lru_cache(maxsize=1)
@@ -184,9 +183,10 @@ class Scorer:
         objects = _as_scored(predicted.objects, outputs, kind)
         scorer = InstanceScorer(readers, kind, list(outputs), masks.geometry, _coverage(masks))
         lesions, counts = scorer.score_model(objects, {})
-        rows = {LESION_SCORES: lesions, LESION_COUNTS: counts}
+        rows = defaultdict(list, {LESION_SCORES: lesions, LESION_COUNTS: counts})
         if kind == "instances":
-            rows |= self._structure_rows(case, masks, predicted)
+            for name, scored in self._score_labelled(case, masks, predicted):
+                add_scores(rows, scored, {"structure": name}, has_test=False)
 
         @cache
         def shown() -> ScoredImage:

@@ -210,28 +210,10 @@ def extract_fingerprint(
         window: Their lowest and highest typical intensity.
     """
     sizes_vox = samples.size_vox[list(indices)]
-    segmented = [index for index in indices if samples.is_whole and samples.num_readers[index]]
-    fully_labelled = [index for index in segmented if not samples.is_sparse[index]]
-    measured = fully_labelled if len(fully_labelled) >= _MIN_FULLY_LABELLED_CASES else segmented
-    masks = (
-        (_completed_masks(samples, index), samples.spacing_zyx_mm) for index in spread_out(measured)
-    )
-    labelled_patients = set(samples.patient_id[fully_labelled])
     units = {channel.unit for channel in samples.legend.channels}
     planes = samples.legend.planes or (AXIAL,)
-    object_kind = samples.legend.object_kind
-    has_one_structure = samples.is_whole and len(samples.structures) == 1
-    common_lesion_vox = largest_lesion_vox = None
-    if not samples.is_whole and samples.legend.lesions:
-        lesions_vox = [
-            Mask.of(samples.label_map(index).values > 0).inside.shape for index in indices
-        ]
-        sizes: FloatArray = np.percentile(lesions_vox, [_LARGE_IMAGE_PERCENTILE, 100], axis=0)
-        common_lesion_vox, largest_lesion_vox = np.ceil(sizes).tolist()
-    return Fingerprint(
+    of_images = Fingerprint(
         num_cases=len(indices),
-        num_fully_drawn_patients=len(labelled_patients) if segmented else None,
-        has_sparse_masks=bool(samples.is_sparse[measured].any()),
         spacing_mm=samples.spacing_zyx_mm,
         median_vox=np.ceil(np.median(sizes_vox, axis=0)).tolist(),
         large_vox=np.ceil(np.percentile(sizes_vox, _LARGE_IMAGE_PERCENTILE, axis=0)).tolist(),
@@ -239,21 +221,13 @@ def extract_fingerprint(
         window=np.asarray(window).tolist(),
         num_channels=samples.arrays["image"][0],
         is_scaled_per_image=units == {RELATIVE},
-        are_cubes=not samples.is_whole,
-        common_lesion_vox=common_lesion_vox,
-        largest_lesion_vox=largest_lesion_vox,
         mixes_planes=len(planes) > 1,
         left_right_axes=tuple(sorted({_left_right_axis(plane) for plane in planes})),
-        left_right_pair=_find_left_right_pair(samples, segmented),
         num_structures=max(len(samples.structures), 1),
-        may_be_lesion=has_one_structure and not samples.legend.is_stated_organ,
         has_exclusive_labels=samples.has_exclusive_labels,
-        structures=measure_structures(
-            masks, samples.structures, samples.legend.lesions, object_kind
-        ),
-        has_absent_structures=bool(segmented and has_both_kinds(samples, segmented).any()),
-        object_kind=object_kind,
     )
+    with_masks = _with_structures if samples.is_whole else _with_lesion_sizes
+    return with_masks(of_images, samples, indices)
 
 
 def has_both_kinds(samples: "SampleSet", indices: list[int]) -> BoolArray:
@@ -262,6 +236,40 @@ def has_both_kinds(samples: "SampleSet", indices: list[int]) -> BoolArray:
     num_absent = samples.is_absent[indices].sum(axis=0)
     are_enough: BoolArray = np.minimum(num_present, num_absent) >= MIN_CASES_OF_EACH_KIND
     return are_enough
+
+
+def _with_lesion_sizes(
+    data: Fingerprint, cubes: "SampleSet", indices: Sequence[int]
+) -> Fingerprint:
+    if not cubes.legend.lesions:
+        return data.replace(are_cubes=True)
+    lesions_vox = [Mask.of(cubes.label_map(index).values > 0).inside.shape for index in indices]
+    sizes: FloatArray = np.percentile(lesions_vox, [_LARGE_IMAGE_PERCENTILE, 100], axis=0)
+    common_vox, largest_vox = np.ceil(sizes).tolist()
+    return data.replace(
+        are_cubes=True, common_lesion_vox=common_vox, largest_lesion_vox=largest_vox
+    )
+
+
+def _with_structures(data: Fingerprint, images: "SampleSet", indices: Sequence[int]) -> Fingerprint:
+    legend = images.legend
+    segmented = [index for index in indices if images.num_readers[index]]
+    fully_labelled = [index for index in segmented if not images.is_sparse[index]]
+    measured = fully_labelled if len(fully_labelled) >= _MIN_FULLY_LABELLED_CASES else segmented
+    masks = (
+        (_completed_masks(images, index), images.spacing_zyx_mm) for index in spread_out(measured)
+    )
+    labelled_patients = set(images.patient_id[fully_labelled])
+    object_kind = legend.object_kind
+    return data.replace(
+        num_fully_drawn_patients=len(labelled_patients) if segmented else None,
+        has_sparse_masks=bool(images.is_sparse[measured].any()),
+        left_right_pair=_find_left_right_pair(images, segmented),
+        may_be_lesion=len(images.structures) == 1 and not legend.is_stated_organ,
+        structures=measure_structures(masks, images.structures, legend.lesions, object_kind),
+        has_absent_structures=bool(segmented and has_both_kinds(images, segmented).any()),
+        object_kind=object_kind,
+    )
 
 
 def _left_right_axis(plane: Plane) -> Axis:

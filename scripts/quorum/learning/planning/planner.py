@@ -1,6 +1,8 @@
 """Choose every setting that is `auto`, from a fingerprint and a budget."""
 
 import math
+from collections.abc import Callable
+from typing import NamedTuple, TypeAlias
 
 from quorum.config.experiment import Plan
 from quorum.config.training import FULL_BUDGET, GPU_BUDGET, TrainingConfig
@@ -56,6 +58,8 @@ _MIN_CASES_TO_TRY_POSTPROCESSING = 20
 # ASSUME: fewer cases don't show whether a structure has a stable position (choice).
 _MIN_CASES_TO_RECOGNISE_ORGANS = 3
 
+_Rule: TypeAlias = Callable[[Draft], None]
+
 
 def make_plan(settings: TrainingConfig, data: Fingerprint) -> tuple[TrainingConfig, Plan]:
     """Return the settings with a value for each that was `auto`, and the reasons for these.
@@ -80,20 +84,37 @@ def make_plan(settings: TrainingConfig, data: Fingerprint) -> tuple[TrainingConf
     return chosen, plan
 
 
+class _MaskRules(NamedTuple):
+    """The choices that depend on the kind of sample. Cubes, and other tasks, have none."""
+
+    before_network: tuple[_Rule, ...] = ()
+    after_network: tuple[_Rule, ...] = ()
+    after_schedule: tuple[_Rule, ...] = ()
+
+
+def _mask_rules(draft: Draft) -> _MaskRules:
+    if draft.data.are_cubes or not draft.settings.task.predicts_masks:
+        return _MaskRules()
+    return _MaskRules(
+        before_network=(_choose_object_outputs if draft.data.object_kind else _choose_outputs,),
+        after_network=(_choose_losses, _choose_lesion_sampling),
+        after_schedule=(_choose_postprocessing,),
+    )
+
+
 def _choose_all(draft: Draft) -> tuple[TrainingConfig, Plan]:
-    settings, data = draft.settings, draft.data
-    segments_whole_images = settings.task.predicts_masks and not data.are_cubes
-    if segments_whole_images:
-        _choose_outputs(draft)
+    settings = draft.settings
+    mask_rules = _mask_rules(draft)
+    for choose in mask_rules.before_network:
+        choose(draft)
     choose_architecture(draft)
     choose_window(draft)
     if settings.is_linear_probe:
         draft.choose({"flip_axes": []}, "a linear probe sees each image once, without augmentation")
         return draft.settings.replace(auto=()), Plan(choices=tuple(draft.choices))
     choose_intensity_augmentation(draft)
-    if segments_whole_images:
-        _choose_losses(draft)
-        _choose_lesion_sampling(draft)
+    for choose in mask_rules.after_network:
+        choose(draft)
 
     cost = None
     if settings.budget and settings.method == "network" and settings.task.is_planned:
@@ -103,8 +124,8 @@ def _choose_all(draft: Draft) -> tuple[TrainingConfig, Plan]:
     if cost:
         _choose_steps(draft, cost)
         _choose_optimizer(draft)
-    if segments_whole_images:
-        _choose_postprocessing(draft)
+    for choose in mask_rules.after_schedule:
+        choose(draft)
 
     # Whatever is still open has no rule for this task, and keeps its default.
     chosen = draft.settings.replace(auto=())
@@ -237,14 +258,15 @@ def _choose_optimizer(draft: Draft) -> None:
     )
 
 
+def _choose_object_outputs(draft: Draft) -> None:
+    draft.choose({"activation": "softmax"}, "each voxel belongs to at most one object")
+    draft.choose({"target": "majority"}, "it learns the objects that most readers marked")
+
+
 def _choose_outputs(draft: Draft) -> None:
     """Choose how the outputs become probabilities, and what they learn."""
     data = draft.data
     settings = draft.settings
-    if data.object_kind:
-        draft.choose({"activation": "softmax"}, "each voxel belongs to at most one object")
-        draft.choose({"target": "majority"}, "it learns the objects that most readers marked")
-        return
     if data.num_structures == 1:
         draft.choose({"activation": "sigmoid"}, "there is one structure")
     elif data.has_exclusive_labels and not settings.network.num_sampled_masks:

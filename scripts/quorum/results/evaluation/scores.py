@@ -20,6 +20,11 @@ class ScoredSample:
     samples: SampleSet
     index: int
 
+    @property
+    def id(self) -> str:
+        """Its `sample_id`."""
+        return str(self.samples.sample_id[self.index])
+
     @functools.cached_property
     def native(self) -> NativeMasks:
         """Its readers' masks, on the grid where it is scored."""
@@ -48,7 +53,7 @@ class ScoredSample:
         columns = samples.columns
         # Only cubes have a diameter, and a whole image is never truncated.
         return {
-            "sample_id": str(samples.sample_id[index]),
+            "sample_id": self.id,
             "patient_id": str(samples.patient_id[index]),
             "structure": samples.structures[structure],
             "is_located": not samples.is_whole,

@@ -56,6 +56,8 @@ ENSEMBLE = -1
 """The fold and the seed of an ensemble's predictions."""
 EXTERNAL = "external"
 """The method of a model that this study didn't train."""
+NO_CLICKS = (0.0,)
+"""The `offsets_mm` of a file with one mask per structure."""
 
 # ASSUME: probabilities below 0.001 are stored as 0 (float16 noise that wouldn't compress).
 MIN_STORED_PROBABILITY = 1e-3
@@ -116,10 +118,7 @@ class PredictionsWriter:
         attributes: The run, and its threshold.
         samples: A study's samples.
         indices: Those that are predicted, in the order of their rows.
-        offsets_mm: Those of the clicks for each structure. Whole images have no clicks.
-        num_samples: How many masks the model samples per nodule; 0 for deterministic models.
-        wants_probabilities: False to store only the label maps of whole images. They also get no
-            probabilities if any of the study's is large.
+        offsets_mm: Those of the clicks on each nodule.
 
     Raises:
         ValueError: If an attribute is missing.
@@ -131,20 +130,12 @@ class PredictionsWriter:
         attributes: PredictionAttributes,
         samples: SampleSet,
         indices: Sequence[int],
-        *,
-        offsets_mm: Sequence[float] = (0.0,),
-        num_samples: int = 0,
-        wants_probabilities: bool = True,
+        offsets_mm: Sequence[float] = NO_CLICKS,
     ) -> None:
         if missing := PredictionAttributes.__required_keys__ - attributes.keys():
             raise ValueError(f"the attributes {sorted(missing)} are missing")
-        size_vox = np.array([samples.native_geometry(index).shape for index in range(len(samples))])
-        # All folds decide alike, so that calibration isn't measured on only some of them.
+        size_vox = _sizes_vox(samples)
         shape_vox = size_vox.max(axis=0).tolist()
-        is_small = len(samples.structures) * math.prod(shape_vox) <= MAX_PROBABILITY_VOX
-        self.has_probabilities = wants_probabilities and (is_small or not samples.is_whole)
-        if samples.is_whole:
-            offsets_mm = (0.0,)
         self._sample_id = samples.sample_id[indices].tolist()
         self._structures = samples.structures
         self._shape_vox = tuple(shape_vox)
@@ -166,10 +157,6 @@ class PredictionsWriter:
         rows = (len(indices), len(self._structures) * len(offsets_mm))
         self._file.create_dataset("click_zyx_vox", (*rows, 3), np.float64, fillvalue=np.nan)
         self._file.create_dataset("inside_crop", (*rows, 6), np.int16)
-        if self.has_probabilities:
-            self._create_volumes("probability", (*rows, *shape_vox), np.float16)
-        if num_samples:
-            self._create_volumes("samples", (len(indices), num_samples, *shape_vox), np.uint8)
 
     def __enter__(self) -> Self:
         return self
@@ -195,7 +182,8 @@ class PredictionsWriter:
         _check_probability(probability, f"the model's output for {self._sample_id[row]}")
         stored = np.where(probability < MIN_STORED_PROBABILITY, 0, probability).astype(np.float16)
         start = np.asarray(box)[:3]
-        self._file["probability"][row, column] = paste(stored, start, self._shape_vox)
+        volumes = self._require_volumes("probability", len(self._file["structure"]), np.float16)
+        volumes[row, column] = paste(stored, start, self._shape_vox)
         self._file["click_zyx_vox"][row, column] = click
         self._file["inside_crop"][row, column] = box
 
@@ -226,25 +214,26 @@ class PredictionsWriter:
         self._file[f"objects/{row}"] = np.array(records, _OBJECT)
         self._file.create_dataset(f"object_voxels/{row}", data=voxels, compression="gzip")
 
-    def put_agreement(self, row: int, column: int, dice_between_runs: float) -> None:
-        """Store how well an ensemble's runs agree on a mask of `put`."""
-        shape = self._file["inside_crop"].shape[:2]
-        dataset = self._file.require_dataset("dice_between_runs", shape, np.float64)
-        dataset[row, column] = dice_between_runs
+    def put_agreements(self, row: int, dice_between_runs: Sequence[float | None]) -> None:
+        """Store how well an ensemble's runs agree on each of a sample's masks; None for one run."""
+        if None not in dice_between_runs:
+            shape = self._file["inside_crop"].shape[:2]
+            dataset = self._file.require_dataset("dice_between_runs", shape, np.float64)
+            dataset[row] = dice_between_runs
 
     def put_samples(self, row: int, box: ArrayLike, masks: BoolArray) -> None:
         """Store a nodule's sampled masks, (draws, z, y, x), which are inside a box as for `put`."""
-        dataset = self._file["samples"]
+        dataset = self._require_volumes("samples", len(masks), np.uint8)
         box_start_zyx = np.asarray(box)[:3]
         dataset[row] = paste(masks, (0, *box_start_zyx), dataset.shape[1:])
 
-    def _create_volumes(self, name: str, shape: tuple[int, ...], dtype: DTypeLike) -> None:
-        """Create a dataset whose last three axes are z, y, x, compressed a volume at a time."""
-        self._file.create_dataset(
+    def _require_volumes(self, name: str, num_volumes: int, dtype: DTypeLike) -> h5py.Dataset:
+        """Return a dataset (n, volumes, z, y, x), which is created at its first use."""
+        return self._file.require_dataset(
             name,
-            shape,
+            (len(self._sample_id), num_volumes, *self._shape_vox),
             dtype,
-            chunks=(1, 1, *shape[2:]),
+            chunks=(1, 1, *self._shape_vox),
             compression="gzip",
             compression_opts=1,
             shuffle=True,
@@ -302,9 +291,14 @@ class Predictions:
         }
 
     @property
+    def has_probabilities(self) -> bool:
+        """Whether the file has them beside the masks."""
+        return "probability" in self.arrays
+
+    @property
     def shows_probability(self) -> bool:
         """Whether pictures can show the probability: it is stored, and there is one structure."""
-        return "probability" in self.arrays and len(self.central) == 1
+        return self.has_probabilities and len(self.central) == 1
 
     def read(self, name: str, sample_id: str, which: MaskIndex = _ALL_MASKS) -> Array:
         """Return a sample's part of a dataset, as it is stored."""
@@ -407,6 +401,15 @@ class Predictions:
         return reading(self.path, expected, _PREDICT_AGAIN, (OSError, LookupError, ValueError))
 
 
+def can_store_probabilities(images: SampleSet) -> bool:
+    """Return whether all whole images of a study are small enough to keep their probabilities.
+
+    All folds decide alike, so that calibration isn't measured on only some of them.
+    """
+    largest_vox: list[int] = _sizes_vox(images).max(axis=0).tolist()
+    return len(images.structures) * math.prod(largest_vox) <= MAX_PROBABILITY_VOX
+
+
 def open_predictions(path: str | Path) -> h5py.File:
     """Open one run's predictions for reading, as `open_hdf5` does."""
     return open_hdf5(path, SCHEMA, SCHEMA_VERSION, made_by="predict_samples")
@@ -433,6 +436,10 @@ def read_fold_masks(
         "predictions of a run with the same held-out fold and split",
         "make them with predict_samples",
     )
+
+
+def _sizes_vox(samples: SampleSet) -> IntArray:
+    return np.array([samples.native_geometry(index).shape for index in range(len(samples))])
 
 
 def _check_probability(values: FloatArray, label: str) -> None:

@@ -38,7 +38,6 @@ from quorum.results.report.inputs import ReportInputs
 # ASSUME: data sets of lesions have at most three structures; more are organs (choice).
 _MAX_LESION_STRUCTURES = 3
 TRUE_SURFACE = "simulated true surface"
-_NUM_OUTCOME_COLORS = 3  # those of `match_outlines`
 
 
 class Layer(NamedTuple):
@@ -66,22 +65,18 @@ def draw_sample(inputs: ReportInputs, index: int) -> Picture:
     """
     samples = inputs.require_samples()
     sample_id = str(samples.sample_id[index])
-    view = _choose_view(inputs, index)
+    painter = _choose_painter(inputs)
+    view = painter.view(index)
     labels = view.read_slices(partial(samples.array, "label_map", index))
-    consensus = _consensus_slices(inputs, index, labels, view)
+    consensus = painter.consensus(index, labels, view)
     display, levels = _displayed_slices(samples, index, consensus, view)
     # Sparse masks leave most of the image uncovered, although it has data.
     is_sparse = samples.is_sparse[index]
     coverage = view.read_slices(lambda box: samples.array("coverage", index, box) | is_sparse)
-    if samples.legend.object_kind:
-        contours = list(_object_contours(inputs, index, view))
-    else:
-        contours = _reference_contours(inputs, index, labels, consensus, view)
-        contours += _model_contours(inputs, sample_id, view)
     return Picture(
         title=inputs.picture_title(sample_id),
         pixels=join_planes(levels, coverage, view),
-        contours=contours,
+        contours=painter.contours(index, labels, consensus, view),
         view=view,
         note="" if _are_lung_nodules(samples) else display.label,
     )
@@ -122,8 +117,10 @@ def has_three_planes(samples: SampleSet, index: int) -> bool:
 def structure_colors(inputs: ReportInputs) -> list[str]:
     """Return each structure's colour. With only one, there is none: colours tell masks apart."""
     num_structures = len(inputs.structure_labels)
-    first = _NUM_OUTCOME_COLORS if inputs.terms.object_kind else 0
-    return [structure_color(first + k) for k in range(num_structures)] if num_structures > 1 else []
+    if num_structures < 2:
+        return []
+    first = _choose_painter(inputs).num_outcome_colors
+    return [structure_color(first + k) for k in range(num_structures)]
 
 
 def reader_color_class(reader: int) -> str:
@@ -136,13 +133,13 @@ def legend_layers(inputs: ReportInputs) -> list[Layer]:
     if not inputs.samples:
         return []
     num_readers = int(inputs.samples.reader_bits.max()).bit_length()
-    has_objects = bool(inputs.terms.object_kind)
+    painter = _choose_painter(inputs)
     layers = []
     if num_readers > 1:
         for number in range(1, num_readers + 1):
             name = inputs.samples.legend.reader_name(number - 1)
             color_class = reader_color_class(number - 1)
-            layers.append(Layer(f"by{number}", color_class, name, is_shown=not has_objects))
+            layers.append(Layer(f"by{number}", color_class, name, is_shown=painter.shows_readers))
         layers.append(Layer("consensus", "consensus", f"consensus ({inputs.study.consensus})"))
     elif num_readers == 1:
         layers.append(Layer("consensus", "consensus", "reader"))
@@ -155,8 +152,7 @@ def legend_layers(inputs: ReportInputs) -> list[Layer]:
             label = inputs.terms.title_of(name)
             color_class = f"tone{inputs.contour_colors[name]}"
             is_shown = name == inputs.shown_experiment
-            # The first experiment's contours have the structures' colours.
-            color = "#ffffff" if colors and is_shown and not has_objects else ""
+            color = painter.shown_model_color if colors and is_shown else ""
             layers.append(Layer(f"model{number}", color_class, label, is_shown, color))
     for number, color in enumerate(colors):
         label = inputs.structure_labels[number]
@@ -189,27 +185,80 @@ class _LabelSlices(NamedTuple):
     table: ReaderBits
 
 
-def _choose_view(inputs: ReportInputs, index: int) -> View:
-    """Return the planes to show. In a whole scan, they cut a missed or false-positive lesion."""
+class _Painter:
+    """Chooses the planes and the contours of a cube. Other kinds of sample change what differs."""
+
+    shows_readers = True
+    num_outcome_colors = 0
+    # In the legend. The first experiment's contours have the structures' colours.
+    shown_model_color = "#ffffff"
+
+    def __init__(self, inputs: ReportInputs) -> None:
+        self._inputs = inputs
+        self._samples = inputs.require_samples()
+
+    def view(self, index: int) -> View:
+        labelled = self._samples.label_map(index).values > 0
+        references = self._inputs.consensus_masks(index).masks()
+        return sample_view(self._samples, index, labelled, references)
+
+    def consensus(self, index: int, labels: list[Array], view: View) -> _LabelSlices:
+        masks = self._inputs.consensus_masks(index)
+        return _LabelSlices(view.read_slices(masks.values.__getitem__), masks.table)
+
+    def contours(
+        self, index: int, labels: list[Array], consensus: _LabelSlices, view: View
+    ) -> list[Contour]:
+        references = _reference_contours(self._inputs, index, labels, consensus, view)
+        return references + _model_contours(self._inputs, self._samples.sample_id[index], view)
+
+
+class _WholeImagePainter(_Painter):
+    def view(self, index: int) -> View:
+        """Return planes through a scan's organs, or through a missed or false-positive lesion."""
+        inputs, samples = self._inputs, self._samples
+        is_volume = samples.size_vox[index][0] > 1
+        if is_volume and len(samples.structures) > _MAX_LESION_STRUCTURES:
+            return _view_of_organs(samples, index)
+        sample_id = str(samples.sample_id[index])
+        run = inputs.shown_run(inputs.shown_experiment, sample_id)
+        if run is None or not is_volume:
+            return super().view(index)
+        labelled = samples.label_map(index).values > 0
+        references = inputs.consensus_masks(index).masks()
+        consensus = Mask.merge(labelled.shape, references)
+        predicted = inputs.predicted_masks(run, sample_id).values > 0
+        lesions = find_lesions(Mask.of(consensus.to_array() | predicted), samples.spacing_zyx_mm)
+        wrong = largest_missed(lesions.masks, [consensus], [Mask.of(predicted)])
+        cut = references if wrong is None else [wrong]
+        return sample_view(samples, index, labelled | predicted, cut)
+
+    def consensus(self, index: int, labels: list[Array], view: View) -> _LabelSlices:
+        table = self._samples.consensus_table(index, self._inputs.study.consensus)
+        return _LabelSlices(labels, table)
+
+
+class _ObjectPainter(_WholeImagePainter):
+    shows_readers = False
+    num_outcome_colors = 3  # those of `match_outlines`
+    shown_model_color = ""
+
+    def view(self, index: int) -> View:
+        nothing = np.zeros(self._samples.size_vox[index], bool)
+        references = self._inputs.consensus_masks(index).masks()
+        return sample_view(self._samples, index, nothing, references)
+
+    def contours(
+        self, index: int, labels: list[Array], consensus: _LabelSlices, view: View
+    ) -> list[Contour]:
+        return list(_object_contours(self._inputs, index, view))
+
+
+def _choose_painter(inputs: ReportInputs) -> _Painter:
     samples = inputs.require_samples()
     if samples.legend.object_kind:
-        references = inputs.consensus_masks(index).masks()
-        return sample_view(samples, index, np.zeros(samples.size_vox[index], bool), references)
-    is_whole_scan = samples.is_whole and samples.size_vox[index][0] > 1
-    if is_whole_scan and len(samples.structures) > _MAX_LESION_STRUCTURES:
-        return _view_of_organs(samples, index)
-    sample_id = str(samples.sample_id[index])
-    labelled = samples.label_map(index).values > 0
-    references = inputs.consensus_masks(index).masks()
-    run = inputs.shown_run(inputs.shown_experiment, sample_id) if is_whole_scan else None
-    if run is None:
-        return sample_view(samples, index, labelled, references)
-    consensus = Mask.merge(labelled.shape, references)
-    predicted = inputs.predicted_masks(run, sample_id).values > 0
-    lesions = find_lesions(Mask.of(consensus.to_array() | predicted), samples.spacing_zyx_mm).masks
-    wrong = largest_missed(lesions, [consensus], [Mask.of(predicted)])
-    cut = references if wrong is None else [wrong]
-    return sample_view(samples, index, labelled | predicted, cut)
+        return _ObjectPainter(inputs)
+    return _WholeImagePainter(inputs) if samples.is_whole else _Painter(inputs)
 
 
 def _view_of_organs(samples: SampleSet, index: int) -> View:
@@ -239,16 +288,6 @@ def _displayed_slices(
     first_consensus = LabelMap(consensus.values[0][None], consensus.table)
     display = sample_display(samples, volumes[0], first_consensus.masks())
     return display, [display.levels(volume)[0] for volume in volumes]
-
-
-def _consensus_slices(
-    inputs: ReportInputs, index: int, labels: list[Array], view: View
-) -> _LabelSlices:
-    samples = inputs.require_samples()
-    if samples.is_whole:
-        return _LabelSlices(labels, samples.consensus_table(index, inputs.study.consensus))
-    masks = inputs.consensus_masks(index)
-    return _LabelSlices(view.read_slices(masks.values.__getitem__), masks.table)
 
 
 def _predicted_slices(

@@ -101,9 +101,7 @@ def import_masks(
 
     with (
         atomic_file(out_predictions) as temporary,
-        PredictionsWriter(
-            temporary, attributes, samples, scored, wants_probabilities=not samples.is_whole
-        ) as writer,
+        PredictionsWriter(temporary, attributes, samples, scored) as writer,
     ):
         for row, index in enumerate(progress(scored, "masks")):
             path = files[names[row]]

@@ -96,9 +96,7 @@ def measure_fit(
     rows: list[Row] = []
     with (
         atomic_file(out_predictions) as temporary,
-        PredictionsWriter(
-            temporary, attributes, samples, cases, wants_probabilities=False
-        ) as writer,
+        PredictionsWriter(temporary, attributes, samples, cases) as writer,
     ):
         for row, index in enumerate(progress(cases, "training cases")):
             native = samples.native_masks(index)

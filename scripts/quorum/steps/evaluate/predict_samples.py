@@ -30,8 +30,10 @@ from quorum.results.prediction.predict import (
 )
 from quorum.results.prediction.prediction_files import (
     ENSEMBLE,
+    NO_CLICKS,
     PredictionAttributes,
     PredictionsWriter,
+    can_store_probabilities,
 )
 
 
@@ -102,39 +104,20 @@ def predict_samples(
     in_part = samples_of(samples, read_table(splits, "splits"), [part])
     indices = first_model.create_task().select(samples, in_part, part)
 
-    segmenter = _make_segmenter(trained, samples, config)
+    kind: _Cubes | _WholeImages
+    if samples.is_whole:
+        kind = _WholeImages(trained, samples)
+    else:
+        kind = _Cubes(trained, samples, config, is_test_set=bool(frozen))
+    segmenter = kind.segmenter
     attributes = _file_attributes(trained, segmenter, samples.data_kind, part, frozen)
     LOG.info("%s: threshold %s, postprocess %s", part, segmenter.threshold, segmenter.postprocess)
-    is_whole = isinstance(segmenter, WholeImageSegmenter)
-    # A probabilistic network also samples several masks of each nodule, but not on the test set.
-    num_masks = 0 if frozen or is_whole else num_sampled_masks(first_model)
-    sampler = MaskSampler(first_model, samples, seed=0) if num_masks else None
     with (
         atomic_file(out_predictions) as temporary,
-        PredictionsWriter(
-            temporary,
-            attributes,
-            samples,
-            indices,
-            offsets_mm=config.click_offsets_mm,
-            num_samples=num_masks,
-        ) as writer,
+        PredictionsWriter(temporary, attributes, samples, indices, kind.offsets_mm) as writer,
     ):
-        # The file has a row per sample, and a column per click or, in whole images, per structure.
         for row, index in enumerate(progress(indices, "samples")):
-            if isinstance(segmenter, WholeImageSegmenter):
-                predicted = segmenter.segment(
-                    index, samples.native_masks(index), keeps_probabilities=writer.has_probabilities
-                )
-                writer.put_image(row, predicted.masks, predicted.probabilities)
-                if first_model.run.legend.lesions:
-                    writer.put_objects(row, predicted.objects)
-                agreements = predicted.agreements
-            else:
-                agreements = _put_nodule(writer, row, index, segmenter, sampler)
-            for column, agreement in enumerate(agreements):
-                if agreement is not None:
-                    writer.put_agreement(row, column, agreement)
+            kind.predict(index, writer, row)
 
     if out_left_out:
         is_ablated = planned.settings.clinical and not (frozen or first_model.is_baseline)
@@ -145,21 +128,52 @@ def predict_samples(
     log_counts("samples", came_in=len(samples), dropped=dropped, went_out=len(indices))
 
 
-def _put_nodule(
-    writer: PredictionsWriter,
-    row: int,
-    index: int,
-    segmenter: NoduleSegmenter,
-    sampler: MaskSampler | None,
-) -> list[float | None]:
-    """Store a nodule's prediction for each click, and return the runs' agreement on each."""
-    predicted = list(segmenter.segment(index))
-    for column, (click, box, probability, _) in enumerate(predicted):
-        writer.put(row, column, click=click, box=box, probability=probability)
-    # Masks are sampled for the first click only.
-    if sampler:
-        writer.put_samples(row, predicted[0].box, sampler.sample(index, predicted[0].box))
-    return [mask.dice_between_runs for mask in predicted]
+class _Cubes:
+    """A nodule gets a mask for each click."""
+
+    def __init__(
+        self,
+        models: Sequence[TrainedModel],
+        samples: SampleSet,
+        config: PredictionConfig,
+        *,
+        is_test_set: bool,
+    ) -> None:
+        self.segmenter = NoduleSegmenter(models, samples, config)
+        self.offsets_mm = config.click_offsets_mm
+        # A probabilistic network also samples several masks, for the first click.
+        samples_masks = num_sampled_masks(models[0]) and not is_test_set
+        self._sampler = MaskSampler(models[0], samples, seed=0) if samples_masks else None
+
+    def predict(self, index: int, writer: PredictionsWriter, row: int) -> None:
+        by_click = list(self.segmenter.segment(index))
+        for column, (click, box, probability, _) in enumerate(by_click):
+            writer.put(row, column, click=click, box=box, probability=probability)
+        writer.put_agreements(row, [each.dice_between_runs for each in by_click])
+        if self._sampler:
+            box = by_click[0].box
+            writer.put_samples(row, box, self._sampler.sample(index, box))
+
+
+class _WholeImages:
+    """An image gets a mask for each structure, and a list of any lesions, instances or boxes."""
+
+    offsets_mm = NO_CLICKS
+
+    def __init__(self, models: Sequence[TrainedModel], samples: SampleSet) -> None:
+        self.segmenter = WholeImageSegmenter(models, samples)
+        self._samples = samples
+        self._has_objects = bool(models[0].run.legend.lesions)
+        self._keeps_probabilities = can_store_probabilities(samples)
+
+    def predict(self, index: int, writer: PredictionsWriter, row: int) -> None:
+        predicted = self.segmenter.segment(
+            index, self._samples.native_masks(index), keeps_probabilities=self._keeps_probabilities
+        )
+        writer.put_image(row, predicted.masks, predicted.probabilities)
+        writer.put_agreements(row, predicted.agreements)
+        if self._has_objects:
+            writer.put_objects(row, predicted.objects)
 
 
 def _ablate_inputs(model: TrainedModel, samples: SampleSet, indices: list[int]) -> pd.DataFrame:
@@ -170,15 +184,6 @@ def _ablate_inputs(model: TrainedModel, samples: SampleSet, indices: list[int]) 
     return leave_inputs_out(task, predict, store).assign(
         **model.run.id_columns, data_kind=samples.data_kind, num_samples=len(store)
     )
-
-
-def _make_segmenter(
-    models: Sequence[TrainedModel], samples: SampleSet, config: PredictionConfig
-) -> NoduleSegmenter | WholeImageSegmenter:
-    """Return a segmenter of whole images if the models name structures, or else of nodules."""
-    if models[0].run.structures:
-        return WholeImageSegmenter(models, samples)
-    return NoduleSegmenter(models, samples, config)
 
 
 def _file_attributes(

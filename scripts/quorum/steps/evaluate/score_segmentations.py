@@ -1,6 +1,7 @@
 """The step of the rule score_segmentations."""
 
 import functools
+from abc import ABC, abstractmethod
 from collections import defaultdict
 from collections.abc import Mapping
 from dataclasses import replace
@@ -12,10 +13,16 @@ import pandas as pd
 from quorum.agreement.consensus import reader_indices
 from quorum.agreement.lesion_scores.scoring import ImageScores
 from quorum.agreement.rules import ScoringRules
-from quorum.agreement.scoring import ALL_SCORES, CONSENSUS, MODEL, all_measures, score_case
+from quorum.agreement.scoring import (
+    ALL_SCORES,
+    CONSENSUS,
+    MODEL,
+    CaseScores,
+    all_measures,
+    score_case,
+)
 from quorum.agreement.summarizing import model_against
 from quorum.config.types import Consensus
-from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import step
@@ -101,13 +108,15 @@ def score_segmentations(
     samples = open_shards(shards)
     split_table = read_table(splits, "splits") if splits else make_table([], "splits")
     run = Predictions(predictions)
+    scorer_type = _scorer_type(samples)
     rules = ScoringRules(consensus)
     if frozen_plan:
         rules = read_frozen_plan(frozen_plan).plan.rules(consensus)
     if run.part == TEST_PART:
         frozen = read_frozen_plan(frozen_plan)
         frozen.check_predictions(run.attributes.get("analysis_plan_sha256"))
-        if not without_verdict and read_test_set_accesses(access_log).empty:
+        needs_verdict = scorer_type.can_give_verdict and not without_verdict
+        if needs_verdict and read_test_set_accesses(access_log).empty:
             _require_possible_verdict(run, samples, frozen.plan)
         log_test_set_access(access_log, run.experiment, predictions=[predictions], frozen=frozen)
     predicted = run.indices_in(samples)
@@ -126,18 +135,18 @@ def score_segmentations(
         distance_mm = _readers_distance_mm(read_table(agreement, "agreement"), samples, patients)
         rules = replace(rules, readers_distance_mm=distance_mm)
 
-    tables = _Tables(run, samples, rules)
+    scorer = scorer_type(run, samples, rules)
     for index in progress(indices, "samples"):
-        tables.add_sample(index)
-    rows = tables.rows
+        scorer.add_sample(index)
+    rows = scorer.rows
     scores = make_table(rows["scores"], "scores")
     if len(scores):
-        scores["baseline_dice"] = _baseline_dice(scores, samples, patients, consensus)
+        scores["baseline_dice"] = scorer.baseline_dice(scores, patients)
         num_penalized = model_against(central_clicks(scores))["is_penalized"].sum()
         LOG.info("masks with the penalty as distance: %d", num_penalized)
     write_table(scores, out_scores, "scores")
     write_table(rows["distributions"], out_distributions, "distributions")
-    write_table([row | run.run for row in bin_rows(tables.bins)], out_calibration, "calibration")
+    write_table([row | run.run for row in bin_rows(scorer.bins)], out_calibration, "calibration")
     write_table(rows["votes"], out_votes, "votes")
     if out_lesions:
         write_table(rows["lesion_scores"], out_lesions, "lesion_scores")
@@ -148,13 +157,15 @@ def score_segmentations(
     log_counts("samples", came_in=len(predicted), dropped=skipped, went_out=num_scored)
 
 
-class _Tables:
-    """Collects the scores of a run's samples.
+class _Scorer(ABC):
+    """Collects the scores of a run's samples, of one kind.
 
     Attributes:
         rows: By the name of their table.
         bins: Per bin of probability: the voxels, their summed probability and share of readers.
     """
+
+    can_give_verdict = True
 
     def __init__(self, run: Predictions, samples: SampleSet, rules: ScoringRules) -> None:
         self._run = run
@@ -164,69 +175,40 @@ class _Tables:
         self.rows: dict[str, list[Row]] = defaultdict(list)
         self.bins = np.zeros((VOXEL_BINS.num_bins, 3))
 
+    @abstractmethod
     def add_sample(self, index: int) -> None:
-        """Score a sample's objects, or the masks and probabilities of each labelled structure."""
-        run, samples = self._run, self._samples
-        sample_id = str(samples.sample_id[index])
-        if samples.legend.object_kind:
-            key = run.run | {"sample_id": sample_id, "patient_id": str(samples.patient_id[index])}
-            scorer = instance_scorer(samples, index)
-            self._add_lesions(scorer.score_model(run.objects(sample_id) or (), key))
-            return
-        sample = ScoredSample(samples, index)
-        probabilities = run.probability(sample_id) if "probability" in run.arrays else None
-        predicted = run.label_map(sample_id) if "label_map" in run.arrays else None
-        for number in np.flatnonzero(samples.drawn_by[index]).tolist():
-            # The structure has one predicted mask per click.
-            clicks = np.flatnonzero(run.structure == samples.structures[number])
-            clicks = clicks[np.argsort(run.offsets_mm[clicks])]
-            if predicted:
-                masks = [predicted.mask(number)]
-            elif probabilities is not None:
-                masks = list(map(Mask.of, run.thresholded(probabilities[clicks], clicks)))
-            else:
-                raise InputError(
-                    f"{run.path} has neither masks nor probabilities",
-                    "a complete file of predictions",
-                    "recreate it with predict_samples",
-                )
-            self._add_masks(sample, number, dict(zip(run.offsets_mm[clicks], masks, strict=True)))
-            probability = None if probabilities is None else probabilities[clicks[0]]
-            self._add_distribution(sample, number, masks[0], probability)
+        """Score a sample."""
 
-    def _add_masks(self, sample: ScoredSample, number: int, masks: Mapping[float, Mask]) -> None:
-        """Score a structure's masks, which are keyed by their clicks' ascending offsets [mm]."""
-        rules = self._rules
-        key = (
-            self._run.run | sample.key(number) | {"readers_distance_mm": rules.readers_distance_mm}
-        )
-        central_mm, *offsets_mm = masks
-        scored = score_case(sample.masks(number, {MODEL: masks[central_mm]}), rules, ALL_SCORES)
+    def baseline_dice(self, scores: pd.DataFrame, training_patients: set[str]) -> pd.Series:
+        """Return the column `baseline_dice` of the table `scores`, where there is a baseline."""
+        return pd.Series(dtype=float)
+
+    def _key(self, sample: ScoredSample, number: int) -> Row:
+        distance_mm = self._rules.readers_distance_mm
+        return self._run.run | sample.key(number) | {"readers_distance_mm": distance_mm}
+
+    def _add_mask(
+        self, sample: ScoredSample, number: int, mask: Mask, offset_mm: float = 0.0
+    ) -> CaseScores:
+        """Score a structure's predicted mask, and the readers' masks beside it."""
+        key = self._key(sample, number)
+        scored = score_case(sample.masks(number, {MODEL: mask}), self._rules, ALL_SCORES)
         for row in scored.rows():
-            offset_mm = central_mm if row["subject"] == MODEL else 0.0
-            self.rows["scores"].append(row | key | {"offset_mm": offset_mm})
-        if offsets_mm:
-            off_center = sample.masks(number, {str(each): masks[each] for each in offsets_mm})
-            measure = functools.partial(all_measures, has_distances=False)
-            clicked = score_case(off_center, rules, {CONSENSUS: measure})
-            for offset_mm, score in zip(offsets_mm, clicked.against(CONSENSUS), strict=False):
-                self.rows["scores"].append(clicked.row(score) | key | {"offset_mm": offset_mm})
+            row["offset_mm"] = offset_mm if row["subject"] == MODEL else 0.0
+            self.rows["scores"].append(row | key)
         if self._has_several_readers:
             self.rows["votes"].append(scored.votes().as_row() | key)
-        if self._samples.is_whole and key["structure"] in self._samples.legend.lesions:
-            objects = self._run.objects(str(key["sample_id"])) or ()
-            lesions = [each for each in objects if each.structure == key["structure"]]
-            self._add_lesions(scored.lesion_scorer().score_model(masks[central_mm], lesions, key))
+        return scored
 
     def _add_lesions(self, scores: ImageScores) -> None:
         self.rows["lesion_scores"] += scores.lesions
         self.rows["lesion_counts"] += scores.counts
 
-    def _add_distribution(
-        self, sample: ScoredSample, number: int, mask: Mask, probability: FloatArray | None
-    ) -> None:
+    def _add_distribution(self, sample: ScoredSample, number: int, mask: Mask, column: int) -> None:
+        """Score a structure's probability and sampled masks, given its column of the file."""
         run, native = self._run, sample.native
         key = run.run | sample.key(number)
+        probability = run.probability(sample.id, column) if run.has_probabilities else None
         box = tuple(slice(0, side) for side in mask.shape)
         if probability is None:
             # A large image is only scored around the structure's masks.
@@ -234,9 +216,7 @@ class _Tables:
         has_samples = "samples" in run.arrays
         row, bins = score_distribution(
             probability,
-            run.read("samples", str(key["sample_id"])) > 0
-            if has_samples
-            else mask.within(box)[None],
+            run.read("samples", sample.id) > 0 if has_samples else mask.within(box)[None],
             readers=native.masks.readers(number, box),
             reader_indices=reader_indices(native.drawn_by[number]),
             coverage=native.coverage[box],
@@ -248,11 +228,88 @@ class _Tables:
             self.bins += bins
 
 
+class _CubeScorer(_Scorer):
+    """A nodule has a mask for each click. Its baselines are experiments of their own."""
+
+    def add_sample(self, index: int) -> None:
+        sample = ScoredSample(self._samples, index)
+        offsets_mm = self._run.offsets_mm
+        masks = list(map(Mask.of, self._run.masks(sample.id)))
+        central, *others = np.argsort(offsets_mm).tolist()
+        self._add_mask(sample, 0, masks[central], offsets_mm[central])
+        self._add_distribution(sample, 0, masks[central], central)
+        if others:
+            self._add_off_center(sample, {offsets_mm[click]: masks[click] for click in others})
+
+    def _add_off_center(self, sample: ScoredSample, by_offset_mm: Mapping[float, Mask]) -> None:
+        key = self._key(sample, 0)
+        masks = sample.masks(0, {str(offset_mm): mask for offset_mm, mask in by_offset_mm.items()})
+        measure = functools.partial(all_measures, has_distances=False)
+        scored = score_case(masks, self._rules, {CONSENSUS: measure})
+        for offset_mm, score in zip(by_offset_mm, scored.against(CONSENSUS), strict=False):
+            self.rows["scores"].append(scored.row(score) | key | {"offset_mm": offset_mm})
+
+
+class _WholeImageScorer(_Scorer):
+    """An image has a mask for each structure. Lesions are also scored one by one."""
+
+    def add_sample(self, index: int) -> None:
+        sample = ScoredSample(self._samples, index)
+        predicted = self._run.label_map(sample.id)
+        objects = self._run.objects(sample.id) or ()
+        for number in np.flatnonzero(self._samples.drawn_by[index]).tolist():
+            mask = predicted.mask(number)
+            scored = self._add_mask(sample, number, mask)
+            self._add_distribution(sample, number, mask, column=number)
+            key = self._key(sample, number)
+            if key["structure"] in self._samples.legend.lesions:
+                lesions = [each for each in objects if each.structure == key["structure"]]
+                self._add_lesions(scored.lesion_scorer().score_model(mask, lesions, key))
+
+    def baseline_dice(self, scores: pd.DataFrame, training_patients: set[str]) -> pd.Series:
+        """Return the Dice of these patients' average full mask with the consensus."""
+        samples = self._samples
+        is_fully_labelled = (samples.num_readers > 0) & ~samples.is_sparse
+        is_training = pd.Index(samples.patient_id).isin(training_patients) & is_fully_labelled
+        training = sorted(np.flatnonzero(is_training).tolist(), key=samples.stable_id)
+        if not training:
+            return pd.Series(dtype=float)
+        average = AverageMask(samples, training, self._rules.consensus)
+        rows = model_against(scores)
+        dice_of = {
+            name: average.dice(samples.index_of[name]) for name in rows["sample_id"].unique()
+        }
+        numbers = map(samples.structures.index, rows["structure"])
+        dice = [
+            dice_of[name][number] for name, number in zip(rows["sample_id"], numbers, strict=True)
+        ]
+        return pd.Series(dice, rows.index)
+
+
+class _ObjectScorer(_Scorer):
+    """Instances and boxes are only scored object by object."""
+
+    can_give_verdict = False
+
+    def add_sample(self, index: int) -> None:
+        run, samples = self._run, self._samples
+        sample_id = str(samples.sample_id[index])
+        key = run.run | {"sample_id": sample_id, "patient_id": str(samples.patient_id[index])}
+        scorer = instance_scorer(samples, index)
+        self._add_lesions(scorer.score_model(run.objects(sample_id) or (), key))
+
+
+def _scorer_type(samples: SampleSet) -> type[_Scorer]:
+    if samples.legend.object_kind:
+        return _ObjectScorer
+    return _WholeImageScorer if samples.is_whole else _CubeScorer
+
+
 def _require_possible_verdict(run: Predictions, samples: SampleSet, plan: AnalysisPlan) -> None:
     """Raise an `InputError` if the first use of the test set would waste its verdict."""
     indices = run.indices_in(samples)
     has_readers = samples.num_readers[indices] > 1
-    if run.data_kind in NO_CLAIM or samples.legend.object_kind or not has_readers.any():
+    if run.data_kind in NO_CLAIM or not has_readers.any():
         return  # There is no verdict to lose.
     num_patients = len(set(samples.patient_id[indices][has_readers]))
     num_seeds = None if run.method == EXTERNAL else len(run.attributes["seeds"])
@@ -281,26 +338,6 @@ def _training_patients(run: Predictions, splits: pd.DataFrame) -> set[str]:
         has_validation = len(folds) >= _MIN_FOLDS_OF_A_RUN
         folds = run_parts(int(run.fold), len(folds), has_validation=has_validation).train
     return set(splits.loc[splits["part"].isin([*folds, TRAINING_PART]), "patient_id"])
-
-
-def _baseline_dice(
-    scores: pd.DataFrame, samples: SampleSet, patients: set[str], consensus: Consensus
-) -> pd.Series:
-    """Return the Dice of these patients' average full mask, for the rows of model and consensus.
-
-    Nodules get none: their baselines are experiments.
-    """
-    is_fully_labelled = (samples.num_readers > 0) & ~samples.is_sparse
-    is_training = pd.Index(samples.patient_id).isin(patients) & is_fully_labelled
-    training = sorted(np.flatnonzero(is_training).tolist(), key=samples.stable_id)
-    if not (samples.is_whole and training):
-        return pd.Series(dtype=float)
-    average = AverageMask(samples, training, consensus)
-    rows = model_against(scores)
-    dice_of = {name: average.dice(samples.index_of[name]) for name in rows["sample_id"].unique()}
-    numbers = map(samples.structures.index, rows["structure"])
-    dice = [dice_of[name][number] for name, number in zip(rows["sample_id"], numbers, strict=True)]
-    return pd.Series(dice, rows.index)
 
 
 def _readers_distance_mm(

@@ -10,10 +10,10 @@ import numpy as np
 import pandas as pd
 import yaml
 
+from quorum.core.arrays import Array, BoolArray
 from quorum.core.files import write_text
 from quorum.core.logs import LOG, progress
 from quorum.core.provenance import step
-from quorum.core.table_schemas import column_names
 from quorum.core.tables import Row, read_table, read_tables, write_table
 from quorum.data.datasets.folder import FolderSource
 from quorum.data.samples import checks
@@ -22,7 +22,6 @@ from quorum.data.samples.checks import Check, MaskSizes
 from quorum.data.samples.description import DataSetDescription, read_description
 from quorum.data.samples.listing import samples_in
 from quorum.data.samples.shards import SampleSet, open_shards
-from quorum.data.samples.source import SourceConfig
 from quorum.data.splits.split import TEST_PART, fold_name, never_trained_parts
 from quorum.folders.issues.shortcut_baseline import SHORTCUT_ADVICE
 from quorum.folders.voxels.duplicates import PerceptualHash
@@ -93,39 +92,32 @@ def check_samples(
     if sample_table.empty and len(all_dropped):
         raise no_samples_error(all_dropped)
 
-    shard_checks = _ShardChecks()
+    described = read_description(description)
+    all_samples = open_shards(shards)
+    structure_table = read_tables(structure_agreement, "structure_agreement")
+    checker = _choose_checker(all_samples, described, structure_table)
+
+    results = []
     for path in progress(shards, "shards"):
         with contextlib.closing(open_shards(path)) as shard:
-            _check_shard(shard, path.stem, shard_checks)
-    volumes = pd.DataFrame(shard_checks.volume_rows, columns=column_names("volumes"))
-
-    all_samples = open_shards(shards)
-    results = shard_checks.checks
+            results += checker.check_shard(shard, path.stem)
     results += checks.check_counts(listed_table, all_samples.sample_id, dropped_table)
     split_table = None if splits is None else read_table(splits, "splits")
     if split_table is not None:
         results += _check_split(split_table, listed_table)
-        if shard_checks.image_hashes:
+        if checker.image_hashes:
             parts = sample_table.merge(split_table, on="patient_id").set_index("sample_id")["part"]
-            results.append(checks.check_duplicates(shard_checks.image_hashes, parts.to_dict()))
-    described = read_description(description)
+            results.append(checks.check_duplicates(checker.image_hashes, parts.to_dict()))
     results += map(checks.role_warning, described.role_warnings)
     shortcuts = described.source.shortcuts(samples_in(_without_test_set(listed_table, split_table)))
     if shortcuts:
         results += checks.shortcut_checks(shortcuts)
         if shortcuts.warning:
             LOG.warning("warning: %s; %s", shortcuts.warning, SHORTCUT_ADVICE)
-    are_nodules = bool(shard_checks.volume_rows)
-    if are_nodules:
-        results += checks.check_volumes(volumes)
-        results += _check_alignment(all_samples, described.source)
-        results = _with_losses_judged(results, described.source)
+    results = checker.conclude(results)
 
-    structure_table = read_tables(structure_agreement, "structure_agreement")
-    if described.legend.object_kind:
-        results.append(checks.check_objects(structure_table))
     write_table([check._asdict() for check in results], out_checks, "checks")
-    write_table(volumes, out_volumes, "volumes")
+    write_table(checker.volume_rows, out_volumes, "volumes")
     write_table(_grid_rows(sample_table, structure_table, described), out_grid, "grid")
     write_table(_by_sample_id(sample_table), out_samples, "samples")
     write_table(_by_sample_id(structure_table), out_structure_agreement, "structure_agreement")
@@ -137,36 +129,91 @@ def check_samples(
     _log_results(results, len(all_samples))
 
 
-@dataclass(frozen=True)
-class _ShardChecks:
-    """What is collected shard by shard. Only nodules have volumes and mask sizes."""
+@dataclass
+class _Checker:
+    """Checks what all samples have, which is enough for whole images with masks."""
 
-    checks: list[Check] = field(default_factory=list)
-    volume_rows: list[Row] = field(default_factory=list)
-    image_hashes: dict[str, PerceptualHash] = field(default_factory=dict)
+    samples: SampleSet
+    volume_rows: list[Row] = field(default_factory=list, init=False)
+    image_hashes: dict[str, PerceptualHash] = field(default_factory=dict, init=False)
+
+    def check_shard(self, shard: SampleSet, scope: str) -> list[Check]:
+        contents = [checks.summarize_content(shard, index) for index in range(len(shard))]
+        for content in contents:
+            if content.perceptual_hash:
+                self.image_hashes[content.sample_id] = content.perceptual_hash
+        return checks.check_content(shard, scope, contents)
+
+    def conclude(self, results: list[Check]) -> list[Check]:
+        """Return the results so far, and those that need the samples of all shards."""
+        return results
 
 
-def _check_shard(shard: SampleSet, scope: str, shard_checks: _ShardChecks) -> None:
-    """Check one shard's samples, and add the results to `shard_checks` under the name `scope`."""
-    # Only shards of nodules have this column.
-    are_nodules = "consensus_native_mm3" in shard.columns
-    contents = []
-    sizes = []
-    # One loop for both calls, so that the second finds the sample's masks in HDF5's cache.
-    for index in range(len(shard)):
-        contents.append(checks.summarize_content(shard, index))
-        if are_nodules:
+@dataclass
+class _ObjectChecker(_Checker):
+    """Also counts the instances or boxes that merge or vanish."""
+
+    structure_agreement: pd.DataFrame
+
+    def conclude(self, results: list[Check]) -> list[Check]:
+        return [*results, checks.check_objects(self.structure_agreement)]
+
+
+class _CubeChecker(_Checker):
+    """Also checks that nodules are centred, keep their volumes, and lie under their masks."""
+
+    def check_shard(self, shard: SampleSet, scope: str) -> list[Check]:
+        contents = []
+        sizes = []
+        # One loop for both calls, so that the second finds the sample's masks in HDF5's cache.
+        for index in range(len(shard)):
+            contents.append(checks.summarize_content(shard, index))
             sizes.append(checks.measure_masks(shard, index))
+            self.volume_rows += _volume_rows(shard, index, sizes[index])
+        return [
+            *checks.check_content(shard, scope, contents),
+            *checks.check_centers(shard, scope),
+            *checks.check_nodules(shard, scope, contents, sizes),
+        ]
 
-    for content in contents:
-        if content.perceptual_hash:
-            shard_checks.image_hashes[content.sample_id] = content.perceptual_hash
-    shard_checks.checks.extend(checks.check_content(shard, scope, contents))
-    if are_nodules:
-        shard_checks.checks.extend(checks.check_centers(shard, scope))
-        shard_checks.checks.extend(checks.check_nodules(shard, scope, contents, sizes))
-        for index, size in enumerate(sizes):
-            shard_checks.volume_rows.extend(_volume_rows(shard, index, size))
+    def conclude(self, results: list[Check]) -> list[Check]:
+        if not self.volume_rows:
+            return results
+        volumes = pd.DataFrame(self.volume_rows)
+        return [*results, *checks.check_volumes(volumes), *self._check_alignment()]
+
+    def _check_alignment(self) -> list[Check]:
+        return judge_alignment(*_read_some_cubes(self.samples))
+
+
+@dataclass
+class _FolderCubeChecker(_CubeChecker):
+    """Checks cubes from a user's folder, whose settings may let some checks fail."""
+
+    source: FolderSource
+
+    def conclude(self, results: list[Check]) -> list[Check]:
+        return _with_losses_judged(super().conclude(results), self.source)
+
+    def _check_alignment(self) -> list[Check]:
+        cubes = self.samples
+        native_voxel_vox = np.median(cubes.columns["native_spacing_mm"], axis=0) / cubes.spacing_mm
+        results = judge_own_alignment(*_read_some_cubes(cubes), native_voxel_vox)
+        assert self.source.cubes
+        is_required = self.source.cubes.checks_alignment
+        return [_with_advice(each, _ALIGNMENT_ADVICE, is_required=is_required) for each in results]
+
+
+def _choose_checker(
+    samples: SampleSet, data_set: DataSetDescription, structure_agreement: pd.DataFrame
+) -> _Checker:
+    if data_set.legend.object_kind:
+        return _ObjectChecker(samples, structure_agreement)
+    if samples.is_whole:
+        return _Checker(samples)
+    if isinstance(data_set.source, FolderSource):
+        return _FolderCubeChecker(samples, data_set.source)
+    return _CubeChecker(samples)
 
 
 def _volume_rows(cubes: SampleSet, index: int, size: MaskSizes) -> list[Row]:
@@ -202,26 +249,18 @@ def _check_split(splits: pd.DataFrame, listed: pd.DataFrame) -> list[Check]:
     return results
 
 
-def _check_alignment(cubes: SampleSet, source: SourceConfig) -> list[Check]:
-    """Return the checks that masks lie on their lesions, made on evenly spaced samples."""
+def _read_some_cubes(cubes: SampleSet) -> tuple[list[Array], list[BoolArray], list[Array]]:
+    """Return the images, majority masks and coverages of evenly spaced cubes."""
     num_cubes = min(_MAX_ALIGNED_NODULES, _MAX_ALIGNED_VOXELS // math.prod(cubes.shape_vox))
     indices = np.unique(np.linspace(0, len(cubes) - 1, num_cubes).astype(int))
     images = [cubes.image(index)[0] for index in indices]
     masks = [cubes.consensus(index, "majority")[0] for index in indices]
     coverages = [cubes.coverage(index) for index in indices]
-    if not (isinstance(source, FolderSource) and source.cubes):
-        return judge_alignment(images, masks, coverages)
-
-    native_voxel_vox = np.median(cubes.columns["native_spacing_mm"], axis=0) / cubes.spacing_mm
-    results = judge_own_alignment(images, masks, coverages, native_voxel_vox)
-    is_required = source.cubes.checks_alignment
-    return [_with_advice(check, _ALIGNMENT_ADVICE, is_required=is_required) for check in results]
+    return images, masks, coverages
 
 
-def _with_losses_judged(results: list[Check], source: SourceConfig) -> list[Check]:
+def _with_losses_judged(results: list[Check], source: FolderSource) -> list[Check]:
     """Return the checks, of which a folder may allow those of resampling to fail."""
-    if not (isinstance(source, FolderSource) and source.cubes):
-        return results
     losses = [check for check in results if check.check in checks.OF_LOSSES and not check.is_passed]
     if losses and source.allows_losses:
         names = "; ".join(dict.fromkeys(check.check for check in losses))

@@ -4,9 +4,9 @@ import json
 import shutil
 import time
 from collections.abc import Iterator
-from dataclasses import dataclass
+from itertools import chain
 from pathlib import Path
-from typing import Annotated, NamedTuple
+from typing import Annotated, NamedTuple, TypeAlias
 
 import numpy as np
 import pandas as pd
@@ -36,7 +36,6 @@ from quorum.learning.baselines.nnunet_inputs import (
     resample_probability,
 )
 from quorum.learning.baselines.nnunet_runner import (
-    JobResult,
     Training,
     check_environment,
     choose_nnunet_device,
@@ -45,7 +44,12 @@ from quorum.learning.baselines.nnunet_runner import (
 )
 from quorum.learning.training.checkpoints import make_folder
 from quorum.learning.training.monitoring import hardware_usage
-from quorum.results.prediction.prediction_files import PredictionAttributes, PredictionsWriter
+from quorum.results.prediction.prediction_files import (
+    NO_CLICKS,
+    PredictionAttributes,
+    PredictionsWriter,
+    can_store_probabilities,
+)
 
 _THRESHOLD = 0.5
 # nnU-Net's sampling isn't seeded, so each fold has one run.
@@ -56,6 +60,8 @@ _SMALL_MEMORY_GB = 1.0
 
 _NNUNET_FLAG = json_flag(lambda block: NnUNetConfig.parse(block, "--nnunet"))
 _PREDICTION_FLAG = json_flag(lambda block: PredictionConfig.parse(block, "--prediction"))
+
+_Outputs: TypeAlias = Iterator[tuple[FloatArray, Geometry]]
 
 
 @step
@@ -131,16 +137,16 @@ def train_nnunet(
     device = choose_nnunet_device(python)
 
     samples = open_shards(shards)
-    if kind := samples.legend.object_kind:
-        what = f"nnU-Net predicts plain masks, but this study has {kind}"
+    if objects := samples.legend.object_kind:
+        what = f"nnU-Net predicts plain masks, but this study has {objects}"
         raise InputError(what, "a study of masks", "remove the block train_nnunet")
     inputs = SampleInputs(samples, consensus)
     if input_kind == "native":
         inputs = _native_inputs(samples, consensus, nodules, slices, contours, root or Path())
     parts = run_parts(fold, num_folds, has_validation=has_validation_fold)
     chosen = _choose_samples(samples, read_table(splits, "splits"), parts)
-    targets = _Targets(inputs, chosen.score, prediction, crop_vox)
-    training = _training(samples, chosen, schedule, nnunet)
+    kind = _WholeImages(inputs) if samples.is_whole else _Cubes(inputs, prediction, crop_vox)
+    training = _training(samples, chosen, schedule, nnunet, kind.small_memory_gb)
 
     digests = current_provenance()["input_sha256"]
     # The folder is named after all that determines the training, so only the same job resumes it.
@@ -153,12 +159,19 @@ def train_nnunet(
         python,
         job_folder,
         training,
-        targets.images(),
+        chain.from_iterable(map(kind.images, progress(chosen.score, "samples to predict"))),
         flips=prediction.flips,
         threads=threads,
         device=device,
     )
-    targets.write(result, out_predictions, experiment, fold)
+    attributes = _file_attributes(experiment, fold, samples.data_kind)
+    with (
+        atomic_file(out_predictions) as temporary,
+        PredictionsWriter(temporary, attributes, samples, chosen.score, kind.offsets_mm) as writer,
+    ):
+        outputs = result.probabilities()
+        for row, index in enumerate(progress(chosen.score, "samples")):
+            kind.put(index, outputs, writer, row)
 
     record = {
         **result.plan,
@@ -182,10 +195,10 @@ def train_nnunet(
 
 
 class _Crop(NamedTuple):
-    """A part of a sample that nnU-Net predicts."""
+    """The part of a cube that nnU-Net predicts for a click."""
 
     click: FloatArray
-    """In voxels (z, y, x); nan for a whole image."""
+    """In voxels (z, y, x)."""
     box: IntArray
     """z0 y0 x0 z1 y1 x1, half-open."""
 
@@ -200,100 +213,86 @@ class _Crop(NamedTuple):
         return _Crop(self.click, np.concatenate([starts - margins, stops + margins]))
 
 
-@dataclass(frozen=True)
-class _Targets:
-    """The samples to predict, and the crops in them."""
+class _Cubes:
+    """nnU-Net predicts a crop around each click on a nodule."""
 
-    inputs: SampleInputs
-    indices: list[int]
-    prediction: PredictionConfig
-    crop_vox: tuple[int, int, int] | None
+    small_memory_gb = None
 
-    def images(self) -> Iterator[ImageWithGeometry]:
-        """Yield the image around every crop, sample by sample.
-
-        nnU-Net's patches may be as large as a cube, and it would pad a bare crop with zeros.
-        """
-        samples = self.inputs.samples
-        for index in progress(self.indices, "samples to predict"):
-            image = self.inputs.image(index)
-            if samples.is_whole:
-                yield image
-            else:
-                for crop in self._crops(index):
-                    context = crop.with_context(samples.shape_vox)
-                    yield image.crop(context.geometry_in(samples.geometry(index)))
-
-    def write(self, result: JobResult, path: Path, experiment: str, fold: int) -> None:
-        """Write nnU-Net's predictions for `images` to an HDF5 file, as predict_samples does."""
-        samples = self.inputs.samples
-        attributes: PredictionAttributes = {
-            "experiment": experiment,
-            "fold": fold,
-            "seed": _SEED,
-            "part": fold_name(fold),
-            "data_kind": samples.data_kind,
-            "threshold": _THRESHOLD,
-            "method": "nnunet",
-            "made_by": current_provenance(),
-        }
-        predicted = result.probabilities()
-        with (
-            atomic_file(path) as temporary,
-            PredictionsWriter(
-                temporary,
-                attributes,
-                samples,
-                self.indices,
-                offsets_mm=self.prediction.click_offsets_mm,
-            ) as writer,
-        ):
-            for row, index in enumerate(progress(self.indices, "samples")):
-                for column, crop in enumerate(self._crops(index)):
-                    probabilities, geometry = next(predicted)
-                    if samples.is_whole:
-                        self._put_image(writer, row, crop, probabilities)
-                        continue
-                    grid = crop.geometry_in(samples.geometry(index))
-                    values = resample_probability(probabilities[0], geometry, grid)
-                    probability = np.clip(values, 0, 1, dtype=np.float32)
-                    writer.put(row, column, click=crop.click, box=crop.box, probability=probability)
-
-    def _put_image(
-        self, writer: PredictionsWriter, row: int, crop: _Crop, probabilities: FloatArray
+    def __init__(
+        self, inputs: SampleInputs, config: PredictionConfig, crop_vox: tuple[int, int, int] | None
     ) -> None:
-        """Store a crop's probabilities (structure, z, y, x) on the grid of its image's files."""
-        index = self.indices[row]
-        stored = self.inputs.samples.geometry(index)
-        grid = self.inputs.samples.prediction_grid(index)
-        builder = LabelMapBuilder(grid.shape, len(probabilities))
-        kept = []
-        for number, in_crop in enumerate(probabilities):
-            in_sample = paste(in_crop, crop.box[:3], stored.shape)
-            probability = resample_all(in_sample, stored, grid).clip(0, 1)
-            builder.add(Mask.of(probability >= _THRESHOLD), number)
-            if writer.has_probabilities:
-                kept.append(probability)
-        writer.put_image(row, builder.build(), np.stack(kept) if kept else None)
+        if crop_vox is None:
+            what = "the samples are cubes, but there is no crop"
+            raise InputError(what, "its size", "pass --crop-vox")
+        self._inputs = inputs
+        self._samples = inputs.samples
+        self._crop_vox = crop_vox
+        self.offsets_mm = config.click_offsets_mm
+
+    def images(self, index: int) -> Iterator[ImageWithGeometry]:
+        """Yield the image around each crop. nnU-Net would pad a bare crop with zeros."""
+        image = self._inputs.image(index)
+        for crop in self._crops(index):
+            context = crop.with_context(self._samples.shape_vox)
+            yield image.crop(context.geometry_in(self._samples.geometry(index)))
+
+    def put(self, index: int, outputs: _Outputs, writer: PredictionsWriter, row: int) -> None:
+        """Store the next outputs, which are those for a nodule's `images`."""
+        for column, crop in enumerate(self._crops(index)):
+            probabilities, geometry = next(outputs)
+            grid = crop.geometry_in(self._samples.geometry(index))
+            values = resample_probability(probabilities[0], geometry, grid)
+            probability = np.clip(values, 0, 1, dtype=np.float32)
+            writer.put(row, column, click=crop.click, box=crop.box, probability=probability)
 
     def _crops(self, index: int) -> list[_Crop]:
-        """Return the crop around each click on a nodule; a whole image is a single crop.
-
-        That crop is the image without its padding, and its click is nan.
-        """
-        samples = self.inputs.samples
-        if samples.is_whole:
-            start, stop = np.transpose(self.inputs.box(index))
-            return [_Crop(click=np.full(3, np.nan), box=np.concatenate([start, stop]))]
-        if self.crop_vox is None:
-            raise InputError(
-                "the samples are cubes, but there is no crop", "its size", "pass --crop-vox"
-            )
-        offsets_mm = self.prediction.click_offsets_mm
-        clicks = click_points(samples, index, offsets_mm=offsets_mm)
-        starts = crop_starts(clicks, self.crop_vox, samples.shape_vox)
-        boxes = np.concatenate([starts, starts + self.crop_vox], axis=1)
+        clicks = click_points(self._samples, index, offsets_mm=self.offsets_mm)
+        starts = crop_starts(clicks, self._crop_vox, self._samples.shape_vox)
+        boxes = np.concatenate([starts, starts + self._crop_vox], axis=1)
         return [_Crop(click, box) for click, box in zip(clicks, boxes, strict=True)]
+
+
+class _WholeImages:
+    """nnU-Net predicts all of an image that has data."""
+
+    small_memory_gb = _SMALL_MEMORY_GB
+    offsets_mm = NO_CLICKS
+
+    def __init__(self, inputs: SampleInputs) -> None:
+        self._inputs = inputs
+        self._keeps_probabilities = can_store_probabilities(inputs.samples)
+
+    def images(self, index: int) -> Iterator[ImageWithGeometry]:
+        yield self._inputs.image(index)
+
+    def put(self, index: int, outputs: _Outputs, writer: PredictionsWriter, row: int) -> None:
+        """Store the next output on the grid of its image's files."""
+        probabilities, _ = next(outputs)
+        samples = self._inputs.samples
+        stored = samples.geometry(index)
+        grid = samples.prediction_grid(index)
+        builder = LabelMapBuilder(grid.shape, len(probabilities))
+        kept = []
+        for number, in_box in enumerate(probabilities):
+            in_sample = paste(in_box, samples.coverage_box[index, :3], stored.shape)
+            probability = resample_all(in_sample, stored, grid).clip(0, 1)
+            builder.add(Mask.of(probability >= _THRESHOLD), number)
+            if self._keeps_probabilities:
+                kept.append(probability)
+        writer.put_image(row, builder.build(), kept)
+
+
+def _file_attributes(experiment: str, fold: int, data_kind: str) -> PredictionAttributes:
+    return PredictionAttributes(
+        experiment=experiment,
+        fold=fold,
+        seed=_SEED,
+        part=fold_name(fold),
+        data_kind=data_kind,
+        threshold=_THRESHOLD,
+        method="nnunet",
+        made_by=current_provenance(),
+    )
 
 
 def _native_inputs(
@@ -339,7 +338,11 @@ def _choose_samples(samples: SampleSet, splits: pd.DataFrame, parts: RunParts) -
 
 
 def _training(
-    samples: SampleSet, chosen: RunSamples, schedule: NnUNetSchedule, budget: NnUNetConfig
+    samples: SampleSet,
+    chosen: RunSamples,
+    schedule: NnUNetSchedule,
+    budget: NnUNetConfig,
+    small_memory_gb: float | None,
 ) -> Training:
     """Return what nnU-Net is trained on and for how long; 0 epochs mean its own schedule."""
     is_small = schedule == "small"
@@ -351,5 +354,5 @@ def _training(
         epochs=budget.epochs if is_small else 0,
         iterations_per_epoch=budget.iterations_per_epoch,
         batch_size=budget.batch_size,
-        memory_gb=_SMALL_MEMORY_GB if is_small and samples.is_whole else None,
+        memory_gb=small_memory_gb if is_small else None,
     )

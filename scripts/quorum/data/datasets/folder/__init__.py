@@ -27,6 +27,7 @@ if TYPE_CHECKING:
     from quorum.data.datasets.folder.splits_file import SplitsFile
     from quorum.data.datasets.folder.study import UsedFiles
     from quorum.data.samples.context import ReadContext
+    from quorum.data.samples.cubes import AnnotatedLesion
     from quorum.folders.cases import Case
     from quorum.folders.description import FolderDescription
 
@@ -158,11 +159,9 @@ class FolderSource(FolderSettings, CaseSource):
         assert samples.spacing_mm
         return samples.fixed_shape_vox or choose_cube(lesions, samples.spacing_mm[0])
 
-    def read_sample(self, listed: ListedSample, context: ReadContext) -> Sample:
-        """Return an image with every reader's structures, or the cube around a lesion."""
-        if self.cubes:
-            return self._lesion_reader.read(listed, context.grid)
-        return super().read_sample(listed, context)
+    def read_lesion(self, listed: ListedSample, context: ReadContext) -> AnnotatedLesion:
+        """Return a lesion in its scan, with the masks of those who marked it."""
+        return self._lesion_reader.read(listed, context.grid)
 
     def unlabelled_cases(self) -> list[Case]:
         """Return the folder's images that have no mask. Their voxels aren't read."""

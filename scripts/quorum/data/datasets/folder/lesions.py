@@ -1,4 +1,4 @@
-"""List the lesions in a folder of CTs, and cut a cube around each."""
+"""List the lesions in a folder of CTs, and read each for its cube."""
 
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -15,8 +15,8 @@ from quorum.config.types import Shape
 from quorum.core.arrays import IntArray
 from quorum.core.errors import Dropped, DropReason, InputError, check_name
 from quorum.core.logs import progress
-from quorum.data.samples.cubes import cut_lesion
-from quorum.data.samples.sample import MAX_READERS, WHOLE_SCAN, ListedSample, Sample
+from quorum.data.samples.cubes import AnnotatedLesion
+from quorum.data.samples.sample import MAX_READERS, WHOLE_SCAN, ListedSample
 from quorum.folders.cases import Case
 from quorum.folders.description import FolderDescription, describe_folder
 from quorum.folders.masks.numbered_lesions import are_labels_numbers, numbered_names
@@ -272,14 +272,14 @@ def to_scan(case: Case, image: CaseImage, repairs: str | None = None) -> Scan:
 
 
 class LesionReader:
-    """Cuts the cubes of listed lesions. It keeps the last scan, since its lesions come in a row."""
+    """Reads listed lesions. It keeps the last scan, since its lesions come in a row."""
 
     def __init__(self, root: Path) -> None:
         self._root = root
         self._last: tuple[str, Scan, ScanLesions] | None = None
 
-    def read(self, listed: ListedSample, config: SamplesConfig) -> Sample:
-        """Return the cube around a lesion, with the masks of those who marked it.
+    def read(self, listed: ListedSample, config: SamplesConfig) -> AnnotatedLesion:
+        """Return a lesion in its scan, with the masks of those who marked it.
 
         Raises:
             Dropped: If its files can't be used.
@@ -297,9 +297,11 @@ class LesionReader:
         lesion = found.lesions[case.number]
         stored = found.masks.geometry
         marks = [_axial_voxels(lesion.marks[reader], stored) for reader in lesion.readers]
-        sample = cut_lesion(listed, scan, marks, config)
-        labels = {**case.labels, **sample.labels, "reader_names": ", ".join(case.marked_by)}
-        return _with_ignored(replace(sample, labels=labels), found.masks)
+        labels = {**case.labels, "reader_names": ", ".join(case.marked_by)}
+        annotated = AnnotatedLesion.from_voxels(scan, marks, labels, config)
+        if found.masks.ignored is None:
+            return annotated
+        return replace(annotated, ignored=axial_array(found.masks.ignored, stored))
 
 
 def _match_objects(readers: Sequence[Sequence[Instance]], structure: str) -> list[MarkedLesion]:
@@ -373,18 +375,3 @@ def _axial_voxels(mask: Mask, stored: Geometry) -> IntArray:
     corner = [side.start for side in mask.box]
     voxels: IntArray = (np.argwhere(mask.inside) + corner)[:, stored.axial_order()]
     return voxels
-
-
-def _with_ignored(sample: Sample, masks: CaseMasks) -> Sample:
-    """Return a cube in which the voxels that its case ignores are ignored, too."""
-    if masks.ignored is None:
-        return sample
-    cube, scan = sample.grid, axial_geometry(masks.geometry)
-    # The cube is parallel to the scan, so each axis has its own nearest voxels.
-    first_mm = np.array(scan.along_axes_mm(cube.index_to_lps((0, 0, 0))))
-    last_mm = np.array(scan.along_axes_mm(cube.index_to_lps(np.subtract(cube.shape, 1))))
-    positions_mm = map(np.linspace, first_mm, last_mm, cube.shape)
-    nearest = [axis.nearest(along) for axis, along in zip(scan.axes, positions_mm, strict=True)]
-    ignored = axial_array(masks.ignored, masks.geometry)[np.ix_(*nearest)]
-    assert sample.masks
-    return replace(sample, ignored=ignored & (sample.masks.values == 0))

@@ -1,45 +1,34 @@
-"""The cube around one of LIDC-IDRI's nodules, with its readers' masks and ratings."""
-
-from dataclasses import replace
+"""What LIDC-IDRI supplies for a nodule's cube: its readers' masks and ratings."""
 
 import numpy as np
 from numpy.typing import ArrayLike
 
 from quorum.chest.rating_scales import RATINGS
 from quorum.config.samples import SamplesConfig
-from quorum.core.arrays import Array, FloatArray, paste
+from quorum.core.arrays import Array
 from quorum.core.errors import Dropped
 from quorum.data.datasets.lidc.latent import read_latent
 from quorum.data.datasets.lidc.nodules import Nodule
-from quorum.data.samples.cubes import cube_grid, cut_cube, pad_readers
-from quorum.data.samples.reader_masks import NativeMasks, rasterize_readers, resample_readers
-from quorum.data.samples.sample import MAX_READERS, Sample
-from quorum.images.geometry import Axis, Geometry
-from quorum.images.scans import Raster, Scan, ScanIndex, choose_scan
+from quorum.data.samples.cubes import AnnotatedLesion, cube_grid, pad_readers
+from quorum.data.samples.reader_masks import NativeMasks, rasterize_readers
+from quorum.data.samples.sample import MAX_READERS
+from quorum.images.geometry import Axis
+from quorum.images.scans import Raster, Scan
 
 
-def make_cube(nodule: Nodule, images: ScanIndex, grid: SamplesConfig) -> Sample:
-    """Find a nodule's scan among a shard's images, and return `cut_nodule` of it."""
-    scan = choose_scan(images.scans(nodule.series_uid, nodule.sample_id), nodule)
-    center_lps_mm = nodule.center_lps_mm(scan.raster)
-    return cut_nodule(nodule, scan, grid, drawn_on=scan.raster, center_lps_mm=center_lps_mm)
-
-
-def cut_nodule(
-    nodule: Nodule, scan: Scan, grid: SamplesConfig, *, drawn_on: Raster, center_lps_mm: FloatArray
-) -> Sample:
-    """Return the cube around a nodule, with every reader's mask and the values of `NODULE_FIELDS`.
+def annotate_nodule(
+    nodule: Nodule, scan: Scan, grid: SamplesConfig, *, drawn_on: Raster
+) -> AnnotatedLesion:
+    """Return a nodule with every reader's mask, and LIDC-IDRI's own values of `NODULE_FIELDS`.
 
     Args:
         nodule: Its contours and ratings.
         scan: An image that shows it.
         grid: The cube's grid.
         drawn_on: The pixels of the contours: the scan's own, unless it has been resampled.
-        center_lps_mm: The cube's centre, (x, y, z).
 
     Raises:
-        Dropped: If the nodule has too many readers, its scan has no data in the cube, or no contour
-            encloses a voxel.
+        Dropped: If the nodule has too many readers, or no contour encloses a voxel.
         InputError: If the grid has no fixed size, or its voxels aren't cubic.
     """
     num_readers = len(nodule.annotation_ids)
@@ -49,22 +38,18 @@ def cut_nodule(
     native = rasterize_readers(nodule.contours, drawn_on, margin_mm=spacing_mm)
     if not native.readers.any():
         raise Dropped("no voxel inside", "no reader's contour encloses a voxel")
-    cube = cut_cube(
-        scan, native, center_lps_mm, grid, sample_id=nodule.sample_id, patient_id=nodule.patient_id
-    )
 
     labels: dict[str, ArrayLike] = {
-        **cube.labels,
-        "native_spacing_mm": np.array(drawn_on.geometry.spacing_mm),
         "diameter_mm": nodule.diameter_mm,
         "reader_status": _reader_status(nodule),
         "ratings": [pad_readers(nodule.ratings[name][:num_readers]) for name in RATINGS],
         "series_uid": nodule.series_uid,
         "annotation_ids": " ".join(nodule.annotation_ids),
     }
+    other_masks = {}
     if scan.latent_path:
-        labels["latent"] = _latent_mask(scan.latent_path, nodule.sample_id, scan.raster, cube.grid)
-    return replace(cube, labels=labels)
+        other_masks["latent"] = _latent_mask(scan.latent_path, nodule, scan.raster, spacing_mm)
+    return AnnotatedLesion(scan, native, nodule.center_lps_mm(drawn_on), labels, other_masks)
 
 
 def _reader_status(nodule: Nodule) -> Array:
@@ -80,12 +65,11 @@ def _reader_status(nodule: Nodule) -> Array:
     return status
 
 
-def _latent_mask(path: str, sample_id: str, raster: Raster, cube: Geometry) -> Array:
-    """Return a phantom's true surface on the cube's grid: uint8 (z, y, x)."""
-    latent, slice_z_mm = read_latent(path, sample_id)
+def _latent_mask(path: str, nodule: Nodule, raster: Raster, margin_mm: float) -> NativeMasks:
+    """Return a phantom's true surface as the mask of one reader, with an empty border."""
+    latent, slice_z_mm = read_latent(path, nodule.sample_id)
     spacing_mm = raster.geometry.spacing_mm
-    # Resampling needs an empty border of at least one voxel of the cube.
-    border = np.ceil(np.divide(cube.spacing_mm, spacing_mm)).astype(int) + 1
+    border = np.ceil(np.divide(margin_mm, spacing_mm)).astype(int) + 1
     mask = np.pad(latent.mask, [(width, width) for width in border])
     start = latent.start_zyx - border
     slice_range, row_range, column_range = zip(start, start + mask.shape, strict=True)
@@ -94,5 +78,4 @@ def _latent_mask(path: str, sample_id: str, raster: Raster, cube: Geometry) -> A
     series_axis = Axis.uneven(raster.z_to_position(slice_z_mm), spacing_mm[0])
     positions_mm = [series_axis.index_to_mm(index) for index in range(*slice_range)]
     geometry = raster.part(Axis.uneven(positions_mm, spacing_mm[0]), row_range, column_range)
-    resampled, corner = resample_readers(NativeMasks(mask.astype(np.uint8), 1, geometry), cube)
-    return paste(resampled, corner, cube.shape)
+    return NativeMasks(mask.astype(np.uint8), 1, geometry)

@@ -8,11 +8,12 @@ from pydantic import JsonValue
 
 from quorum.config.samples import SamplesConfig
 from quorum.data.samples.fields import BY_READER, CUBE_FIELDS, TEXT, SampleField
-from quorum.data.samples.sample import MAX_READERS, ListedSample, Sample
+from quorum.data.samples.sample import MAX_READERS, ListedSample
 from quorum.data.samples.source import SourceConfig
 
 if TYPE_CHECKING:
     from quorum.data.samples.context import ReadContext
+    from quorum.data.samples.cubes import AnnotatedLesion
 
 NODULE_FIELDS = (
     *CUBE_FIELDS,
@@ -69,12 +70,15 @@ class LidcNodulesConfig(SourceConfig):
 
         return list_selected_nodules(tables["nodules"], tables["contours"], tables["series"])
 
-    def read_sample(self, listed: ListedSample, context: "ReadContext") -> Sample:
-        """Return the cube around a nodule."""
-        from quorum.data.datasets.lidc.cubes import make_cube
+    def read_lesion(self, listed: ListedSample, context: "ReadContext") -> "AnnotatedLesion":
+        """Return a nodule in its scan, with its readers' contours as masks."""
+        from quorum.data.datasets.lidc.cubes import annotate_nodule
         from quorum.data.datasets.lidc.nodules import Nodule
+        from quorum.images.scans import choose_scan
 
-        return make_cube(listed.recipe_as(Nodule), context.images, context.grid)
+        nodule = listed.recipe_as(Nodule)
+        scan = choose_scan(context.images.scans(nodule.series_uid, nodule.sample_id), nodule)
+        return annotate_nodule(nodule, scan, context.grid, drawn_on=scan.raster)
 
     def sample_fields(self) -> tuple[SampleField, ...]:
         """Return the fields of a cube."""

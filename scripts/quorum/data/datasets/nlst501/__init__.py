@@ -12,11 +12,12 @@ from typing import TYPE_CHECKING, ClassVar
 
 from quorum.config.samples import SamplesConfig
 from quorum.data.samples.fields import LESION_FIELDS, TEXT, SampleField
-from quorum.data.samples.sample import ListedSample, Sample
+from quorum.data.samples.sample import ListedSample
 from quorum.data.samples.source import DATASETS, INDEX_TABLE, SourceConfig
 
 if TYPE_CHECKING:
     from quorum.data.samples.context import ReadContext
+    from quorum.data.samples.cubes import AnnotatedLesion
 
 
 @DATASETS.register
@@ -48,8 +49,8 @@ class Nlst501Config(SourceConfig):
             return list_index(tables[INDEX_TABLE])
         return list_nodules(self.require_root())
 
-    def read_sample(self, listed: ListedSample, context: "ReadContext") -> Sample:
-        """Return the cube around a nodule."""
+    def read_lesion(self, listed: ListedSample, context: "ReadContext") -> "AnnotatedLesion":
+        """Return a nodule in its scan, with the masks of its four reads."""
         from quorum.data.datasets.nlst501.nodules import read_nodule
 
         return read_nodule(listed, self.require_root(), context)

@@ -1,4 +1,4 @@
-"""Find the nodules in a folder of CT series and their reads, and cut out their cubes."""
+"""Find the nodules in a folder of CT series and their reads."""
 
 import functools
 from collections.abc import Sequence
@@ -10,8 +10,8 @@ import pandas as pd
 from quorum.core.errors import Dropped, DropReason, InputError
 from quorum.data.datasets.nlst501.grouping import Segment, group_segments
 from quorum.data.samples.context import ReadContext
-from quorum.data.samples.cubes import cut_lesion
-from quorum.data.samples.sample import ListedSample, Sample, nodule_id
+from quorum.data.samples.cubes import AnnotatedLesion
+from quorum.data.samples.sample import ListedSample, nodule_id
 from quorum.images.dicom_masks.reading import read_manual_segments
 from quorum.images.local_files import read_index
 from quorum.images.scans import Scan, ScanIndex
@@ -65,8 +65,8 @@ def list_nodules(root: Path) -> list[ListedSample]:
     return samples
 
 
-def read_nodule(listed: ListedSample, root: Path, context: ReadContext) -> Sample:
-    """Return the cube of a nodule of `list_nodules`, centred on the box around its masks.
+def read_nodule(listed: ListedSample, root: Path, context: ReadContext) -> AnnotatedLesion:
+    """Return a nodule of `list_nodules`, centred on the box around its masks.
 
     Raises:
         Dropped: If its series or a read is unusable.
@@ -80,8 +80,8 @@ def read_nodule(listed: ListedSample, root: Path, context: ReadContext) -> Sampl
         for segment in _read_segments(scan, recipe.seg_paths, root)
         if segment.number == recipe.segment_numbers[segment.read]
     ]
-    sample = cut_lesion(listed, scan, voxels_by_read, context.grid)
-    return replace(sample, labels={**sample.labels, "series_uid": recipe.series_uid})
+    labels = {"series_uid": recipe.series_uid}
+    return AnnotatedLesion.from_voxels(scan, voxels_by_read, labels, context.grid)
 
 
 def _list_scan(scan: ListedSample, seg_paths: tuple[str, ...], root: Path) -> list[ListedSample]:

@@ -12,11 +12,12 @@ from typing import TYPE_CHECKING, ClassVar
 
 from quorum.data.datasets.lidc.source import LidcNodulesConfig
 from quorum.data.download.node21 import archive_url
-from quorum.data.samples.sample import ListedSample, Sample
+from quorum.data.samples.sample import ListedSample
 from quorum.data.samples.source import DATASETS, DOWNLOADED_FILES
 
 if TYPE_CHECKING:
     from quorum.data.samples.context import ReadContext
+    from quorum.data.samples.cubes import AnnotatedLesion
 
 
 @DATASETS.register
@@ -57,8 +58,8 @@ class Node21Config(LidcNodulesConfig):
         samples = with_cubes(super().list_samples(tables), tables, folder)
         return with_benchmark_parts(samples) if self.published_split else samples
 
-    def read_sample(self, listed: ListedSample, context: "ReadContext") -> Sample:
-        """Return a nodule with its readers' masks. Beyond its cube, the coverage is 0."""
+    def read_lesion(self, listed: ListedSample, context: "ReadContext") -> "AnnotatedLesion":
+        """Return a nodule with its readers' masks. Its scan is NODE21's cube."""
         from quorum.data.datasets.node21.cubes import NoduleInCube, read_nodule
 
         return read_nodule(listed.recipe_as(NoduleInCube), context.grid)

@@ -16,13 +16,13 @@ from quorum.core.errors import Dropped, DropReason
 from quorum.core.paths import CONFIG
 from quorum.core.tables import read_table
 from quorum.data.datasets import MIN_READERS
-from quorum.data.datasets.lidc.cubes import cut_nodule
+from quorum.data.datasets.lidc.cubes import annotate_nodule
 from quorum.data.datasets.lidc.marks import z_by_series
 from quorum.data.datasets.lidc.nodules import Nodule
 from quorum.data.datasets.node21.placement import Ball, find_origin, mean_centroid
 from quorum.data.download.node21 import series_of
-from quorum.data.samples.cubes import cube_grid
-from quorum.data.samples.sample import ListedSample, Sample
+from quorum.data.samples.cubes import AnnotatedLesion, cube_grid
+from quorum.data.samples.sample import ListedSample
 from quorum.images.contours import Contour, contours_by_annotation
 from quorum.images.geometry import Axis, Geometry
 from quorum.images.limits import BadFile
@@ -156,20 +156,16 @@ def open_cube(path: Path) -> Scan:
     return Scan(Raster(geometry), rows, voxels=whole_hu(voxels[0]))
 
 
-def read_nodule(nodule: NoduleInCube, grid: SamplesConfig) -> Sample:
-    """Return a nodule's sample. It counts as truncated if a reader drew beyond the cube.
+def read_nodule(nodule: NoduleInCube, grid: SamplesConfig) -> AnnotatedLesion:
+    """Return a nodule in its published cube. It counts as truncated if a reader drew beyond that.
 
     Raises:
-        Dropped: As `open_cube` and `cut_nodule` do.
+        Dropped: As `open_cube` and `annotate_nodule` do.
     """
     cube = open_cube(Path(nodule.path))
-    raster = nodule.series_grid.raster
-    center_lps_mm = _align_voxels(nodule.center_lps_mm(raster), cube.geometry, grid)
-    sample = cut_nodule(nodule, cube, grid, drawn_on=raster, center_lps_mm=center_lps_mm)
-    assert sample.masks is not None
-    if sample.masks.values[sample.coverage == 0].any():
-        return replace(sample, labels={**sample.labels, "is_truncated": True})
-    return sample
+    lesion = annotate_nodule(nodule, cube, grid, drawn_on=nodule.series_grid.raster)
+    center_lps_mm = _align_voxels(lesion.center_lps_mm, cube.geometry, grid)
+    return replace(lesion, center_lps_mm=center_lps_mm, is_scan_cropped=True)
 
 
 def _balls(
