@@ -181,10 +181,10 @@
   new: values
   tests: [tests/cli/test_predict_nodules.py::test_position_clinical_data_and_crf_are_applied_as_in_evaluation]
 
-- name: Everything below the threshold is scored as nodule
+- name: Everything outside the predicted mask is scored as nodule
   file: scripts/quorum/results/prediction/prediction_files.py
-  old: return probability >= self.thresholds
-  new: return probability < self.thresholds
+  old: (masks.table.T[which] > 0)
+  new: (masks.table.T[which] == 0)
   tests:
     - tests/steps/evaluate/test_score_segmentations.py::test_there_is_a_row_for_every_nodule_and_pair
 

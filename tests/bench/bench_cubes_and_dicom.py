@@ -52,8 +52,7 @@ def measure(samples: SampleSet, model: TrainedModel) -> pd.DataFrame:
     for index in range(len(samples)):
         (majority,) = samples.consensus(index, "majority")
         (predicted,) = segmenter.segment_at(index, middle_vox[None])
-        is_nodule = predicted.probability >= segmenter.threshold
-        mask = paste(is_nodule, predicted.box[:3], samples.shape_vox)
+        mask = paste(predicted.mask, predicted.box[:3], samples.shape_vox)
         center_lps_mm = samples.geometry(index).index_to_lps(np.argwhere(majority).mean(axis=0))
         volume_mm3 = majority.sum() * math.prod(samples.spacing_zyx_mm)
         rows.append([volume_mm3, *center_lps_mm, dice(mask, majority, if_empty=np.nan)])

@@ -251,9 +251,9 @@ def remove_headers(results):
     pd.read_parquet(path).iloc[:0].to_parquet(path)
 
 
-def predict_nan(results):
+def predict_an_unknown_label(results):
     with h5py.File(results / PREDICTIONS, "r+") as file:
-        file["probability"][0, 0, 0, 0, 0] = np.nan
+        file["label_map/0"][0, 0, 0] = 99
 
 
 def predict_a_foreign_nodule(results):
@@ -269,7 +269,7 @@ def remove_cubes(results):
     ("damage", "message"),
     [
         (remove_headers, "there are no headers of the series"),
-        (predict_nan, "fold0_seed0.h5 is not a probability"),
+        (predict_an_unknown_label, "fold0_seed0.h5 is damaged"),
         (predict_a_foreign_nodule, "contains 1 samples that are in no shard"),
         (remove_cubes, "has no shardNN.h5"),
     ],

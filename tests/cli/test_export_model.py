@@ -20,7 +20,7 @@ from quorum.cli.export_model import export_model
 from quorum.core.arrays import paste
 from quorum.core.errors import InputError
 from quorum.data.samples.shards import SampleSet, open_shards
-from quorum.inference.point_postprocessing import postprocess_probability
+from quorum.inference.point_postprocessing import probability_to_mask
 from quorum.learning.tasks.segmentation.calibration import NoduleCalibration
 from quorum.learning.tasks.segmentation.nodules import to_probability
 from quorum.learning.training.batches import fixed_spec
@@ -90,14 +90,14 @@ def segment_first_cube(model: TrainedModel, cubes: SampleSet, click_vox):
     spec = fixed_spec([0], [start.tolist()])
     inputs = crop_batch(load_store(cubes, [0]), spec, settings.crop_vox, settings).inputs
     probabilities = to_probability(model.load_network()(inputs).detach(), calibration.temperature)
-    probability = postprocess_probability(
+    mask = probability_to_mask(
         probabilities[0].numpy(),
         inputs[0, 0].numpy(),
         choice=operating_point.postprocess,
         threshold=operating_point.threshold,
         point=click_vox - start,
     )
-    return paste(probability >= operating_point.threshold, start, cubes.shape_vox)
+    return paste(mask, start, cubes.shape_vox)
 
 
 def test_a_bundle_holds_its_files_and_no_code_of_other_networks(bundle):

@@ -83,7 +83,7 @@ def test_the_study_predict_and_the_export_give_the_same_mask(models, image_hu, t
         writer.add(Sample("a", "a", image_hu[None]))
     in_study = NoduleSegmenter(models, open_shards(tmp_path / "cubes.h5"), PredictionConfig())
     (scored,) = in_study.segment_at(0, np.array([POINT]))
-    np.testing.assert_array_equal(scored.probability >= in_study.threshold, expected)
+    np.testing.assert_array_equal(scored.mask, expected)
 
     for model in models:
         model.save(tmp_path / f"runs/fold{model.run.fold}/model.pt")

@@ -4,11 +4,18 @@ from collections.abc import Sequence
 from pathlib import Path
 from unittest import mock
 
+import h5py
 import numpy as np
 
 from quorum.core.arrays import FloatArray
 from quorum.data.samples.shards import SampleSet
-from quorum.results.prediction.prediction_files import PredictionAttributes, PredictionsWriter
+from quorum.images.label_map import LabelMap
+from quorum.results.prediction.prediction_files import (
+    PredictedMask,
+    PredictionAttributes,
+    Predictions,
+    PredictionsWriter,
+)
 
 
 def write_predicted_masks(
@@ -51,16 +58,33 @@ def write_predicted_masks(
         path, attributes, samples, range(len(samples)), offsets_mm=offsets_mm
     ) as writer:
         for row, by_offset in enumerate(probabilities):
-            for column, probability in enumerate(by_offset):
-                writer.put(row, column, click=center_vox, box=whole_cube, probability=probability)
+            by_click = [
+                PredictedMask(center_vox, whole_cube, each >= 0.5, each) for each in by_offset
+            ]
+            writer.put_cube(row, by_click)
     return path
+
+
+def replace_masks(path: Path, masks: np.ndarray) -> None:
+    """Replace a file's masks by others: bool (sample, click, z, y, x)."""
+    with h5py.File(path, "r+") as file:
+        del file["label_map"], file["label_table"]
+        for row, label_map in enumerate(map(LabelMap.from_readers, masks)):
+            file[f"label_map/{row}"] = label_map.values
+            file[f"label_table/{row}"] = label_map.table
+
+
+def read_masks(path: Path) -> np.ndarray:
+    """Return a file's masks: bool (sample, click, z, y, x)."""
+    run = Predictions(path)
+    return np.stack([run.masks(sample_id) for sample_id in run.sample_id])
 
 
 def blank_samples(
     sample_ids: Sequence[str], shape_vox: Sequence[int], structures: Sequence[str] = ("nodule",)
 ) -> mock.MagicMock:
     """Return a stand-in for a `SampleSet`, with all that `PredictionsWriter` reads of it."""
-    samples = mock.MagicMock(sample_id=np.array(sample_ids), structures=structures, is_whole=False)
+    samples = mock.MagicMock(sample_id=np.array(sample_ids), structures=structures)
     samples.__len__.return_value = len(sample_ids)
     samples.native_geometry.return_value.shape = shape_vox
     return samples

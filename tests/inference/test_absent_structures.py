@@ -71,7 +71,7 @@ def summary_of(result):
 def test_a_dropped_structure_is_listed_and_leaves_no_hole():
     result = predictor_with().predict(heart(60))
     assert (result.labels == 1).all()
-    np.testing.assert_allclose(result.probabilities[:, 0, 0], [0.9, 0], atol=1e-5)
+    np.testing.assert_allclose(result.probabilities[:, 0, 0], [0.9 * 0.4, 0.6], atol=1e-5)
     _, infarct = summary_of(result).rows
     assert infarct["is_dropped"]
     assert [infarct[key] for key in ("num_voxels", "removed_voxels", "confidence")] == [0, 16, 0.75]

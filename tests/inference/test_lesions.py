@@ -92,7 +92,7 @@ def test_each_lesion_is_kept_or_dropped_by_its_own_peak_in_any_field_of_view(wid
     assert result.mask("tumour").sum() == 512 + 27
     for dropped in (UNSURE, SPECK):
         assert (result.labels[dropped] == LIVER.label).all()
-        assert not result.probabilities[1][dropped].any()
+        assert result.probabilities[1][dropped].min() > 0.5, "only the mask has lost it"
 
 
 def test_a_narrow_peak_is_not_lowered_on_a_finer_grid():

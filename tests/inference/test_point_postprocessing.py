@@ -1,16 +1,20 @@
 """Post-processing of a nodule's probability: components, holes, and the random field."""
 
 import numpy as np
-from hypothesis import given
-from hypothesis import strategies as st
+import pytest
+from prediction_factory import blank_samples
 
 from quorum.chest.nodule_masks import nearest_component
 from quorum.inference.crf import crf_probability
 from quorum.inference.point_postprocessing import (
+    PointRule,
     all_choices,
     postprocess_mask,
-    postprocess_probability,
+    probability_to_mask,
 )
+from quorum.inference.point_segmenting import combine_runs
+from quorum.learning.tasks.segmentation.calibration import THRESHOLDS
+from quorum.results.prediction.prediction_files import PredictedMask, Predictions, PredictionsWriter
 
 
 def ball(shape, center, radius):
@@ -35,14 +39,6 @@ def test_the_component_nearest_to_the_click_is_kept():
     assert not nearest_component(probability > 0.95, (2, 7, 7)).any()
 
 
-def test_other_components_are_erased_and_probabilities_below_the_threshold_stay():
-    kept = postprocess_probability(
-        two_components(), None, choice="component", threshold=0.5, point=(2, 0, 0)
-    )
-    assert set(np.unique(kept)) == {0, np.float32(0.2), np.float32(0.9)}
-    assert kept[2, 6, 6] == 0
-
-
 def test_a_clicked_nodule_is_segmented_even_if_it_is_faint():
     """Nothing reaches the threshold of 0.7. The nodule peaks at 0.5, and is kept down to 0.3."""
     faint = np.zeros((5, 9, 9), np.float32)
@@ -50,10 +46,10 @@ def test_a_clicked_nodule_is_segmented_even_if_it_is_faint():
     faint[2, 4, 4] = 0.5
     faint[2, 2, 4] = 0.2
     options = {"choice": "component", "threshold": 0.7, "point": (2, 4, 4)}
-    assert np.array_equal(postprocess_probability(faint, None, **options) >= 0.7, faint >= 0.3)
+    assert np.array_equal(probability_to_mask(faint, None, **options), faint >= 0.3)
     # A peak of 0.1 is too faint to be raised.
     too_faint = np.where(faint > 0, np.float32(0.1), 0)
-    assert not (postprocess_probability(too_faint, None, **options) >= 0.7).any()
+    assert not probability_to_mask(too_faint, None, **options).any()
 
 
 def test_a_faint_nodule_at_the_click_does_not_lose_to_a_rib_nearby():
@@ -61,7 +57,7 @@ def test_a_faint_nodule_at_the_click_does_not_lose_to_a_rib_nearby():
     probability = np.where(nodule, np.float32(0.4), 0)
     probability[:, :, 24:] = 0.9
     options = {"choice": "component", "threshold": 0.5, "point": (8, 16, 16)}
-    assert np.array_equal(postprocess_probability(probability, None, **options) >= 0.5, nodule)
+    assert np.array_equal(probability_to_mask(probability, None, **options), nodule)
 
 
 def test_holes_are_filled_and_bays_are_not():
@@ -77,16 +73,34 @@ def test_an_empty_mask_stays_empty():
     assert not postprocess_mask(np.zeros((4, 4, 4), bool), "component+holes", (2, 2, 2)).any()
 
 
-@given(st.floats(0.05, 0.95))
-def test_a_filled_hole_still_reaches_the_threshold_when_stored_as_float16(threshold):
-    center = (4, 4, 4)
-    full = ball((9, 9, 9), center, 3)
-    hollow = full & ~ball(full.shape, center, 2)
-    probability = np.where(hollow, np.float32(0.99), np.float32(0.01))
-    filled = postprocess_probability(
-        probability, None, choice="holes", threshold=threshold, point=center
-    )
-    assert np.array_equal(filled.astype(np.float16) >= threshold, full)
+@pytest.mark.parametrize("threshold", THRESHOLDS)
+def test_a_mask_and_its_untouched_probability_are_stored_at_every_threshold(threshold, tmp_path):
+    center = np.array([5, 5, 5])
+    nodule = ball((16, 16, 16), center, 3)
+    faint = nodule * 0.21
+    hollow = 1.0 * (nodule & ~ball(nodule.shape, center, 2))
+    # In 16 bits, these two voxels would both be rounded to the same side of the threshold.
+    borderline = 1.0 * nodule
+    borderline[5, 5, 8:10] = threshold + 1e-5, threshold - 1e-5
+    with_far_voxels = 1.0 * nodule
+    with_far_voxels[14, 14, 13:15] = threshold - 1e-5, 0.9
+    probabilities = np.array([faint, hollow, borderline, with_far_voxels], np.float32)
+
+    rules = [PointRule(threshold=threshold, postprocess="component+holes")]
+    box = [0, 0, 0, *nodule.shape]
+    by_click = [
+        PredictedMask(center, box, *combine_runs(each[None], rules, each, center))
+        for each in probabilities
+    ]
+    run = {"experiment": "unet", "fold": 0, "seed": 0, "part": "fold0", "data_kind": "scan"}
+    run |= {"method": "network", "made_by": {}, "threshold": threshold}
+    samples = blank_samples(["a"], nodule.shape)
+    with PredictionsWriter(tmp_path / "p.h5", run, samples, [0], offsets_mm=range(4)) as writer:
+        writer.put_cube(0, by_click)
+
+    stored = Predictions(tmp_path / "p.h5")
+    np.testing.assert_array_equal(stored.masks("a"), [nodule] * 4)
+    np.testing.assert_allclose(stored.probability("a"), probabilities, atol=5e-4)
 
 
 def test_choices_are_all_subsets_in_their_order():

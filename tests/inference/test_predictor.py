@@ -356,7 +356,8 @@ def test_a_distant_removal_is_reported_and_ranks_its_image_first(tmp_path, monke
     predict(images=tmp_path / "images", models=[model], out_folder=out, threads=1)
 
     result = quorum.load_predictor(model).predict(image)
-    assert result.mask("left").sum() == (result.probabilities[0] > 0.5).sum() == 48
+    assert result.mask("left").sum() == 48
+    assert (result.probabilities[0] > 0.5).sum() == 48 + 18
     (warning,) = result.warnings
     assert "removed 0.036 ml of left" in warning
     sizes = read_table(out / "structures.csv", "segmented_images")

@@ -93,7 +93,8 @@ def test_touching_objects_stay_apart_and_whole_across_tiles(num_runs):
         assert ious[number] > 0.9
     assert result.names == ("red", "white")
     assert np.array_equal(result.instances > 0, result.labels > 0)
-    assert np.array_equal(result.probabilities.sum(axis=0) > 0.5, result.labels > 0)
+    dropped = result._segmented.objects[-1].mask.to_array().squeeze()
+    assert np.array_equal(result.probabilities.sum(axis=0) > 0.5, (result.labels > 0) | dropped)
 
 
 def test_keep_all_keeps_an_object_without_a_core():

@@ -55,16 +55,6 @@ def clean_mask(
     return cleaned
 
 
-def conform_to_mask(probability: FloatArray, mask: BoolArray, threshold: float) -> FloatArray:
-    """Return a probability (z, y, x) that gives `mask` when it is thresholded.
-
-    Voxels that the mask lacks get 0, and those that it adds get the threshold.
-    """
-    is_above = probability >= threshold
-    probability = np.where(is_above & ~mask, np.float32(0), probability)
-    return np.where(mask & ~is_above, _round_up_to_float16(threshold), probability)
-
-
 def nearest_component(mask: BoolArray, point: ArrayLike) -> BoolArray:
     """Return the 6-connected component of a mask that is nearest to a point (z, y, x), if any."""
     labels, num_components = scipy.ndimage.label(mask)
@@ -83,11 +73,3 @@ def fill_holes(mask: BoolArray) -> BoolArray:
     background_labels, _ = scipy.ndimage.label(np.pad(~mask, 1, constant_values=True))
     is_mask_or_hole: BoolArray = background_labels != background_labels[0, 0, 0]
     return is_mask_or_hole[1:-1, 1:-1, 1:-1]
-
-
-def _round_up_to_float16(threshold: float) -> np.float32:
-    """Return a value that still reaches the threshold when it is stored, as float16."""
-    rounded = np.float16(threshold)
-    if rounded < threshold:
-        rounded = np.nextafter(rounded, np.float16(1))
-    return np.float32(rounded)

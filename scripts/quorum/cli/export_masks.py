@@ -62,8 +62,8 @@ def export_masks(
     be gone: DICOM files take geometry and patient data from the headers that check_images kept.
 
     As NIfTI, a nodule has the files `<patient>/<nodule>.consensus.nii.gz` and `.prediction.nii.gz`
-    (uint8). On the cube's grid, it also has `.image.nii.gz` (int16, HU) and `.probability.nii.gz`
-    (float32).
+    (uint8). On the cube's grid, it also has `.image.nii.gz` (int16, HU) and, from a network,
+    `.probability.nii.gz` (float32, without post-processing).
 
     As DICOM, it has `<patient>/<nodule>.seg.dcm` with both masks as segments; an empty mask is left
     out and counted. `<patient>/<series>.sr.dcm` has their volumes [mm3] and their long axes within
@@ -183,12 +183,11 @@ def _write_nifti(run: RunMasks, nodules: Sequence[NoduleMasks], grid: Grid, fold
 
 
 def _cube_volumes(run: RunMasks, sample_id: str) -> dict[str, Array]:
-    """Return a nodule's masks, probability and image by name, each (z, y, x) on its cube."""
-    return {
-        **dict(zip(_MASK_NAMES, run.on_cube(sample_id), strict=True)),
-        "probability": run.predictions.probability(sample_id, run.predictions.central[0]),
-        "image": run.cubes.image(run.index_of[sample_id])[0],
-    }
+    """Return a nodule's masks, image and any probability by name, each (z, y, x) on its cube."""
+    volumes: dict[str, Array] = dict(zip(_MASK_NAMES, run.on_cube(sample_id), strict=True))
+    if run.predictions.has_probabilities:
+        volumes["probability"] = run.predictions.probability(sample_id, run.predictions.central[0])
+    return volumes | {"image": run.cubes.image(run.index_of[sample_id])[0]}
 
 
 def _series_volumes(nodule: NoduleMasks) -> dict[str, Array]:

@@ -16,11 +16,7 @@ import numpy as np
 from numpy.typing import ArrayLike
 from pydantic import Field
 
-from quorum.chest.nodule_masks import (
-    clean_mask,
-    conform_to_mask,
-    threshold_mask,
-)
+from quorum.chest.nodule_masks import clean_mask, threshold_mask
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.settings import Settings
 from quorum.inference.crf import crf_probability
@@ -46,25 +42,21 @@ def joint_rule(rules: Sequence[PointRule]) -> PointRule:
     return PointRule(threshold=threshold, postprocess=choice_of(majority_steps))
 
 
-def postprocess_probability(
+def probability_to_mask(
     probability: FloatArray, image: FloatArray, *, choice: str, threshold: float, point: ArrayLike
-) -> FloatArray:
-    """Return a probability that gives the post-processed mask when it is thresholded.
-
-    Voxels that post-processing removes get 0, and those that it adds get the threshold. For a
-    faint nodule, `threshold_mask` lowers the threshold; its voxels then count as added.
+) -> BoolArray:
+    """Return the post-processed mask (z, y, x) at a click.
 
     Args:
         probability: The network's output: (z, y, x).
         image: The network's input, from -1 to 1, which only the CRF needs.
         choice: The steps, such as `component+holes`.
-        threshold: The lowest probability of a voxel in the mask.
+        threshold: As for `threshold_mask`, which lowers it for a faint nodule.
         point: The click (z, y, x) [voxels].
     """
     if "crf" in steps_of(choice):
         probability = crf_probability(probability, image)
-    mask = postprocess_mask(threshold_mask(probability, threshold, point), choice, point)
-    return conform_to_mask(probability, mask, threshold)
+    return postprocess_mask(threshold_mask(probability, threshold, point), choice, point)
 
 
 def postprocess_mask(mask: BoolArray, choice: str, point: ArrayLike) -> BoolArray:

@@ -14,7 +14,7 @@ from quorum.inference.point_postprocessing import (
     PointRule,
     joint_rule,
     postprocess_mask,
-    postprocess_probability,
+    probability_to_mask,
 )
 from quorum.metrics.overlap import dice
 
@@ -22,8 +22,10 @@ from quorum.metrics.overlap import dice
 class PointMask(NamedTuple):
     """An ensemble's result in the crop around one point."""
 
+    mask: BoolArray
+    """After post-processing: (z, y, x)."""
     probability: FloatArray
-    """After post-processing: (z, y, x). It reaches the joint threshold in the mask."""
+    """The runs' mean, which post-processing leaves as it is: (z, y, x)."""
     dice_between_runs: float | None
     """None for a single run."""
 
@@ -56,7 +58,7 @@ class PointSegmenter(NamedTuple):
 def combine_runs(
     by_run: FloatArray, rules: Sequence[PointRule], image: FloatArray, point: FloatArray
 ) -> PointMask:
-    """Return the runs' mean probability, post-processed by their `joint_rule`.
+    """Return the runs' mean probability, and its mask by their `joint_rule`.
 
     Args:
         by_run: Their probabilities in a crop, (run, z, y, x).
@@ -70,18 +72,16 @@ def combine_runs(
     require_finite(by_run)
     joint = joint_rule(rules)
     mean = by_run.mean(0, dtype=np.float64).astype(np.float32)
-    probability = postprocess_probability(
+    mask = probability_to_mask(
         mean, image, choice=joint.postprocess, threshold=joint.threshold, point=point
     )
-    # A study scores what it has stored in 16 bits, so a new scan is rounded alike.
-    probability = probability.astype(np.float16).astype(np.float64)
     if len(rules) == 1:
-        return PointMask(probability, None)
+        return PointMask(mask, mean, None)
     masks = [
         postprocess_mask(threshold_mask(values, rule.threshold, point), rule.postprocess, point)
         for values, rule in zip(by_run, rules, strict=True)
     ]
-    return PointMask(probability, dice_between_runs(masks))
+    return PointMask(mask, mean, dice_between_runs(masks))
 
 
 def dice_between_runs(masks: Sequence[BoolArray]) -> float | None:

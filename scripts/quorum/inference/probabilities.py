@@ -1,14 +1,12 @@
 """Keep an image's probabilities tile by tile, and put them together one structure at a time."""
 
 import math
-from collections import defaultdict
 from collections.abc import Iterator
 from typing import IO, NamedTuple
 
 import numpy as np
 
 from quorum.core.arrays import FloatArray
-from quorum.images.mask import Mask
 from quorum.images.resampling import interpolate
 from quorum.images.sliding_windows import Box
 
@@ -29,7 +27,6 @@ class ProbabilityMaps:
         self._shape_vox = shape_vox
         self._storage = storage
         self._tiles: list[list[_StoredTile]] = [[] for _ in range(num_structures)]
-        self._erased: dict[int, list[Mask]] = defaultdict(list)
 
     def __iter__(self) -> Iterator[FloatArray]:
         return map(self.of, range(len(self._tiles)))
@@ -41,10 +38,6 @@ class ProbabilityMaps:
                 tiles.append(_StoredTile(box, weights, probability.shape, self._storage.tell()))
                 self._storage.write(probability.astype(np.float32, copy=False).tobytes())
 
-    def erase(self, structure: int, mask: Mask) -> None:
-        """Give a structure the probability 0 in a mask."""
-        self._erased[structure].append(mask)
-
     def of(self, structure: int) -> FloatArray:
         """Return one structure's probability: float32 (z, y, x)."""
         probability = np.zeros(self._shape_vox, np.float32)
@@ -54,8 +47,6 @@ class ProbabilityMaps:
             values = np.frombuffer(content, np.float32).reshape(tile.shape_vox)
             # Rounding may lift a sum of weights just above 1.
             probability[tile.box] = interpolate(values, tile.weights).clip(0, 1)
-        for erased in self._erased[structure]:
-            probability[erased.box][erased.inside] = 0
         return probability
 
 

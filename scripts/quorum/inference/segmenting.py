@@ -38,7 +38,7 @@ class Segmentation(NamedTuple):
 
     masks: LabelMap
     probabilities: ProbabilityMaps | None
-    """If they were asked for. They are 0 where post-processing has removed a structure."""
+    """If they were asked for. Post-processing leaves them as they are."""
     agreements: list[float | None]
     """For each structure, the mean Dice between two runs; None for a single run."""
     removals: list[Removal]
@@ -102,6 +102,7 @@ class Segmenter(NamedTuple):
         if model.legend.object_kind:
             return self._segment_objects(runs, weights, coverage, storage)
         assembly = self._assemble(runs.tiles(weights), coverage, storage)
+        probabilities = assembly.maps
         confidences = assembly.confidences
 
         dropped_vox = {
@@ -115,7 +116,7 @@ class Segmenter(NamedTuple):
         is_kept &= [name not in dropped_vox for name in model.structures]
         if dropped_vox:
             tiles = (self._with_only(is_kept, tile) for tile in runs.tiles(weights))
-            assembly = self._assemble(tiles, coverage, storage)
+            assembly = self._assemble(tiles, coverage, storage=None)
 
         lesions = assembly.lesions.select(spacing_mm)
         for number in np.flatnonzero(is_kept).tolist():
@@ -131,15 +132,10 @@ class Segmenter(NamedTuple):
         for removal in removals:
             number = model.structures.index(removal.structure)
             removed = raw_masks.mask(number).without(masks.mask(number))
-            lesions.removed[number].append(removed)
             objects = [_dropped_if_in(removed, removal.structure, each) for each in objects]
-        if assembly.maps:
-            for number, removed_masks in lesions.removed.items():
-                for mask in removed_masks:
-                    assembly.maps.erase(number, mask)
         return Segmentation(
             masks,
-            assembly.maps,
+            probabilities,
             runs.agreements(),
             removals,
             confidences,
@@ -166,12 +162,10 @@ class Segmenter(NamedTuple):
         builder = LabelMapBuilder(shape, len(names))
         dropped_vox: Counter[str] = Counter()
         for each in objects:
-            if not each.is_dropped:
+            if each.is_dropped:
+                dropped_vox[each.structure] += each.mask.num_voxels
+            else:
                 builder.add(each.mask, names.index(each.structure))
-                continue
-            dropped_vox[each.structure] += each.mask.num_voxels
-            if maps:
-                maps.erase(names.index(each.structure), each.mask)
         return Segmentation(
             builder.build(),
             maps,

@@ -232,14 +232,13 @@ def join_planes(levels: Volume, coverage: Volume, view: View) -> Array:
     return pixels
 
 
-def contour_path(volume: Volume, view: View, level: float = 0.5) -> str:
-    """Return the contour of a volume at a level, in all planes, as the `d` of an SVG path.
+def contour_path(volume: Volume, view: View) -> str:
+    """Return the contour of a mask, in all planes, as the `d` of an SVG path.
 
-    Units are pixels from the picture's upper left corner. The contour is interpolated linearly
-    between voxel centres, so that of a mask lies halfway between inside and outside. It is empty
-    if no value reaches the level.
+    Units are pixels from the picture's upper left corner. The contour lies halfway between the
+    centres of the voxels inside and outside.
     """
-    return _planes_contour(cut_planes(volume, view), view, level)
+    return _planes_contour(cut_planes(volume, view), view)
 
 
 def label_contours(labels: Volume, table: Array, view: View) -> list[str]:
@@ -341,9 +340,9 @@ def mosaic(
     return Picture(title, pixels.astype(np.uint8)[..., None]).inline()
 
 
-def _planes_contour(planes: Sequence[Array], view: View, level: float = 0.5) -> str:
+def _planes_contour(planes: Sequence[Array], view: View) -> str:
     return "".join(
-        plane_contour(plane, level, start_xy=(view.left_of(number), 0))
+        plane_contour(plane, 0.5, start_xy=(view.left_of(number), 0))
         for number, plane in enumerate(planes)
     )
 

@@ -8,7 +8,7 @@ import torch
 from model_factory import made_store, tiny_run_spec
 
 from quorum.agreement.consensus import leave_one_out_mask
-from quorum.inference.point_postprocessing import postprocess_probability
+from quorum.inference.point_postprocessing import probability_to_mask
 from quorum.learning.tasks.segmentation.calibration import TEMPERATURES, calibrate_nodules
 from quorum.learning.tasks.segmentation.nodules import (
     flip_sets,
@@ -92,10 +92,10 @@ def test_the_random_field_is_chosen_where_it_helps():
     mask = truth[0, 2:18, 4:36, 4:36]  # the central crop
     image = np.where(mask, np.float32(1), np.float32(-1))
     probability = torch.sigmoid(predict(torch.from_numpy(image))).numpy()
-    refined = postprocess_probability(
+    refined = probability_to_mask(
         probability, image, choice="crf", threshold=0.5, point=(8, 16, 16)
     )
-    assert ((refined >= 0.5) == mask).mean() > 0.99 > ((probability >= 0.5) == mask).mean()
+    assert (refined == mask).mean() > 0.99 > ((probability >= 0.5) == mask).mean()
 
 
 @pytest.mark.parametrize(

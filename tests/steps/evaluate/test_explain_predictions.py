@@ -6,6 +6,7 @@ import h5py
 import numpy as np
 import pytest
 from model_factory import SHAPE, make_cohort
+from prediction_factory import replace_masks
 
 from quorum.config.evaluation import ExplanationConfig
 from quorum.core.errors import InputError
@@ -21,9 +22,10 @@ def cohort(tmp_path_factory):
     experiment = cohort.write_experiment("tiny", crop_vox=[16, 16, 16])
     cohort.train(experiment, cohort.folder)
     # After a short training, little is segmented, so use every voxel that isn't surely outside.
-    with h5py.File(cohort.predict(experiment, cohort.folder), "r+") as file:
-        probability = file["probability"][0, 0]
-        file.attrs["threshold"] = float(probability[probability > 0].min())
+    path = cohort.predict(experiment, cohort.folder)
+    with h5py.File(path) as file:
+        masks = file["probability"][()] > 0
+    replace_masks(path, masks)
     return cohort
 
 

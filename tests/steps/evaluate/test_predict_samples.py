@@ -6,6 +6,7 @@ import numpy as np
 import pytest
 from model_factory import QUICK, SHAPE, TINY, make_cohort
 from needs import ROOT
+from prediction_factory import read_masks
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
@@ -92,14 +93,12 @@ def test_the_held_out_fold_is_predicted_in_crops_around_the_clicks(cohort, tmp_p
     assert np.linalg.norm(clicks[:, 1] - clicks[:, 0], axis=1) == pytest.approx(4)
 
 
-def test_the_ball_baseline_predicts_the_same_binary_masks_each_time(cohort, tmp_path):
-    probabilities = []
-    for _ in range(2):
-        with open_predictions(predict(cohort, "ball", tmp_path, offsets=(0,))) as file:
-            probabilities.append(file["probability"][()])
-            assert file.attrs["method"] == "ball"
-    assert np.array_equal(*probabilities)
-    assert set(np.unique(probabilities[0])) == {0, 1}
+def test_the_ball_baseline_predicts_the_same_masks_each_time_and_no_probability(cohort, tmp_path):
+    first = read_masks(predict(cohort, "ball", tmp_path, offsets=(0,)))
+    run = Predictions(predict(cohort, "ball", tmp_path, offsets=(0,)))
+    assert first.any()
+    assert np.array_equal(read_masks(run.path), first)
+    assert (run.method, run.has_probabilities) == ("ball", False)
 
 
 @pytest.mark.parametrize("flips", [True, False])
@@ -161,17 +160,17 @@ def test_an_ensemble_predicts_the_mean_of_its_members_and_records_its_origin(
     assert ensemble.attributes["seeds"].tolist() == [0, 1]
     frozen = read_frozen_plan(cohort.folder / "frozen.json")
     assert ensemble.attributes["analysis_plan_sha256"] == frozen.plan_sha256
-    assert ensemble.thresholds == pytest.approx(np.mean([run.thresholds for run in members]))
+    thresholds = [run.attributes["threshold"] for run in members]
+    assert ensemble.attributes["threshold"] == pytest.approx(np.mean(thresholds))
     # The test set has two patients with two nodules each.
     assert [len(run.sample_id) for run in [*members, ensemble]] == [4, 4, 4]
     for sample_id in ensemble.sample_id:
-        mean = np.mean([run.probability(sample_id) for run in members], axis=0)
-        # Where post-processing adds a voxel to a mask, it stores the threshold.
-        is_raw = np.ones(mean.shape, bool)
-        for run in [*members, ensemble]:
-            is_raw &= ~np.isclose(run.probability(sample_id), run.thresholds[0], atol=1e-3)
-        assert mean[is_raw].any()
-        assert np.allclose(ensemble.probability(sample_id)[is_raw], mean[is_raw], atol=1e-3)
+        if name == "ball":
+            by_either = np.any([run.masks(sample_id) for run in members], axis=0)
+            assert np.array_equal(ensemble.masks(sample_id), by_either)
+        else:
+            mean = np.mean([run.probability(sample_id) for run in members], axis=0)
+            assert np.allclose(ensemble.probability(sample_id), mean, atol=1e-3)
         expected = dice_between_runs([run.masks(sample_id, 0) for run in members])
         assert ensemble.read("dice_between_runs", sample_id, 0) == pytest.approx(expected, abs=0.01)
 

@@ -8,6 +8,7 @@ import numpy as np
 import pandas as pd
 import pytest
 from model_factory import make_cohort
+from prediction_factory import read_masks, replace_masks
 from score_factory import changed_plan, freeze
 
 from quorum.agreement.votes import Votes
@@ -16,6 +17,7 @@ from quorum.core.tables import read_table, write_table
 from quorum.data.samples.shards import open_shards
 from quorum.pages.formatting import python_rows
 from quorum.results.evaluation.analysis_plan import read_test_set_accesses
+from quorum.results.evaluation.comparison import sample_values
 from quorum.steps.evaluate.score_segmentations import score_segmentations
 
 # 2 mm in the median over folds 2 to 4, and 3 mm over all folds.
@@ -51,8 +53,8 @@ def of_test_set(cohort):
     path = cohort.folder / "test.h5"
     options = {"frozen_plan": freeze(cohort.folder), "out_predictions": path}
     cohort.predict(cohort.folder / "ball.yaml", cohort.folder, flips=False, **options)
+    masks = read_masks(path)[:, 0]
     with h5py.File(path, "r+") as file:
-        masks = file["probability"][:, 0] >= 0.5
         # Substitutes for sampled masks: the mask at the first click, moved along x.
         shifted = [np.roll(masks, shift, axis=-1) for shift in range(3)]
         file["samples"] = np.stack(shifted, axis=1).astype(np.uint8)
@@ -134,7 +136,7 @@ def test_the_consensus_can_be_a_single_reader(score, of_fold):
 
 def test_damaged_or_mismatched_predictions_are_refused(score, spoiled, tmp_path):
     with h5py.File(spoiled, "r+") as file:
-        file["probability"][1, 0] = np.nan
+        file["probability"] = np.full((4, 1, *file.attrs["shape_vox"]), np.nan)
     with pytest.raises(InputError, match=r"is not a probability \(nan"):
         score(spoiled)
     with h5py.File(spoiled, "r+") as file:
@@ -249,9 +251,22 @@ def test_without_sampled_masks_the_thresholded_mask_is_the_distribution(scored_f
     assert (distributions["readers_diversity"] > 0).all()
 
 
-def test_calibration_bins_count_every_voxel_of_the_band(scored_fold):
+def test_a_model_without_probabilities_has_no_calibration(scored_fold):
     distributions = read_table(scored_fold / "distributions.csv", "distributions")
-    bins = read_table(scored_fold / "calibration.csv", "calibration")
+    assert distributions[["brier_band", "bias_band"]].isna().all(axis=None)
+    assert not read_table(scored_fold / "calibration.csv", "calibration")["num_voxels"].any()
+    compared = sample_values(read_table(scored_fold / "scores.csv", "scores"), distributions)
+    assert ("ged_squared", "readers") in compared
+    assert ("brier_band", "readers") not in compared
+
+
+def test_calibration_bins_count_every_voxel_of_the_band(score, spoiled, tmp_path):
+    masks = read_masks(spoiled)
+    with h5py.File(spoiled, "r+") as file:
+        file["probability"] = masks.astype(np.float16)
+    score(spoiled)
+    distributions = read_table(tmp_path / "distributions.csv", "distributions")
+    bins = read_table(tmp_path / "calibration.csv", "calibration")
     assert bins["num_voxels"].sum() == distributions["num_band_voxels"].sum()
     # A ball of 0 and 1 only fills the outermost bins.
     assert bins.loc[bins["num_voxels"] > 0, "bin"].tolist() == [0, 9]
@@ -264,7 +279,6 @@ def test_masks_of_another_nodule_or_place_score_badly(score, scored_fold, spoile
     def mean_dice(scores):
         return scores.query("reference == 'consensus' and offset_mm == 0")["dice"].mean()
 
-    with h5py.File(spoiled, "r+") as file:
-        file["probability"][...] = np.roll(file["probability"][()], shift, axis)
+    replace_masks(spoiled, np.roll(read_masks(spoiled), shift, axis))
     unspoiled = read_table(scored_fold / "scores.csv", "scores")
     assert mean_dice(unspoiled) > mean_dice(score(spoiled)) + 0.05

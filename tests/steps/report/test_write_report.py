@@ -344,12 +344,14 @@ def assert_refused(inputs, tmp_path, message):
         ),
         (lambda file: file.attrs.update(data_kind="scan"), r"kinds of images: \['phantom', 'scan'"),
         (
-            lambda file: file["probability"].__setitem__((2, 0, 0, 0, 0), np.nan),
-            r"copy\.h5 is not a probability",
+            lambda file: file["label_map/2"].__setitem__(..., 99),
+            r"copy\.h5 is damaged",
         ),
     ],
 )
-def test_predictions_of_another_run_or_with_nan_are_refused(phantom, tmp_path, change, message):
+def test_predictions_of_another_run_or_with_unknown_labels_are_refused(
+    phantom, tmp_path, change, message
+):
     path = phantom.inputs["predictions"][1]
     copy = tmp_path / "copy.h5"
     copy.write_bytes(path.read_bytes())

@@ -56,7 +56,7 @@ for path in Path(job["images"]).iterdir():
     is_bright = np.load(path)[:1] > {threshold}
     probabilities = is_bright.repeat({num_structures}, 0).astype(np.float16)
     np.save(Path(job["probabilities"], path.name), probabilities)
-Path(job["probabilities"], "plan.json").write_text('{{"num_parameters": 7}}')
+Path(job["probabilities"], "plan.json").write_text('{{"num_parameters": 7, "has_regions": true}}')
 open({seen!r}, "w").write(json.dumps(job))
 """
 # The job is killed while it writes a checkpoint.

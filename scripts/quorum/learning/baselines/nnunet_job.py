@@ -27,10 +27,8 @@ from nnunetv2.inference.predict_from_raw_data import nnUNetPredictor
 from nnunetv2.training.nnUNetTrainer.nnUNetTrainer import nnUNetTrainer
 
 if TYPE_CHECKING:
-    from quorum.core.arrays import FloatArray
     from quorum.learning.baselines.nnunet_runner import Job, Plan
 
-_THRESHOLD = 0.5
 # As in nnU-Net's own schedule, which has 250 and 50.
 _TRAINING_BATCHES_PER_VALIDATION_BATCH = 5
 # What nnU-Net's checkpoints contain besides tensors and plain values: the numbers in its log.
@@ -70,6 +68,7 @@ def run(job: Job) -> None:
         "num_parameters": sum(weights.numel() for weights in trainer.network.parameters()),
         "spacing_mm": [float(length) for length in configuration.spacing],
         "patch_vox": [int(length) for length in configuration.patch_size],
+        "has_regions": bool(trainer.label_manager.has_regions),
         "batch_size": int(configuration.batch_size),
     }
     Path(job["probabilities"], "plan.json").write_text(json.dumps(plan), encoding="utf-8")
@@ -172,23 +171,9 @@ def _predict(trainer: Trainer, job: Job) -> None:
             image, {"spacing": spacing_mm}, save_or_return_probabilities=True
         )
         if not trainer.label_manager.has_regions:
-            probabilities = _without_background(probabilities)
+            probabilities = probabilities[1:]  # without the background
         np.save(Path(job["probabilities"], f"{number}.npy"), probabilities.astype(np.float16))
         print(f"images: {number + 1} of {len(job['spacings_mm'])} predicted", flush=True)
-
-
-def _without_background(softmax: FloatArray) -> FloatArray:
-    """Return the structures' probabilities, such that a threshold gives nnU-Net's own mask.
-
-    nnU-Net gives each voxel its most probable class, even if that probability is below
-    `_THRESHOLD`. In such a voxel, the winning class's probability is raised to `_THRESHOLD`.
-
-    Args:
-        softmax: (class, z, y, x), with the background first. The result lacks that class.
-    """
-    classes = np.arange(len(softmax))[:, None, None, None]
-    is_chosen = softmax.argmax(0) == classes
-    return np.where(is_chosen, np.maximum(softmax, _THRESHOLD), softmax)[1:]
 
 
 if __name__ == "__main__":

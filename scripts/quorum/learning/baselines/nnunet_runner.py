@@ -12,7 +12,7 @@ import sys
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TypedDict
+from typing import NamedTuple, TypedDict
 
 import numpy as np
 
@@ -20,9 +20,13 @@ from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
 from quorum.core.paths import PACKAGE
 from quorum.images.geometry import Geometry
+from quorum.inference.segmenting import MaskRule
 from quorum.learning.baselines.nnunet_data import DATASET_ID, DATASET_NAME
 from quorum.learning.baselines.nnunet_inputs import ImageWithGeometry
 from quorum.learning.training.gpu_locks import claim_gpu, visible_gpu_ids
+
+THRESHOLD = 0.5
+"""The lowest probability inside the mask of a region, or of the only structure."""
 
 _JOB_SCRIPT = Path(__file__).resolve().with_name("nnunet_job.py")
 _START_TIMEOUT_S = 60
@@ -81,7 +85,19 @@ class Plan(TypedDict):
     num_parameters: int
     spacing_mm: list[float]
     patch_vox: list[int]
+    has_regions: bool
+    """Whether structures overlap, so that each has a sigmoid. Otherwise they share a softmax."""
     batch_size: int
+
+
+class Output(NamedTuple):
+    """nnU-Net's prediction of one image."""
+
+    probabilities: FloatArray
+    """float32 (structure, z, y, x)."""
+    geometry: Geometry
+    rule: MaskRule
+    """How nnU-Net turns them into masks."""
 
 
 @dataclass(frozen=True)
@@ -92,10 +108,14 @@ class JobResult:
     folder: Path
     geometries: list[Geometry]
 
-    def probabilities(self) -> Iterator[tuple[FloatArray, Geometry]]:
-        """Yield each image's probabilities, float16 (structure, z, y, x), and its geometry."""
+    def outputs(self) -> Iterator[Output]:
+        """Yield the prediction of each image."""
         for number, geometry in enumerate(self.geometries):
-            yield np.load(self.folder / f"{number}.npy"), geometry
+            probabilities = np.load(self.folder / f"{number}.npy").astype(np.float32)
+            rule = MaskRule(thresholds=None, is_exclusive=True)
+            if self.plan["has_regions"]:
+                rule = MaskRule(np.full(len(probabilities), THRESHOLD), is_exclusive=False)
+            yield Output(probabilities, geometry, rule)
 
 
 def check_environment(python: Path) -> None:

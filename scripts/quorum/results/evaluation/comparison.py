@@ -130,7 +130,9 @@ def further_values(scores: pd.DataFrame, distributions: pd.DataFrame) -> SampleV
     rows = model_against(scores).dropna(subset=["dice", "baseline_dice"])
     rows = rows.assign(baseline_gain=rows["dice"] - rows["baseline_dice"])
     baseline = values_of(rows, ["baseline_dice", "baseline_gain"], CONSENSUS)
-    return baseline | values_of(distributions, list(_AGAINST_ALL_READERS), "readers")
+    # A model without probabilities has no calibration, so it stays out of those tests and ranks.
+    measured = [name for name in _AGAINST_ALL_READERS if distributions[name].notna().any()]
+    return baseline | values_of(distributions, measured, "readers")
 
 
 def _scored_samples(rows: pd.DataFrame) -> set[tuple[object, ...]]:

@@ -22,7 +22,7 @@ from torch import Tensor, nn
 from quorum.config.network import NETWORKS
 from quorum.core.data_kinds import label_of, prefix_in
 from quorum.core.errors import InputError
-from quorum.inference.point_postprocessing import postprocess_probability
+from quorum.inference.point_postprocessing import probability_to_mask
 
 _Data: TypeAlias = Mapping[Hashable, Any]
 """What MONAI passes from one transform to the next."""
@@ -120,7 +120,7 @@ class CropAtPointd(Cropd):  # type: ignore[misc]
 
 
 class Postprocessd(MapTransform):  # type: ignore[misc]
-    """Post-process a crop's probability as it was chosen on the validation fold.
+    """Turn a crop's probability into a mask of 0 and 1, as it was chosen on the validation fold.
 
     Args:
         keys: Those of the probabilities (1, z, y, x).
@@ -140,14 +140,14 @@ class Postprocessd(MapTransform):  # type: ignore[misc]
         self.threshold = threshold
 
     def __call__(self, data: _Data) -> dict[Hashable, Any]:
-        """Return the data with its probabilities post-processed."""
+        """Return the data with masks in place of its probabilities."""
         image = data[self.image_key]
         # MONAI's affines are in RAS.
         point_ras_mm = np.asarray(data[self.point_key], float).reshape(-1)[:3] * _LPS_TO_RAS
         point_vox = np.linalg.solve(np.asarray(image.affine, float), [*point_ras_mm, 1])[:3]
         result = dict(data)
         for key in self.key_iterator(data):
-            probability = postprocess_probability(
+            mask = probability_to_mask(
                 np.asarray(data[key][0].cpu(), np.float32),
                 np.asarray(image[0].cpu(), np.float32),
                 choice=self.choice,
@@ -156,7 +156,7 @@ class Postprocessd(MapTransform):  # type: ignore[misc]
             )
             # A clone keeps the record of transforms, which `Invertd` undoes.
             result[key] = data[key].clone()
-            result[key][0] = torch.as_tensor(probability, device=data[key].device)
+            result[key][0] = torch.as_tensor(mask, device=data[key].device)
         return result
 
 

@@ -41,7 +41,6 @@ from quorum.inference.objects import (
     object_row,
 )
 from quorum.inference.page import NO_DETECTION, draw_contours
-from quorum.inference.point_postprocessing import joint_rule
 from quorum.inference.point_segmenting import PointSegmenter
 from quorum.inference.points import NO_POINTS
 from quorum.inference.postprocessing import SizeUnit
@@ -178,9 +177,9 @@ class LesionPredictor:
         image = NetworkImage(image_hu[None], coverage > 0)
         position = position_in_scan(cube, scan.geometry)[0] if model.takes_position else []
         crop = image.crop((0, 0, 0), model.crop_vox, [*position, *clinical])
-        probability, agreement = next(self._segmenter.segment(crop[None], point[None]))
+        in_crop, probability, agreement = next(self._segmenter.segment(crop[None], point[None]))
 
-        inside = (probability >= joint_rule(model.rules).threshold) & image.coverage
+        inside = in_crop & image.coverage
         mask = mask_on_grid(inside, cube, grid)
         if not mask.num_voxels:
             return PointResult(_EMPTY, agreement=agreement, warnings=[_EMPTY])

@@ -3,7 +3,7 @@
 import io
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
-from typing import NamedTuple, cast
+from typing import cast
 
 import numpy as np
 import torch
@@ -14,7 +14,6 @@ from quorum.core.logs import LOG
 from quorum.data.samples.clicks import click_points, crop_starts, nodule_generator
 from quorum.data.samples.native_masks import NativeMasks
 from quorum.data.samples.shards import SampleSet
-from quorum.images.mask import Mask
 from quorum.images.resampling import grid_weights
 from quorum.inference.crops import NetworkImage
 from quorum.inference.description import (
@@ -39,22 +38,10 @@ from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.store import load_store
 from quorum.results.prediction.ensembles import without_flips
 from quorum.results.prediction.networks import load_point_segmenter, load_segmenter
+from quorum.results.prediction.prediction_files import PredictedMask
 
 # A baseline predicts 0 or 1.
 _BASELINE_RULE = PointRule(threshold=0.5)
-
-
-class PredictedMask(NamedTuple):
-    """The prediction for one click on a nodule."""
-
-    click: FloatArray
-    """(z, y, x) [voxels]."""
-    box: IntArray
-    """What the models saw: z0 y0 x0 z1 y1 x1, half-open."""
-    probability: FloatArray
-    """Inside that box, after post-processing: (z, y, x)."""
-    dice_between_runs: float | None
-    """None for a single run."""
 
 
 class NoduleSegmenter:
@@ -122,7 +109,8 @@ class NoduleSegmenter:
             masks = [apply_baseline(run.settings.method, run.numbers, case) for run in self._models]
             by_run = np.array(masks, np.float32)
             blank_image = np.zeros_like(by_run[0])
-            yield PredictedMask(click, whole_box, *combine_runs(by_run, rules, blank_image, click))
+            mask, _, agreement = combine_runs(by_run, rules, blank_image, click)
+            yield PredictedMask(click, whole_box, mask, dice_between_runs=agreement)
 
 
 class WholeImageSegmenter:
@@ -148,7 +136,7 @@ class WholeImageSegmenter:
     def segment(
         self, index: int, native: NativeMasks | None = None, *, keeps_probabilities: bool = False
     ) -> Segmentation:
-        """Return an image's prediction, made as for a new one; it is 0 where it has no data.
+        """Return an image's prediction, made as for a new one. Its masks end where its data do.
 
         What post-processing removes is logged with its size.
 
@@ -181,10 +169,6 @@ class WholeImageSegmenter:
         for name, size_vox in result.dropped_vox.items():
             size = unit.describe(size_vox)
             LOG.info("%s: dropped %s of %s", samples.sample_id[index], size, name)
-        if result.probabilities:
-            uncovered = Mask.of(~coverage)
-            for number in range(result.masks.num_structures):
-                result.probabilities.erase(number, uncovered)
         return result._replace(masks=result.masks.without(~coverage))
 
 

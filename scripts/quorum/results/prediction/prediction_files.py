@@ -14,10 +14,10 @@ from a reader's centre; whole images have none.
     offsets_mm     float64  (masks,)             distance of the click from a reader's centre
     click_zyx_vox  float64  (n, masks, 3)        in voxels of the sample; nan without a click
     inside_crop    int16    (n, masks, 6)        z0 y0 x0 z1 y1 x1: the model's input, half-open
-    probability    float16  (n, masks, z, y, x)  0 outside the crop; missing for large images. A
-                                                 nodule's mask is where it reaches the threshold
-    label_map/<row>    int    (z, y, x)          only for whole images: each voxel's row of
+    label_map/<row>    int    (z, y, x)          each voxel's row of
     label_table/<row>  uint8  (value, masks)     this table, which has 1 for the masks it is in
+    probability    float16  (n, masks, z, y, x)  without post-processing; 0 outside the crop. It is
+                                                 missing for large images, and if a model has none
     objects/<row>      record (objects,)         only if some structures are lesions: each one's
                                                  column of `structure`, confidence, is_dropped and
                                                  box, in the order of their numbers
@@ -34,7 +34,7 @@ import math
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from pathlib import Path
-from typing import Any, NotRequired, Self, TypeAlias, TypedDict
+from typing import Any, NamedTuple, NotRequired, Self, TypeAlias, TypedDict
 
 import h5py
 import numpy as np
@@ -110,6 +110,21 @@ class PredictionAttributes(TypedDict):
     """For another study's model: why these patients may not be new to it."""
 
 
+class PredictedMask(NamedTuple):
+    """The prediction for one click on a nodule."""
+
+    click: FloatArray
+    """(z, y, x) [voxels]."""
+    box: IntArray
+    """What the models saw: z0 y0 x0 z1 y1 x1, half-open."""
+    mask: BoolArray
+    """Inside that box: (z, y, x)."""
+    probability: FloatArray | None = None
+    """Likewise, without post-processing; None if the model has none."""
+    dice_between_runs: float | None = None
+    """None for a single run."""
+
+
 class PredictionsWriter:
     """Writes the predictions of one run. Use it as a context manager, inside `atomic_file`.
 
@@ -164,28 +179,20 @@ class PredictionsWriter:
     def __exit__(self, *exception: object) -> None:
         self._file.close()
 
-    def put(
-        self, row: int, column: int, *, click: ArrayLike, box: ArrayLike, probability: FloatArray
-    ) -> None:
-        """Store one mask of one sample.
-
-        Args:
-            row: The sample.
-            column: The mask: all clicks of the first structure, then those of the next.
-            click: (z, y, x) [voxels]; nan without one.
-            box: The model's input, z0 y0 x0 z1 y1 x1.
-            probability: Inside that box, (z, y, x).
+    def put_cube(self, row: int, by_click: Sequence[PredictedMask]) -> None:
+        """Store a nodule's prediction for each of the `offsets_mm`.
 
         Raises:
-            InputError: If it isn't a probability.
+            InputError: If a probability is nan, or outside 0 to 1.
         """
-        _check_probability(probability, f"the model's output for {self._sample_id[row]}")
-        stored = np.where(probability < MIN_STORED_PROBABILITY, 0, probability).astype(np.float16)
-        start = np.asarray(box)[:3]
-        volumes = self._require_volumes("probability", len(self._file["structure"]), np.float16)
-        volumes[row, column] = paste(stored, start, self._shape_vox)
-        self._file["click_zyx_vox"][row, column] = click
-        self._file["inside_crop"][row, column] = box
+        masks = [paste(each.mask, each.box[:3], self._shape_vox) for each in by_click]
+        self._put_masks(row, LabelMap.from_readers(np.stack(masks)))
+        self._file["click_zyx_vox"][row] = [each.click for each in by_click]
+        self._file["inside_crop"][row] = [each.box for each in by_click]
+        self.put_agreements(row, [each.dice_between_runs for each in by_click])
+        for column, each in enumerate(by_click):
+            if each.probability is not None:
+                self._put_probability(row, column, each.probability, start=each.box[:3])
 
     def put_image(
         self, row: int, masks: LabelMap, probabilities: Iterable[FloatArray] | None
@@ -195,14 +202,10 @@ class PredictionsWriter:
         Raises:
             InputError: If they aren't probabilities.
         """
-        self._file.create_dataset(
-            f"label_map/{row}", data=masks.values, compression="gzip", compression_opts=1
-        )
-        self._file[f"label_table/{row}"] = masks.table
-        box = [0, 0, 0, *masks.shape]
-        self._file["inside_crop"][row] = box
+        self._put_masks(row, masks)
+        self._file["inside_crop"][row] = [0, 0, 0, *masks.shape]
         for column, probability in enumerate(() if probabilities is None else probabilities):
-            self.put(row, column, click=np.nan, box=box, probability=probability)
+            self._put_probability(row, column, probability, start=(0, 0, 0))
 
     def put_objects(self, row: int, objects: Sequence[PredictedObject]) -> None:
         """Store a whole image's lesions, including the dropped ones, in their numbers' order."""
@@ -222,10 +225,22 @@ class PredictionsWriter:
             dataset[row] = dice_between_runs
 
     def put_samples(self, row: int, box: ArrayLike, masks: BoolArray) -> None:
-        """Store a nodule's sampled masks, (draws, z, y, x), which are inside a box as for `put`."""
+        """Store a nodule's sampled masks, (draws, z, y, x), which are inside the box of a click."""
         dataset = self._require_volumes("samples", len(masks), np.uint8)
         box_start_zyx = np.asarray(box)[:3]
         dataset[row] = paste(masks, (0, *box_start_zyx), dataset.shape[1:])
+
+    def _put_masks(self, row: int, masks: LabelMap) -> None:
+        self._file.create_dataset(
+            f"label_map/{row}", data=masks.values, compression="gzip", compression_opts=1
+        )
+        self._file[f"label_table/{row}"] = masks.table
+
+    def _put_probability(self, row: int, column: int, values: FloatArray, start: ArrayLike) -> None:
+        _check_probability(values, f"the model's output for {self._sample_id[row]}")
+        stored = np.where(values < MIN_STORED_PROBABILITY, 0, values).astype(np.float16)
+        volumes = self._require_volumes("probability", len(self._file["structure"]), np.float16)
+        volumes[row, column] = paste(stored, start, self._shape_vox)
 
     def _require_volumes(self, name: str, num_volumes: int, dtype: DTypeLike) -> h5py.Dataset:
         """Return a dataset (n, volumes, z, y, x), which is created at its first use."""
@@ -251,7 +266,6 @@ class Predictions:
         row_of: Each sample's row, by its name.
         structure: What each of a sample's masks shows: str (masks,).
         offsets_mm: The distance of each mask's click from the centre: (masks,).
-        thresholds: The lowest probability inside each mask: (masks,).
         central: For each structure, the mask whose click is nearest to the centre.
 
     Raises:
@@ -273,10 +287,7 @@ class Predictions:
             self.part = str(self.attributes["part"])
             self.data_kind = str(self.attributes["data_kind"])
             self.method = str(self.attributes["method"])
-        # Without a threshold, a probability above one half is certain to be the highest.
-        threshold = self.attributes.get("threshold", 0.5)
         self.row_of = {name: row for row, name in enumerate(self.sample_id)}
-        self.thresholds: FloatArray = np.broadcast_to(threshold, self.offsets_mm.shape)
         self.central: IntArray = np.flatnonzero(self.offsets_mm == self.offsets_mm.min())
 
     @property
@@ -295,11 +306,6 @@ class Predictions:
         """Whether the file has them beside the masks."""
         return "probability" in self.arrays
 
-    @property
-    def shows_probability(self) -> bool:
-        """Whether pictures can show the probability: it is stored, and there is one structure."""
-        return self.has_probabilities and len(self.central) == 1
-
     def read(self, name: str, sample_id: str, which: MaskIndex = _ALL_MASKS) -> Array:
         """Return a sample's part of a dataset, as it is stored."""
         with self._reading(), open_predictions(self.path) as file:
@@ -316,38 +322,17 @@ class Predictions:
 
     def masks(self, sample_id: str, which: MaskIndex = _ALL_MASKS) -> BoolArray:
         """Return a sample's masks: (masks, z, y, x). For many structures, use `label_map`."""
-        if "label_map" in self.arrays:
-            masks = self.label_map(sample_id)
-            is_inside: BoolArray = (masks.table.T[which] > 0)[..., masks.values]
-            return is_inside
-        return self.thresholded(self.probability(sample_id, which), which)
-
-    def thresholded(self, probability: FloatArray, which: MaskIndex) -> BoolArray:
-        """Return the masks `which` of a nodule, given their `probability`: (masks, z, y, x)."""
-        return probability >= self.thresholds[which, None, None, None]
+        masks = self._read_masks(sample_id, WHOLE_BOX)
+        is_inside: BoolArray = (masks.table.T[which] > 0)[..., masks.values]
+        return is_inside
 
     def label_map(self, sample_id: str, box: tuple[slice, ...] = WHOLE_BOX) -> LabelMap:
         """Return a sample's masks of all structures; for a nodule, from the central click.
 
-        Any box (z, y, x) of a sample has the same table.
+        Any box (z, y, x) of a sample has the same table. Values other than 0 may be in no mask.
         """
-        if "label_map" not in self.arrays:
-            masks = LabelMap.from_readers(self.masks(sample_id, self.central))
-            return LabelMap(masks.values[box], masks.table)
-        row = self.row_of[sample_id]
-        with self._reading(), open_predictions(self.path) as file:
-            values, table = file[f"label_map/{row}"], file[f"label_table/{row}"]
-            has_size = values.shape == tuple(self.size_vox[row])
-            if (
-                has_size
-                and table.shape[1:] == self.structure.shape
-                and len(table) <= values.size + 1
-            ):
-                masks = LabelMap(values[box], table[()])
-                if 0 <= masks.values.min() <= masks.values.max() < len(masks.table):
-                    return masks
-        what = f"the label map of {sample_id} in {self.path} is damaged"
-        raise InputError(what, "one of the sample's size, with its table", _PREDICT_AGAIN)
+        masks = self._read_masks(sample_id, box)
+        return LabelMap(masks.values, masks.table[:, self.central])
 
     def objects(self, sample_id: str) -> list[PredictedObject] | None:
         """Return a whole image's lesions by their numbers, including the dropped ones.
@@ -395,6 +380,22 @@ class Predictions:
                     _PREDICT_AGAIN,
                 )
         return indices
+
+    def _read_masks(self, sample_id: str, box: tuple[slice, ...]) -> LabelMap:
+        row = self.row_of[sample_id]
+        with self._reading(), open_predictions(self.path) as file:
+            values, table = file[f"label_map/{row}"], file[f"label_table/{row}"]
+            has_size = values.shape == tuple(self.size_vox[row])
+            if (
+                has_size
+                and table.shape[1:] == self.structure.shape
+                and len(table) <= values.size + 1
+            ):
+                masks = LabelMap(values[box], table[()])
+                if 0 <= masks.values.min() <= masks.values.max() < len(masks.table):
+                    return masks
+        what = f"the label map of {sample_id} in {self.path} is damaged"
+        raise InputError(what, "one of the sample's size, with its table", _PREDICT_AGAIN)
 
     def _reading(self) -> AbstractContextManager[None]:
         expected = "a complete file of predictions"

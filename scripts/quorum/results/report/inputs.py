@@ -329,7 +329,7 @@ class ReportInputs:
         return LabelMap(values, masks.table)
 
     def predicted_probability(self, run: Predictions, sample_id: str) -> FloatArray:
-        """Return a run's probability (z, y, x) on a sample's grid, if it `shows_probability`."""
+        """Return a run's probability (z, y, x) of the first structure, on a sample's grid."""
         samples = self.require_samples()
         index = samples.index_of[sample_id]
         probability = run.probability(sample_id, run.central[0])

@@ -328,12 +328,6 @@ def _model_contours(inputs: ReportInputs, sample_id: str, view: View) -> list[Co
             continue
         title = inputs.terms.title_of(experiment)
         css_class = f"model model{number} tone{inputs.contour_colors[experiment]}"
-        if run.shows_probability:
-            # Where a probability crosses the threshold, the line is smoother than around a mask.
-            probability = inputs.predicted_probability(run, sample_id)
-            path = contour_path(probability, view, float(run.thresholds[0]))
-            contours.append(Contour(css_class, title, path))
-            continue
         masks = _predicted_slices(inputs, run, sample_id, view)
         by_structure = _structure_contours(inputs, masks, view, css_class, title)
         if experiment != inputs.shown_experiment:

@@ -148,7 +148,7 @@ def _model_layers(inputs: ReportInputs, sample_id: str) -> Iterator[_Layer]:
         mask["is_shown"] = experiment == inputs.shown_experiment
         yield mask
         # From a network's probability, the page computes its uncertainty.
-        if run.method == "network" and run.shows_probability:
+        if run.method == "network" and run.has_probabilities and predicted.num_structures == 1:
             probability = inputs.predicted_probability(run, sample_id)
             yield _layer("probability", f"probability, {title}", _quantize(probability))
     samples = inputs.require_samples()

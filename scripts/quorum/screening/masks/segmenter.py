@@ -9,7 +9,6 @@ from scipy import ndimage
 from quorum.chest.lungs import SOFT_HU
 from quorum.chest.nodule_masks import (
     clean_mask,
-    conform_to_mask,
     fill_holes,
     near_click,
     nearest_component,
@@ -68,7 +67,7 @@ class RegionPrediction:
     image: Array
     """int16 [HU]."""
     probability: FloatArray
-    """float32, after post-processing."""
+    """float32, without post-processing; 0 where nothing was searched."""
     mask: BoolArray
     """What LIDC-IDRI's readers would include."""
     tight: BoolArray
@@ -165,23 +164,22 @@ class RegionSegmenter:
 
         if lungs is not None:
             probability = probability * lungs.reach_on(region.geometry)
-        if region.point_zyx_vox is not None:
-            cleaned = clean_mask(
+        if region.point_zyx_vox is None:
+            mask = probability >= threshold
+        else:
+            mask = clean_mask(
                 threshold_mask(probability, threshold, region.point_zyx_vox),
                 region.point_zyx_vox,
                 keeps_nearest_component=metadata.keeps_nearest_component,
                 fills_holes=metadata.fills_holes,
             )
-            probability = conform_to_mask(probability, cleaned, threshold)
-        probability = probability * (coverage > 0)
-        if region.inside is not None:
-            is_inside = np.zeros(probability.shape, bool)
-            is_inside[region.inside] = True
-            probability = probability * is_inside
 
-        mask = probability >= threshold
+        is_searched = np.zeros(mask.shape, bool)
+        is_searched[region.inside or ...] = True
+        is_searched &= coverage > 0
+        mask = mask & is_searched
         tight = mask & (probability >= _TIGHT_THRESHOLD)
-        return RegionPrediction(region, image, probability, mask, tight)
+        return RegionPrediction(region, image, probability * is_searched, mask, tight)
 
 
 def _is_complete(prediction: RegionPrediction, nodules: list[NoduleMask]) -> bool:

@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 from pathlib import Path
 
+import numpy as np
 import pandas as pd
 from pydantic import ValidationError
 
@@ -28,6 +29,7 @@ from quorum.results.evaluation.analysis_plan import read_frozen_plan
 from quorum.results.prediction.prediction_files import (
     ENSEMBLE,
     EXTERNAL,
+    PredictedMask,
     PredictionAttributes,
     PredictionsWriter,
 )
@@ -112,8 +114,8 @@ def import_masks(
             is_of_scan = names[row] != sample_ids[row]
             legend = listing[sample_ids[row]].recipe_as(Case).legend if is_of_scan else None
             (click,) = click_points(samples, index, offsets_mm=[0])
-            mask = read_cube_mask(path, samples, index, click, legend, image).astype(float)
-            writer.put(row, 0, click=click, box=[0, 0, 0, *mask.shape], probability=mask)
+            mask = read_cube_mask(path, samples, index, click, legend, image)
+            writer.put_cube(row, [PredictedMask(click, np.array([0, 0, 0, *mask.shape]), mask)])
     unused = {"of no fully labelled sample": len(set(files) - set(names))}
     log_counts("masks", came_in=len(files), dropped=unused, went_out=len(set(names)))
 

@@ -81,8 +81,7 @@ def predict_external(
         PredictionsWriter(temporary, attributes, samples, indices) as writer,
     ):
         for row, index in enumerate(progress(indices, "nodules")):
-            (mask,) = segmenter.segment_at(index, center_vox[None])
-            writer.put(row, 0, click=center_vox, box=mask.box, probability=mask.probability)
+            writer.put_cube(row, list(segmenter.segment_at(index, center_vox[None])))
 
 
 def _require_fit(model: TrainedModel, samples: SampleSet) -> None:

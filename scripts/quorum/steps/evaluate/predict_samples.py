@@ -56,8 +56,8 @@ def predict_samples(
     Nodules are segmented from a click: the centre of one reader's mask, shifted by each offset in
     a random direction. A network sees the crop around the click, kept within the stored cube. Its
     logits are divided by the temperature. The probabilities are averaged over the flips of
-    training, if that helped on the validation fold, and then post-processed as chosen there. A
-    baseline predicts 0 or 1.
+    training, if that helped on the validation fold. Their mask is post-processed as chosen there,
+    and both are stored. A baseline has only a mask.
 
     In whole images, a network sees overlapping crops, and each structure has its own threshold.
     After a softmax, each voxel goes to the most probable structure instead. As in `quorum predict`,
@@ -147,9 +147,7 @@ class _Cubes:
 
     def predict(self, index: int, writer: PredictionsWriter, row: int) -> None:
         by_click = list(self.segmenter.segment(index))
-        for column, (click, box, probability, _) in enumerate(by_click):
-            writer.put(row, column, click=click, box=box, probability=probability)
-        writer.put_agreements(row, [each.dice_between_runs for each in by_click])
+        writer.put_cube(row, by_click)
         if self._sampler:
             box = by_click[0].box
             writer.put_samples(row, box, self._sampler.sample(index, box))

@@ -73,11 +73,10 @@ def score_segmentations(
     voxels with data count. Samples with sparse masks are skipped: on their labelled voxels alone,
     any model would look good.
 
-    The model's mask is where its probability reaches the threshold chosen on the validation fold
-    or, after a softmax, where it is the highest.
-    It is compared with the consensus, each reader, the majority of the readers with each one left
-    out, and the simulated true surface; for clicks farther from a nodule's centre, only with the
-    consensus. Readers are compared with the majority of the others, the consensus, and each other.
+    The model's mask is compared with the consensus, each reader, the majority of the readers with
+    each one left out, and the simulated true surface; for clicks farther from a nodule's centre,
+    only with the consensus. Readers are compared with the majority of the others, the consensus,
+    and each other. Calibration is only measured if the model has probabilities.
     On whole images, the average training mask is scored too, as a baseline. Structures that are
     lesions are also scored lesion by lesion (quorum.agreement.lesion_scores).
 
@@ -210,10 +209,10 @@ class _Scorer(ABC):
         key = run.run | sample.key(number)
         probability = run.probability(sample.id, column) if run.has_probabilities else None
         box = tuple(slice(0, side) for side in mask.shape)
-        if probability is None:
-            # A large image is only scored around the structure's masks.
-            box = joint_box([native.masks.box(number), mask.box])
         has_samples = "samples" in run.arrays
+        if probability is None and not has_samples:
+            # A mask alone needs only the voxels around it, which saves time in a large image.
+            box = joint_box([native.masks.box(number), mask.box])
         row, bins = score_distribution(
             probability,
             run.read("samples", sample.id) > 0 if has_samples else mask.within(box)[None],

@@ -6,7 +6,7 @@ import time
 from collections.abc import Iterator
 from itertools import chain
 from pathlib import Path
-from typing import Annotated, NamedTuple, TypeAlias
+from typing import Annotated, NamedTuple
 
 import numpy as np
 import pandas as pd
@@ -14,6 +14,7 @@ import pandas as pd
 from quorum.config.evaluation import PredictionConfig
 from quorum.config.nnunet import NNUNET_VARIANTS, NnUNetConfig, NnUNetSchedule
 from quorum.config.types import Consensus
+from quorum.core.array_backend import ArrayBackend
 from quorum.core.arrays import FloatArray, IntArray, paste
 from quorum.core.command_line import json_flag
 from quorum.core.errors import InputError, check_name
@@ -27,7 +28,7 @@ from quorum.data.splits.split import RunParts, RunSamples, fold_name, run_parts,
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMapBuilder
 from quorum.images.mask import Mask
-from quorum.images.resampling import resample_all
+from quorum.images.resampling import grid_weights, resample_all
 from quorum.learning.baselines.nnunet_data import write_dataset
 from quorum.learning.baselines.nnunet_inputs import (
     ImageWithGeometry,
@@ -36,6 +37,8 @@ from quorum.learning.baselines.nnunet_inputs import (
     resample_probability,
 )
 from quorum.learning.baselines.nnunet_runner import (
+    THRESHOLD,
+    Output,
     Training,
     check_environment,
     choose_nnunet_device,
@@ -46,12 +49,12 @@ from quorum.learning.training.checkpoints import make_folder
 from quorum.learning.training.monitoring import hardware_usage
 from quorum.results.prediction.prediction_files import (
     NO_CLICKS,
+    PredictedMask,
     PredictionAttributes,
     PredictionsWriter,
     can_store_probabilities,
 )
 
-_THRESHOLD = 0.5
 # nnU-Net's sampling isn't seeded, so each fold has one run.
 _SEED = 0
 # ASSUME: with a reduced budget, patches of whole images are planned for 1 GB of GPU memory instead
@@ -60,8 +63,6 @@ _SMALL_MEMORY_GB = 1.0
 
 _NNUNET_FLAG = json_flag(lambda block: NnUNetConfig.parse(block, "--nnunet"))
 _PREDICTION_FLAG = json_flag(lambda block: PredictionConfig.parse(block, "--prediction"))
-
-_Outputs: TypeAlias = Iterator[tuple[FloatArray, Geometry]]
 
 
 @step
@@ -169,7 +170,7 @@ def train_nnunet(
         atomic_file(out_predictions) as temporary,
         PredictionsWriter(temporary, attributes, samples, chosen.score, kind.offsets_mm) as writer,
     ):
-        outputs = result.probabilities()
+        outputs = result.outputs()
         for row, index in enumerate(progress(chosen.score, "samples")):
             kind.put(index, outputs, writer, row)
 
@@ -236,14 +237,19 @@ class _Cubes:
             context = crop.with_context(self._samples.shape_vox)
             yield image.crop(context.geometry_in(self._samples.geometry(index)))
 
-    def put(self, index: int, outputs: _Outputs, writer: PredictionsWriter, row: int) -> None:
+    def put(
+        self, index: int, outputs: Iterator[Output], writer: PredictionsWriter, row: int
+    ) -> None:
         """Store the next outputs, which are those for a nodule's `images`."""
-        for column, crop in enumerate(self._crops(index)):
-            probabilities, geometry = next(outputs)
+        by_click = []
+        for crop in self._crops(index):
+            probabilities, geometry, _ = next(outputs)
             grid = crop.geometry_in(self._samples.geometry(index))
             values = resample_probability(probabilities[0], geometry, grid)
             probability = np.clip(values, 0, 1, dtype=np.float32)
-            writer.put(row, column, click=crop.click, box=crop.box, probability=probability)
+            mask = probability >= THRESHOLD
+            by_click.append(PredictedMask(crop.click, crop.box, mask, probability))
+        writer.put_cube(row, by_click)
 
     def _crops(self, index: int) -> list[_Crop]:
         clicks = click_points(self._samples, index, offsets_mm=self.offsets_mm)
@@ -265,21 +271,21 @@ class _WholeImages:
     def images(self, index: int) -> Iterator[ImageWithGeometry]:
         yield self._inputs.image(index)
 
-    def put(self, index: int, outputs: _Outputs, writer: PredictionsWriter, row: int) -> None:
+    def put(
+        self, index: int, outputs: Iterator[Output], writer: PredictionsWriter, row: int
+    ) -> None:
         """Store the next output on the grid of its image's files."""
-        probabilities, _ = next(outputs)
+        in_box, _, rule = next(outputs)
         samples = self._inputs.samples
         stored = samples.geometry(index)
         grid = samples.prediction_grid(index)
+        start = samples.coverage_box[index, :3]
+        probabilities = np.stack([paste(each, start, stored.shape) for each in in_box])
         builder = LabelMapBuilder(grid.shape, len(probabilities))
-        kept = []
-        for number, in_box in enumerate(probabilities):
-            in_sample = paste(in_box, samples.coverage_box[index, :3], stored.shape)
-            probability = resample_all(in_sample, stored, grid).clip(0, 1)
-            builder.add(Mask.of(probability >= _THRESHOLD), number)
-            if self._keeps_probabilities:
-                kept.append(probability)
-        writer.put_image(row, builder.build(), kept)
+        for number, mask in rule.apply(probabilities, ArrayBackend(), grid_weights(stored, grid)):
+            builder.add(Mask.of(mask), number)
+        on_grid = (resample_all(each, stored, grid).clip(0, 1) for each in probabilities)
+        writer.put_image(row, builder.build(), on_grid if self._keeps_probabilities else None)
 
 
 def _file_attributes(experiment: str, fold: int, data_kind: str) -> PredictionAttributes:
@@ -289,7 +295,7 @@ def _file_attributes(experiment: str, fold: int, data_kind: str) -> PredictionAt
         seed=_SEED,
         part=fold_name(fold),
         data_kind=data_kind,
-        threshold=_THRESHOLD,
+        threshold=THRESHOLD,
         method="nnunet",
         made_by=current_provenance(),
     )

@@ -10,6 +10,7 @@ from quorum.agreement.consensus import leave_one_out_mask
 from quorum.chest.rating_scales import texture_name
 from quorum.core.arrays import paste
 from quorum.core.logs import log_counts, progress
+from quorum.core.paths import PRETRAINED
 from quorum.core.tables import Row, read_table
 from quorum.data.datasets.node21.cubes import NoduleInCube, open_cube
 from quorum.data.samples.listing import read_listing
@@ -59,17 +60,21 @@ class RatingFigures:
     num_unsegmented: int
 
 
-def score_clicks(models: Models, results: Path, part: str) -> pd.DataFrame:
+def score_clicks(models: Models, results: Path, part: str | None) -> pd.DataFrame:
     """Click on the centre of each nodule of four readers, and return a row of scores for each.
 
     Args:
         models: They must not have learned from the part's patients; that isn't checked.
         results: The folder of a study on NODE21's cubes.
-        part: Of its split, such as `fold0`.
+        part: Of its split, such as `fold0`; None for the patients who are new to the shipped models.
     """
     samples = open_shards(sorted(results.glob("make_samples/*.h5")))
-    splits = read_table(results / "split_patients/splits.csv", "splits")
-    in_part = samples_of(samples, splits, [part])
+    if part:
+        splits = read_table(results / "split_patients/splits.csv", "splits")
+        in_part = samples_of(samples, splits, [part])
+    else:
+        seen = set(read_table(PRETRAINED / "patients.csv", "pretrained_patients")["patient_id"])
+        in_part = [index for index, name in enumerate(samples.patient_id) if name not in seen]
     of_four = [index for index in in_part if samples.num_readers[index] == _NUM_READERS]
     whole = [index for index in of_four if not samples.columns["is_truncated"][index]]
     dropped = {"fewer readers": len(in_part) - len(of_four), "truncated": len(of_four) - len(whole)}

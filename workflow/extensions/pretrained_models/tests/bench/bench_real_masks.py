@@ -5,7 +5,8 @@ r"""Masks and ratings of real nodules after a click, by the path that `quorum re
         results/studies/nodules --models my_models --part fold0
 
 The results are those of a study on NODE21's cubes. The models are from `quorum export onnx`, or the
-pretrained ones. Choose a part whose patients they never saw: this doesn't check that. The click
+pretrained ones. Choose a part whose patients they never saw: this doesn't check that. Without
+`--part`, the patients are those who are new to the pretrained models, as in their card. The click
 is at the centre of the box around the readers' contours.
 """
 
@@ -25,7 +26,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("results", type=Path)
     parser.add_argument("--models", type=Path)
-    parser.add_argument("--part", default="fold0")
+    parser.add_argument("--part")
     arguments = parser.parse_args()
 
     models = load_models(arguments.models, threads=1)
