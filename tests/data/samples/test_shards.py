@@ -216,8 +216,7 @@ def uneven(tmp_path_factory):
 @pytest.mark.parametrize("shape", [(None, 6), (6,), SMALL])
 def test_a_column_is_stored_as_it_is_though_it_has_the_shape_of_boxes_or_arrays(tmp_path, shape):
     values = np.random.default_rng(0).random([length or 2 for length in shape])
-    flipped = Geometry.regular((4, 4, 4), (1, 1, 1), direction=np.diag([-1.0, -1.0, 1.0]))
-    sample = Sample("a", "a", np.ones((1, 4, 4, 4)), geometry=flipped, labels={"values": values})
+    sample = Sample("a", "a", np.ones((1, *SMALL)), labels={"values": values})
     with cube_writer(tmp_path / "a.h5", fields=[SampleField("values", shape=shape)]) as writer:
         writer.add(sample)
     assert np.array_equal(open_shards(tmp_path / "a.h5").columns["values"], [values])

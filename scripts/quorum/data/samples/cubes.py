@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import NamedTuple, Self
+from typing import TYPE_CHECKING, NamedTuple, Self
 
 import numpy as np
 from numpy.typing import ArrayLike
@@ -22,11 +22,14 @@ from quorum.data.samples.reader_masks import (
     stack_readers,
 )
 from quorum.data.samples.sample import MAX_READERS, ListedSample, Sample
-from quorum.data.samples.shard_writer import ShardWriter
 from quorum.images.cropping import crop_with_margin
 from quorum.images.geometry import Geometry, cube_geometry
 from quorum.images.label_map import LabelMap
 from quorum.images.scans import Scan, read_cube
+
+if TYPE_CHECKING:
+    # `quorum predict` imports this module, and may be installed without h5py.
+    from quorum.data.samples.shard_writer import ShardWriter
 
 
 class CubeMaker(SampleMaker):
