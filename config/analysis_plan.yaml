@@ -1,7 +1,7 @@
 # The fifth-reader test, defined before the test set is used. `freeze_plan` stores its digest before
 # anything is predicted on the test set, and refuses a different plan once it has been used.
 # The method; docs/explanations/fifth-reader.md explains it.
-version: 3
+version: 4
 question: Does the model agree with these readers as well as they agree with each other?
 part: test
 # The reference: an experiment or an external model. If the study has none of this name, its first

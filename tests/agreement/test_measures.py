@@ -209,18 +209,11 @@ def test_symmetry_bounds_and_padding(seed_a, seed_b):
     assert padded == pytest.approx(there)
 
 
-def test_the_border_is_surface_unless_the_region_ends_there():
-    """Of an array of 3 x 4 x 5 voxels, all but the inner 1 x 2 x 3 lie at the border.
-
-    The border counts as surface only without a coverage. With one, a mask has no surface where the
-    array or the covered region ends.
-    """
-
+def test_before_plan_4_a_mask_has_no_surface_where_the_array_or_the_coverage_ends():
     def surface(mask, coverage=None):
-        return GridMask(mask, SPACING_MM, coverage=coverage).surface
+        return GridMask(mask, SPACING_MM, coverage=coverage, is_border_surface=False).surface
 
     mask = np.ones((3, 4, 5), bool)
-    assert surface(mask).sum() == 60 - 1 * 2 * 3
     assert surface(mask, np.ones_like(mask)).sum() == 0
     region = block((3, 4, 5), ((0, 3), (0, 4), (0, 3)))
     assert surface(mask, region).sum() == 0
@@ -233,7 +226,7 @@ def test_the_border_is_surface_unless_the_region_ends_there():
 def test_the_surface_of_a_photograph_is_a_line():
     mask = block((1, 9, 9), ((0, 1), (2, 7), (2, 7)))
     # The rim of a square of 5 x 5 pixels.
-    assert GridMask(mask, (1, 1, 1), coverage=np.ones_like(mask)).surface.sum() == 16
+    assert GridMask(mask, (1, 1, 1), is_2d=True).surface.sum() == 16
 
 
 def test_distances_follow_the_positions_of_uneven_slices():

@@ -138,8 +138,9 @@ def test_readers_keep_their_number_if_another_left_a_sample_out():
     assert rows["reader2", "reader3"]["dice"] == pytest.approx(5 / 6)
 
 
-def test_a_mask_that_fills_the_image_gets_the_penalty_too():
-    row = score_pair(np.ones((48, 48, 48), bool), ball(8))
+def test_before_plan_4_a_mask_that_fills_the_image_gets_the_penalty_too():
+    rows = score(np.ones((48, 48, 48), bool), [ball(8)], is_border_surface=False)
+    row = rows["model", "consensus"]
     assert (row["hd95_mm"], row["surface_dice_1mm"]) == pytest.approx((48 * 3**0.5, 0))
 
 

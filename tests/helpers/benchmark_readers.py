@@ -65,7 +65,11 @@ def _score_readers(nodule: Nodule, cube: Sample) -> list[Row]:
     """Return a nodule's rows of the table `scores`, with a reader in place of a model."""
     readers = {str(k): Mask.of((cube.readers[0] >> k & 1) > 0) for k in range(_NUM_READERS)}
     masks = StructureMasks(
-        readers, {MODEL: readers["0"]}, cube.geometry, coverage=cube.coverage > 0
+        readers,
+        {MODEL: readers["0"]},
+        cube.geometry,
+        coverage=cube.coverage > 0,
+        is_border_surface=False,
     )
     rows = score_case(masks, ScoringRules(), ALL_SCORES).rows()
     names = {"sample_id": nodule.sample_id, "patient_id": nodule.patient_id}

@@ -16,6 +16,7 @@ def hausdorff_distances(
     lesions: Sequence[Sequence[Mask]],
     spacing_mm: FloatArray,
     coverage: BoolArray | None,
+    is_border_surface: bool,
 ) -> tuple[FloatArray, FloatArray]:
     """Return HD95 and the maximal Hausdorff distance of every two masks (z, y, x).
 
@@ -27,14 +28,25 @@ def hausdorff_distances(
             isolated voxel doesn't decide it.
         spacing_mm: Along z, y, x.
         coverage: The voxels that count, as in `GridMask`. Where they end, a mask has no surface.
+        is_border_surface: Whether it has one where the array ends.
 
     Returns:
         Two symmetric arrays (masks, masks) [mm]. No distance is below a voxel's shortest side,
         which the grid can't resolve. That to a mask without a surface, such as an empty one, is the
         diagonal of the other surface's box.
     """
-    is_2d = len(masks[0]) == 1
-    on_grid = [GridMask(mask, spacing_mm, coverage=coverage, is_2d=is_2d) for mask in masks]
+    shape = np.array(masks[0].shape)
+    on_grid = [
+        GridMask(
+            mask,
+            spacing_mm,
+            coverage=coverage,
+            is_border_surface=is_border_surface,
+            is_2d=1 in shape,
+            slice_axis=int(shape.argmin()),
+        )
+        for mask in masks
+    ]
     in_lesions = [Mask.merge(masks[0].shape, each).to_array() for each in lesions]
     hd95_mm = np.zeros((len(masks), len(masks)))
     maximum_mm = np.zeros_like(hd95_mm)
@@ -49,7 +61,7 @@ def hausdorff_distances(
             is_in_lesion = on_grid[index].surface_points.values_in(in_lesions[index])
             maximum_mm[indices] = distances_mm[is_in_lesion].max(initial=maximum_mm[indices])
 
-    resolution_mm = spacing_mm[1:].min() if is_2d else spacing_mm.min()
+    resolution_mm = min(spacing_mm[shape > 1], default=0)
     hd95_mm = np.maximum(hd95_mm, hd95_mm.T).clip(min=resolution_mm)
     return hd95_mm, np.maximum(maximum_mm, maximum_mm.T).clip(min=hd95_mm)
 

@@ -225,7 +225,7 @@ class ComparedFolder:
             key["structure"] = structure.name
             yield from (("object_pairs", row | key) for row in objects.pair_rows(structure.name))
             if kind == "boxes":
-                is_2d = masks.geometry.shape[0] == 1
+                is_2d = 1 in masks.geometry.shape
                 yield "cases", {"num_readers": len(objects.readers), "is_2d": is_2d, **key}
                 continue
             compared = self.structure_masks(case, masks, structure.name)

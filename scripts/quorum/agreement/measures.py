@@ -83,7 +83,7 @@ class Measure:
     def value(self, pair: MaskPair, empty: EmptyMasks = _NO_PENALTY) -> float:
         """Return the measure of a pair. If one mask is empty, an overlap is 0.
 
-        A mask that fills the image has no surface, so it counts as empty for measures of surfaces.
+        For measures of surfaces, a mask without one counts as empty; see `has_surfaces`.
         """
         is_undefined = pair.num_empty or (self.is_of_surface and not pair.has_surfaces)
         if not (is_undefined and (self.is_overlap or self.is_distance)):

@@ -27,6 +27,8 @@ class ScoringRules:
     """The size below which a component is a speck."""
     readers_distance_mm: float | None = None
     """The second tolerance of the surface Dice, if it is known."""
+    is_border_surface: bool = True
+    """Whether a mask has a surface at its image's border; it is passed to `StructureMasks`."""
 
     def __post_init__(self) -> None:
         if self.consensus != "staple" and not single_reader(self.consensus):

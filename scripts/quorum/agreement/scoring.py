@@ -91,7 +91,14 @@ class CaseScores:
         masks = self.masks
         readers = {name: reader.mask for name, reader in masks.readers.items()}
         models = {name: model.mask for name, model in masks.models.items()}
-        return Votes.count(readers, models, masks.spacing_mm, self.rules.min_lesion, masks.coverage)
+        return Votes.count(
+            readers,
+            models,
+            masks.spacing_mm,
+            self.rules.min_lesion,
+            masks.coverage,
+            masks.is_border_surface,
+        )
 
     def lesion_scorer(self) -> LesionScorer:
         """Return what scores a mask's lesions; against one reader if that is the consensus."""

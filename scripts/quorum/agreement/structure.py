@@ -19,13 +19,12 @@ from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.images.geometry import Geometry, tight_box
 from quorum.images.legend import Legend
 from quorum.images.mask import Mask
+from quorum.images.orientation import upright_orientation
 from quorum.metrics.masks import GridMask, MaskPair
 
 
 class StructureMasks:
     """The masks of readers and models, cropped to their common box. All arrays are (z, y, x).
-
-    Nothing is known beyond the image or its coverage, so a mask has no surface where these end.
 
     Args:
         readings: By name, the mask of each reading of the structure; at least one.
@@ -35,7 +34,9 @@ class StructureMasks:
             different readers, in order.
         aliases: What each reader is called instead, if they don't keep their names.
         has_spacing: False if that grid is in pixels.
-        coverage: The voxels that count, if some are to be ignored.
+        coverage: The voxels that count, if some are to be ignored. Where they end inside the
+            image, a mask has no surface.
+        is_border_surface: Whether it has one where the image ends, as in MONAI.
         stored: References that don't follow from the readings: a phantom's `latent` shape, and the
             `staple` of a nodule, which may extend beyond its cube.
 
@@ -60,12 +61,15 @@ class StructureMasks:
         aliases: Mapping[str, str] | None = None,
         has_spacing: bool = True,
         coverage: BoolArray | None = None,
+        is_border_surface: bool = True,
         stored: Mapping[str, Mask] | None = None,
     ) -> None:
         stored = stored or {}
         self.geometry = geometry
         self.has_spacing = has_spacing
-        self.is_2d = geometry.shape[0] == 1
+        self.is_border_surface = is_border_surface
+        self._slice_axis = upright_orientation(geometry).order[0]
+        self.is_2d = geometry.shape[self._slice_axis] == 1
         self.whole_models = models
         self.whole_coverage = coverage
         all_masks = chain(readings.values(), models.values(), stored.values())
@@ -101,9 +105,11 @@ class StructureMasks:
 
     @property
     def spacing_mm(self) -> FloatArray:
-        """The spacing along z, y and x. In 2D, z has 1, so that volumes are areas."""
-        z_mm, y_mm, x_mm = self.geometry.spacing_mm
-        return np.array([1.0 if self.is_2d else z_mm, y_mm, x_mm])
+        """The spacing along z, y and x. In 2D, it is 1 across the slice: volumes are areas."""
+        spacing_mm = np.array(self.geometry.spacing_mm, float)
+        if self.is_2d:
+            spacing_mm[self._slice_axis] = 1
+        return spacing_mm
 
     @property
     def is_absent(self) -> bool:
@@ -182,7 +188,14 @@ class StructureMasks:
         return probability
 
     def _on_grid(self, mask: BoolArray) -> GridMask:
-        new = GridMask(mask, self.spacing_mm, coverage=self.coverage, is_2d=self.is_2d)
+        new = GridMask(
+            mask,
+            self.spacing_mm,
+            coverage=self.coverage,
+            is_border_surface=self.is_border_surface,
+            is_2d=self.is_2d,
+            slice_axis=self._slice_axis,
+        )
         for known in self._distinct:
             if known.num_voxels == new.num_voxels and np.array_equal(known.mask, new.mask):
                 return known

@@ -63,6 +63,7 @@ class Votes:
         spacing_mm: FloatArray,
         min_lesion: MinLesionSize = MIN_LESION,
         coverage: BoolArray | None = None,
+        is_border_surface: bool = True,
     ) -> Self:
         """Count the votes in masks (z, y, x) of one shape, by name; at least one is a reader's.
 
@@ -82,7 +83,7 @@ class Votes:
             np.array([len(each.masks) for each in found]),
             count_missed(cropped, lesions),
             np.array([len(each.specks) for each in found]),
-            *hausdorff_distances(masks, lesions, spacing_mm, coverage),
+            *hausdorff_distances(masks, lesions, spacing_mm, coverage, is_border_surface),
             elongation=measure_elongation(np.logical_or.reduce(masks[: len(readers)]), spacing_mm),
             voxel_mm3=float(spacing_mm.prod()),
         )

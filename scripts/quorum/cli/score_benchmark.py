@@ -137,7 +137,7 @@ def _score_masks(
     for index in progress(indices, "masks"):
         mask = _read_entry(_mask_file(folder, samples, index), samples.geometry(index))
         sample = ScoredSample(samples, index)
-        scored = score_case(sample.masks(0, {MODEL: Mask.of(mask)}), rules, ALL_SCORES)
+        scored = score_case(sample.masks(0, {MODEL: Mask.of(mask)}, rules), rules, ALL_SCORES)
         key = run | sample.key(0) | {"offset_mm": 0.0}
         rows += [row | key for row in scored.rows()]
         votes.append(scored.votes().as_row() | key)

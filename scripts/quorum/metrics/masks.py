@@ -76,9 +76,11 @@ class GridMask:
         mask: (z, y, x).
         spacing_mm: The voxels' spacing along z, y, x.
         coverage: Where the image has data, if it ends inside the array. Beyond that, a mask has
-            neither voxels nor surface. Without it, the array's border is surface.
+            neither voxels nor surface.
+        is_border_surface: Whether a mask has a surface where the array ends, as in MONAI.
         slice_z_mm: The z of each slice, if they are unevenly spaced.
         is_2d: Whether it is from a 2D image, whose surface is its contour.
+        slice_axis: The axis across the slices, in which the contours lie.
 
     Raises:
         ValueError: If the mask isn't 3D, or the spacing isn't three positive numbers.
@@ -90,8 +92,10 @@ class GridMask:
         spacing_mm: ArrayLike,
         *,
         coverage: BoolArray | None = None,
+        is_border_surface: bool = True,
         slice_z_mm: FloatArray | None = None,
         is_2d: bool = False,
+        slice_axis: int = 0,
     ) -> None:
         self.spacing_mm = np.array(spacing_mm, float)
         if mask.ndim != 3 or len(self.spacing_mm) != 3 or self.spacing_mm.min() <= 0:
@@ -102,6 +106,8 @@ class GridMask:
         self.coverage = coverage
         self.slice_z_mm = slice_z_mm
         self.is_2d = is_2d
+        self.is_border_surface = is_border_surface
+        self.slice_axis = slice_axis
 
     @functools.cached_property
     def num_voxels(self) -> int:
@@ -130,7 +136,7 @@ class GridMask:
     @functools.cached_property
     def contour(self) -> BoolArray:
         """The voxels with one of the 4 neighbours in their slice outside the mask: (z, y, x)."""
-        return self._border(axes=(1, 2))
+        return self._border(axes=tuple(axis for axis in range(3) if axis != self.slice_axis))
 
     @functools.cached_property
     def surface_points(self) -> GridPoints:
@@ -145,29 +151,28 @@ class GridMask:
     @functools.cached_property
     def surface_elements(self) -> "_SurfaceElements":
         """The elements of its surface, or of its contour in 2D, at the corners between voxels."""
-        # Where nothing is known beyond the only slice, there is only a contour too.
-        is_flat = self.is_2d or (self.coverage is not None and len(self.mask) == 1)
-        plane = 0 if is_flat else slice(None)
-        spacing_mm = self.spacing_mm[1:] if is_flat else self.spacing_mm
-        codes = _corner_codes(self.mask[plane])
+        flat_axes = (self.slice_axis,) if self.is_2d else ()
+        spacing_mm = np.delete(self.spacing_mm, flat_axes)
+        codes = _corner_codes(self.mask.squeeze(flat_axes), beyond=False)
         areas_by_code = _element_areas(tuple(spacing_mm))
         all_inside = len(areas_by_code) - 1
         is_surface = (codes > 0) & (codes < all_inside)
-        if self.coverage is not None:
-            is_surface &= _corner_codes(self.coverage[plane]) == all_inside
+        is_known = np.ones_like(self.mask) if self.coverage is None else self.coverage
+        known_codes = _corner_codes(is_known.squeeze(flat_axes), beyond=self.is_border_surface)
+        is_surface &= known_codes == all_inside
         corners = GridPoints(is_surface, spacing_mm)
         return _SurfaceElements(corners, areas_by_code[corners.values_in(codes)])
 
     def _border(self, axes: tuple[int, ...]) -> BoolArray:
         """Return the voxels that have a neighbour outside the mask along one of some axes."""
-        # What has no data or is beyond the array counts as inside, so it makes no surface.
+        # What has no data counts as inside, so it makes no surface.
         is_solid = self.mask if self.coverage is None else self.mask | ~self.coverage
         interior = self.mask.copy()
         for axis in axes:
             lines, solid_lines = interior.swapaxes(axis, 0), is_solid.swapaxes(axis, 0)
             lines[1:] &= solid_lines[:-1]
             lines[:-1] &= solid_lines[1:]
-            if self.coverage is None:
+            if self.is_border_surface:
                 lines[0] = lines[-1] = False
         return self.mask & ~interior
 
@@ -222,12 +227,12 @@ def diagonal_mm(shape: ArrayLike, spacing_mm: ArrayLike) -> float:
 def surface_dice(pair: MaskPair, tolerance_mm: float) -> float:
     """Return the fraction of both surfaces' area that is within a distance of the other surface.
 
-    It is 0 if one mask is empty, and nan if both are.
+    If a mask has no surface, such as an empty one, it is 0; or nan if the masks are equal.
 
     Source: Nikolov 2021, doi 10.2196/26151. The tests compare it with the authors' package.
     """
     if not pair.has_surfaces:
-        return 0.0 if pair.num_empty == 1 else np.nan
+        return np.nan if np.array_equal(pair.subject.mask, pair.reference.mask) else 0.0
     surfaces = (pair.subject.surface_elements, pair.reference.surface_elements)
     reach_mm = tolerance_mm + _ROUNDING_MM
     near_mm2 = 0.0
@@ -247,9 +252,10 @@ def added_path_length_mm(pair: MaskPair, tolerance_mm: float) -> float:
     Source: Vaassen 2020, doi 10.1016/j.phro.2019.12.001.
     """
     reach_mm = tolerance_mm + _ROUNDING_MM
-    pixel_mm = pair.reference.spacing_mm[1:]
+    slice_axis = pair.reference.slice_axis
+    pixel_mm = np.delete(pair.reference.spacing_mm, slice_axis)
     # With the slices farther apart than the tolerance, one search serves all of them.
-    spacing_mm = np.array([reach_mm + 1, *pixel_mm])
+    spacing_mm = np.insert(pixel_mm, slice_axis, reach_mm + 1)
     subject = GridPoints(pair.subject.contour, spacing_mm)
     reference = GridPoints(pair.reference.contour, spacing_mm)
     return float(np.isinf(reference.distances_mm(subject, reach_mm)).sum() * pixel_mm.mean())
@@ -315,9 +321,9 @@ def volume_error_share(pair: MaskPair) -> float:
     return volume_error_mm3(pair) / pair.reference.volume_mm3
 
 
-def _corner_codes(mask: BoolArray) -> Array:
+def _corner_codes(mask: BoolArray, *, beyond: bool) -> Array:
     """Return for each corner between voxels which of the 8 around it (4 in 2D) are set, as bits."""
-    codes = np.pad(mask, 1).astype(np.uint8)
+    codes = np.pad(mask, 1, constant_values=beyond).astype(np.uint8)
     for step, axis in enumerate(reversed(range(mask.ndim))):
         along = codes.swapaxes(axis, 0)
         codes = (along[:-1] << 2**step | along[1:]).swapaxes(axis, 0)

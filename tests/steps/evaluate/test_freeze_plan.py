@@ -91,6 +91,14 @@ def test_a_test_set_that_was_used_under_version_2_keeps_its_specks(tmp_path):
     assert not read_frozen_plan(freeze(tmp_path)).plan.min_lesion.has_voxel_limit
 
 
+@pytest.mark.parametrize("network", ["unet", "mine"])
+def test_a_test_set_that_was_used_under_version_3_keeps_its_surfaces(tmp_path, network):
+    assert read_frozen_plan(freeze(tmp_path)).plan.rules().is_border_surface
+    freeze(tmp_path, changed_plan(tmp_path, version=3, network=network))
+    use_test_set(tmp_path, network)
+    assert not read_frozen_plan(freeze(tmp_path)).plan.rules().is_border_surface
+
+
 def test_every_access_is_logged_and_only_new_predictions_get_a_new_number(tmp_path):
     freeze(tmp_path)
     assert len(read_test_set_accesses(tmp_path / "test_set_accesses")) == 0

@@ -20,7 +20,7 @@ from quorum.folders.preview.planes import Outline, draw_planes
 from quorum.images.geometry import Geometry, flip_array, tight_box
 from quorum.images.lesions import find_lesions, largest_missed, number_masks
 from quorum.images.mask import Mask
-from quorum.images.whole_series import axial_array, axial_geometry
+from quorum.images.whole_series import axial_geometry
 from quorum.pages.pictures import data_url, display_levels, plane_contour
 
 PANEL_PX = 280
@@ -172,11 +172,16 @@ class _Scene:
     def __init__(self, structure: StructureMasks, image: Array | None) -> None:
         geometry = structure.geometry
         box_shape = np.array(structure.votes.shape)
-        order = [0, 1, 2] if structure.is_2d else list(geometry.axial_order())
-        flips = (False,) * 3 if structure.is_2d else axial_geometry(geometry).canonical_flips()
+        if structure.is_2d:
+            # The axis of length 1 comes first.
+            order = sorted(range(3), key=lambda axis: geometry.shape[axis] > 1)
+            flips = (False, False, False)
+        else:
+            order = list(geometry.axial_order())
+            flips = axial_geometry(geometry).canonical_flips()
 
         def reorient(array: Array) -> Array:
-            return array if structure.is_2d else flip_array(axial_array(array, geometry), flips)
+            return flip_array(np.moveaxis(array, np.subtract(order, 3), (-3, -2, -1)), flips)
 
         self.shape = np.array(geometry.shape)[order]
         self.spacing_mm = structure.spacing_mm[order]

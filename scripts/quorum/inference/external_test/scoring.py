@@ -133,7 +133,12 @@ class Scorer:
         }
         model = {MODEL: Mask.merge(shape, outputs)}
         return StructureMasks(
-            readers, model, masks.geometry, legend=case.legend, coverage=_coverage(masks)
+            readers,
+            model,
+            masks.geometry,
+            legend=case.legend,
+            coverage=_coverage(masks),
+            is_border_surface=self.rules.is_border_surface,
         )
 
     def _score_labelled(

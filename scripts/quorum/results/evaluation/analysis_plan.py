@@ -74,11 +74,11 @@ class GroupEdges(Settings):
 class AnalysisPlan(Settings):
     """The content of config/analysis_plan.yaml. Only what version 1 lacked has a default."""
 
-    version: Literal[1, 2, 3] = 1
+    version: Literal[1, 2, 3, 4] = 1
     """The method. Version 1 has percentile intervals, puts ties inside, and averages structures.
 
     Its sensitivity analyses only warn, and can't prevent a pass. Before version 3, a speck may have
-    any number of voxels.
+    any number of voxels. Before version 4, the image's border is no surface.
     """
     question: _Sentence
     """The research question."""
@@ -171,7 +171,7 @@ class AnalysisPlan(Settings):
     def rules(self, consensus: str | float = "majority") -> ScoringRules:
         """Return the rules by which it has all masks scored, given the study's consensus."""
         ties = BOTH_TIES if self.version > 1 else ("inside",)
-        return ScoringRules(consensus, ties, self.min_lesion)
+        return ScoringRules(consensus, ties, self.min_lesion, is_border_surface=self.version > 3)
 
     def require_possible_verdict(
         self, experiment: str, num_seeds: int | None, num_patients: int | None = None

@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from quorum.agreement.consensus import STAPLE_THRESHOLD, reader_indices
+from quorum.agreement.rules import ScoringRules
 from quorum.agreement.scoring import LATENT
 from quorum.agreement.structure import StructureMasks
 from quorum.core.tables import Row
@@ -30,7 +31,9 @@ class ScoredSample:
         """Its readers' masks, on the grid where it is scored."""
         return self.samples.native_masks(self.index)
 
-    def masks(self, structure: int, models: Mapping[str, Mask]) -> StructureMasks:
+    def masks(
+        self, structure: int, models: Mapping[str, Mask], rules: ScoringRules
+    ) -> StructureMasks:
         """Return the masks of a labelled structure, with those of some models on the same grid."""
         native = self.native
         legend = self.samples.legend
@@ -44,6 +47,7 @@ class ScoredSample:
             native.geometry,
             legend=legend,
             coverage=native.coverage,
+            is_border_surface=rules.is_border_surface,
             stored=self._stored,
         )
 

@@ -122,7 +122,13 @@ class PointScorer:
             results = self.predictor.segment(image)
             predicted = [result.lesion.mask if result.lesion else nothing for result in results]
             compared = [
-                StructureMasks(marks, {MODEL: mask}, geometry, coverage=coverage)
+                StructureMasks(
+                    marks,
+                    {MODEL: mask},
+                    geometry,
+                    coverage=coverage,
+                    is_border_surface=self.rules.is_border_surface,
+                )
                 for marks, mask in zip(lesions.kept, predicted, strict=True)
             ]
             rows: dict[str, list[Row]] = defaultdict(list)

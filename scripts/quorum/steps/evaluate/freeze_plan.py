@@ -22,8 +22,8 @@ def freeze_plan(
 
     The digest covers the plan's content, not its comments. Once the test set has been used, only
     the plan in force at that time can be stored again. If that is version 1 of Quorum's own plan,
-    or version 2 of the given one, with or without the question about the boundary, it is stored
-    instead. So an upgrade changes no study's endpoints. Likewise, the reference stays.
+    or version 2 or 3 of the given one, it is stored instead; version 2 also without the question
+    about the boundary. So an upgrade changes no study's endpoints. Likewise, the reference stays.
 
     Source: non-inferiority with a predefined margin, as in the CONSORT extension (Piaggio 2012, doi
     10.1001/jama.2012.87802).
@@ -48,8 +48,10 @@ def freeze_plan(
         ),
     }
     if plan.has_reference:
-        for used in {plan.network, *accesses["experiment"]}:
+        for used in {plan.network, network or plan.network, *accesses["experiment"]}:
             earlier_plans[f"a plan with the reference {used}"] = plan.replace(network=used)
+            third_version = plan.replace(version=3, network=used)
+            earlier_plans[f"version 3 of the plan, with the reference {used}"] = third_version
         plan = plan.replace(network=network or plan.network)
     for name, earlier in earlier_plans.items():
         if earlier != plan and set(accesses["plan_sha256"]) == {earlier.sha256}:

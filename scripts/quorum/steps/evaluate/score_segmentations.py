@@ -140,6 +140,7 @@ def score_segmentations(
     rows = scorer.rows
     scores = make_table(rows["scores"], "scores")
     if len(scores):
+        scores["is_border_surface"] = rules.is_border_surface
         scores["baseline_dice"] = scorer.baseline_dice(scores, patients)
         num_penalized = model_against(central_clicks(scores))["is_penalized"].sum()
         LOG.info("masks with the penalty as distance: %d", num_penalized)
@@ -191,7 +192,8 @@ class _Scorer(ABC):
     ) -> CaseScores:
         """Score a structure's predicted mask, and the readers' masks beside it."""
         key = self._key(sample, number)
-        scored = score_case(sample.masks(number, {MODEL: mask}), self._rules, ALL_SCORES)
+        masks = sample.masks(number, {MODEL: mask}, self._rules)
+        scored = score_case(masks, self._rules, ALL_SCORES)
         for row in scored.rows():
             row["offset_mm"] = offset_mm if row["subject"] == MODEL else 0.0
             self.rows["scores"].append(row | key)
@@ -242,7 +244,8 @@ class _CubeScorer(_Scorer):
 
     def _add_off_center(self, sample: ScoredSample, by_offset_mm: Mapping[float, Mask]) -> None:
         key = self._key(sample, 0)
-        masks = sample.masks(0, {str(offset_mm): mask for offset_mm, mask in by_offset_mm.items()})
+        by_name = {str(offset_mm): mask for offset_mm, mask in by_offset_mm.items()}
+        masks = sample.masks(0, by_name, self._rules)
         measure = functools.partial(all_measures, has_distances=False)
         scored = score_case(masks, self._rules, {CONSENSUS: measure})
         for offset_mm, score in zip(by_offset_mm, scored.against(CONSENSUS), strict=False):
