@@ -8,7 +8,9 @@ import h5py
 import numpy as np
 
 from quorum.core.arrays import FloatArray
+from quorum.data.samples.mask_files import ExternalMasks, MaskFile
 from quorum.data.samples.shards import SampleSet
+from quorum.folders.settings import FolderSettings
 from quorum.images.label_map import LabelMap
 from quorum.results.prediction.prediction_files import (
     PredictedMask,
@@ -78,6 +80,12 @@ def read_masks(path: Path) -> np.ndarray:
     """Return a file's masks: bool (sample, click, z, y, x)."""
     run = Predictions(path)
     return np.stack([run.masks(sample_id) for sample_id in run.sample_id])
+
+
+def read_external(path: Path, samples: SampleSet, index: int, **more) -> LabelMap:
+    """Return a sample's masks as import_masks reads them; `more` is for `MaskFile`."""
+    files = {index: MaskFile(path, **more)}
+    return ExternalMasks("mine", files, samples, FolderSettings()).of_sample(index)
 
 
 def blank_samples(

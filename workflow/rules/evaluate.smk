@@ -114,6 +114,7 @@ rule import_masks:
     input:
         rules.accept_samples.output.accepted,
         listed=rules.list_samples.output.samples,
+        description=rules.list_samples.output.description,
         splits=rules.split_patients.output.splits,
         shards=SHARD_FILES,
         frozen_plan=RUNS.frozen_plan,
@@ -142,6 +143,7 @@ rule import_masks:
     shell:
         "python {params.script:q}"
         " --masks {params.masks:q}"
+        " --description {input.description:q}"
         " --listed {input.listed:q}"
         " --splits {input.splits:q}"
         " --shards {input.shards:q}"

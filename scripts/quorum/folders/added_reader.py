@@ -47,7 +47,7 @@ from quorum.folders.settings import (
 )
 from quorum.folders.voxels.reading import known_labels, open_scans, read_grid, read_masks
 from quorum.folders.voxels.survey import MaskSurveyor, MaskValues
-from quorum.images.legend import Structure, label_name
+from quorum.images.legend import Legend, Structure, label_name
 from quorum.images.mask import Mask
 
 _NUM_COMPARED_CASES = 12
@@ -89,7 +89,7 @@ def _add_reader(description: FolderDescription, name: str, folder: Path) -> Fold
     kind = description.legend.object_kind
     if kind == "instances" and (folder / model_objects.INSTANCES).is_dir():
         folder /= model_objects.INSTANCES
-    model = _Model(name, folder, description)
+    model = ModelMasks(name, folder, description.legend, description.settings, description.root)
     if kind == "boxes":
         model.read_boxes(cases)
     else:
@@ -112,18 +112,28 @@ def _add_reader(description: FolderDescription, name: str, folder: Path) -> Fold
     )
 
 
-class _Model:
-    """A model's masks: first `read`, then matched to the readers' structures."""
+class ModelMasks:
+    """A model's masks: first `read`, then matched to the readers' structures.
 
-    def __init__(self, name: str, folder: Path, description: FolderDescription) -> None:
+    Args:
+        name: The model's, as in the settings `structures_of` and `scale_of`.
+        folder: Its masks.
+        legend: That of the readers' masks.
+        settings: Those of the readers' folder.
+        root: That folder.
+    """
+
+    def __init__(
+        self, name: str, folder: Path, legend: Legend, settings: FolderSettings, root: Path
+    ) -> None:
         self.name = name
         self.folder = folder
-        self.description = description
-        self.structures = [
-            structure for structure in description.structures if not structure.is_invented
-        ]
-        self.user_rules = (description.settings.structures_of or {}).get(name)
-        self.rules = {**_structure_rules(description), **(self.user_rules or {})}
+        self.legend = legend
+        self.settings = settings
+        self.root = root
+        self.structures = [each for each in legend.structures if not each.is_invented]
+        self.user_rules = (settings.structures_of or {}).get(name)
+        self.rules = {**_structure_rules(legend, settings), **(self.user_rules or {})}
         self.cases: dict[str, Case] = {}
         """By name, each case with only the model's masks."""
         self.files: dict[str, MaskValues] = {}
@@ -133,8 +143,9 @@ class _Model:
         self._placer = boxes.BoxPlacer()
 
     def read(self, cases: Sequence[Case], masks_of: Mapping[str, Sequence[MaskSource]]) -> None:
+        """Find the labels in the files of each case, which `masks_of` lists by its name."""
         masks_of = self._needed_files(masks_of)
-        is_numbered = self.description.legend.object_kind == "instances"
+        is_numbered = self.legend.object_kind == "instances"
         grids = {}
         model_cases = []
         for case in cases:
@@ -146,13 +157,13 @@ class _Model:
                 whole = replace(case, masks=case.masks + sources)
                 # A case that can't be opened is skipped when it is measured, with the reason.
                 with contextlib.suppress(Dropped):
-                    grids[case.name] = read_grid(whole, open_scans(case, self.description.root))
+                    grids[case.name] = read_grid(whole, open_scans(case, self.root))
                     model_cases.append(replace(case, masks=sources, unusable=()))
 
-        legend = self.description.legend
+        legend = self.legend
         listed = (rule for rule in self.rules.values() if isinstance(rule, tuple))
         known = known_labels(legend).union(*listed)
-        scales = self.description.settings.scale_of or {}
+        scales = self.settings.scale_of or {}
         surveyor = MaskSurveyor(known, legend.background[0], scales, threads=2)
         for surveyed in surveyor.survey(model_cases, grids):
             self.cases[surveyed.case.name] = surveyed.case
@@ -160,6 +171,7 @@ class _Model:
         self._require_a_mask()
 
     def read_boxes(self, cases: Sequence[Case]) -> None:
+        """Read and place its boxes of each case."""
         files = model_objects.find_boxes(self.folder, cases)
         placed = []
         for case in cases:
@@ -169,7 +181,7 @@ class _Model:
             source = MaskSource(file, self.name, coding="boxes", is_model=True)
             model_case = replace(case, masks=(source,), unusable=())
             try:
-                grid = read_grid(case, open_scans(case, self.description.root))
+                grid = read_grid(case, open_scans(case, self.root))
                 self._placer.place(read(), file, case, grid.geometry)
             except Dropped as fault:
                 model_case = model_case.without_file(file, fault)
@@ -196,7 +208,7 @@ class _Model:
         spare = keys.difference(*self.matches.values())
         is_complete = len(self.matches) == len(self.structures)
         # Two programs may number the same structures differently.
-        may_be_confused = is_by_number and (len(self.structures) != 1 or bool(spare))
+        may_be_confused = is_by_number and (len(self.structures) != 1 or spare or not labels)
         if self.user_rules is None and (may_be_confused or not is_complete):
             self._require_same_convention(cases)
         if not self.matches:
@@ -209,6 +221,7 @@ class _Model:
             self.unused |= {key for key in spare if self._occurs(key, sources)}
 
     def add_to(self, case: Case) -> Case:
+        """Return a case with the model's masks beside the readers'."""
         model_case = self.cases.get(case.name)
         if model_case is None:
             return case
@@ -232,9 +245,10 @@ class _Model:
         return replace(case, unusable=(*case.unusable, *unusable))
 
     def facts(self, cases: Sequence[Case]) -> Iterator[Fact]:
+        """Yield how its files were understood, and what looks wrong."""
         topic = f"model {self.name}"
         num_cases = sum(bool(case.masks) for case in self.cases.values())
-        kind = self.description.legend.object_kind
+        kind = self.legend.object_kind
         noun = kind or "masks"
         yield Fact(topic, f"{noun} for {num_cases} of {len(cases)} cases", str(self.folder))
         for fact in self._placer.facts():
@@ -243,8 +257,11 @@ class _Model:
             yield fact._replace(topic=f"{topic}, {fact.topic}")
         for warning in conflict_warnings({}, self.files):
             yield Fact("warning", warning, f"the masks of {self.name}")
+        background = set(self.legend.background)
+        if self.files and all(set(file.labels) <= background for file in self.files.values()):
+            yield Fact("warning", f"all masks of {self.name} are empty", str(self.folder))
         if kind == "instances":
-            read = partial(read_masks, root=self.description.root)
+            read = partial(read_masks, root=self.root)
             for warning in check_instances(list(map(self._only_own_masks, cases)), read):
                 yield Fact("warning", warning, f"the masks of {self.name}")
 
@@ -310,7 +327,7 @@ class _Model:
         if others and not query.image_paths:
             raise unsupported_format_error(others[0])
         raise InputError(
-            f"{self.folder} has no mask of any case in {self.description.root}",
+            f"{self.folder} has no mask of any case in {self.root}",
             "images or volumes that are named like the cases, or SEG or RTSTRUCT files",
             "correct the folder, or rename its files",
         )
@@ -327,7 +344,7 @@ class _Model:
     def _labels(self, source: MaskSource) -> set[int]:
         if not self._is_label_map(source):
             return set()
-        return set(self.files[source.path].labels) - set(self.description.legend.background)
+        return set(self.files[source.path].labels) - set(self.legend.background)
 
     def _occurs(self, key: MaskKey, sources: Sequence[MaskSource]) -> bool:
         """Return whether a key occurs, unlike most in the table of a program with many labels."""
@@ -348,10 +365,10 @@ class _Model:
         }
 
     def _match_labels(self, labels: set[int]) -> Matches:
-        has_one_class = self.description.legend.object_kind and len(self.structures) == 1
-        if has_one_class or list((self.description.settings.structures or {}).values()) == [None]:
+        has_one_class = self.legend.object_kind and len(self.structures) == 1
+        if has_one_class or list((self.settings.structures or {}).values()) == [None]:
             return {self.structures[0].name: tuple(sorted(labels))}
-        if self.description.legend.object_kind:
+        if self.legend.object_kind:
             raise InputError(
                 f"the masks of {self.name} number its objects, but don't say their classes",
                 f"the readers' classes: {joined(structure.name for structure in self.structures)}",
@@ -393,15 +410,17 @@ class _Model:
             with contextlib.suppress(Dropped):
                 confusion.add(*self._read_for_comparison(case))
         if offered := confusion.better_matches(self.matches):
-            settings = self.description.settings
+            settings = self.settings
             raise matching.matching_question(self.name, offered, self.matches, settings)
 
-    def _read_for_comparison(self, case: Case) -> tuple[dict[str, Mask], dict[MaskKey, Mask]]:
-        """Return the first reader's mask of each structure, and the model's of each key."""
-        model_case = self.cases[case.name]
+    def _keys(self, model_case: Case) -> dict[str, MaskKey]:
+        """Return the labels or names in a case, each under a name that no structure has."""
+        label_maps = filter(self._is_label_map, model_case.masks)
         keys: set[MaskKey] = {
-            label for source in model_case.masks for label in self._labels(source)
+            label for each in label_maps for label in self.files[each.path].labels
         }
+        # The model may use a label for its structure that the readers count as further background.
+        keys.discard(self.legend.background[0])
         is_by_name = any(
             isinstance(key, str) for matched in self.matches.values() for key in matched
         )
@@ -409,18 +428,22 @@ class _Model:
             keys = {
                 part.structure for source in model_case.masks for part in self._named_parts(source)
             }
-        key_of = {f"{self.name}: {key}": key for key in keys}
+        return {f"{self.name}: {key}": key for key in keys}
+
+    def _read_for_comparison(self, case: Case) -> tuple[dict[str, Mask], dict[MaskKey, Mask]]:
+        """Return the first reader's mask of each structure, and the model's of each key."""
+        model_case = self.cases[case.name]
+        key_of = self._keys(model_case)
         sources = self._sources(model_case, {name: [key] for name, key in key_of.items()})
-        readers = [name for name in case.legend.readers if name not in self.description.models]
+        models = {source.reader for source in case.masks if source.is_model}
+        readers = [name for name in case.legend.readers if name not in models]
         legend = replace(
             case.legend,
             structures=(*self.structures, *map(Structure, key_of)),
             readers=(*readers, self.name),
         )
         masks = (*(source for source in case.masks if source.reader in readers), *sources)
-        by_structure = read_masks(
-            replace(case, masks=masks, legend=legend), self.description.root
-        ).by_structure
+        by_structure = read_masks(replace(case, masks=masks, legend=legend), self.root).by_structure
         first = {
             name: next(iter(by_reader.values()))
             for name, by_reader in by_structure.items()
@@ -440,7 +463,7 @@ class _Model:
     def _refuse_many_invented(self, sources: Sequence[MaskSource]) -> None:
         count = statistics.median(len(self._labels(mask) & set(self.invented)) for mask in sources)
         if count > _MAX_INVENTED_LABELS and self.user_rules is None:
-            settings = self.description.settings
+            settings = self.settings
             raise OpenQuestionError(
                 f"the masks of {self.name} have {len(self.invented)} labels that no reader has",
                 "to be told whether they are other structures, or its mistakes",
@@ -513,7 +536,7 @@ def _without_lookalikes(
     """
     words = {word for _, word in named.values()}
     num_files = Counter(case for case, _ in named.values())
-    rules = _structure_rules(description)
+    rules = _structure_rules(description.legend, description.settings)
 
     def is_lookalike(case: str, word: str) -> bool:
         if not word or num_files[case] > 1 or (len(named) > 1 and len(words) == 1):
@@ -524,8 +547,6 @@ def _without_lookalikes(
     return {path: match for path, match in named.items() if not is_lookalike(*match)}
 
 
-def _structure_rules(description: FolderDescription) -> dict[str, StructureRule]:
-    by_name = {
-        structure.name: None for structure in description.structures if not structure.is_invented
-    }
-    return description.settings.structures or {**by_name}
+def _structure_rules(legend: Legend, settings: FolderSettings) -> dict[str, StructureRule]:
+    names = (structure.name for structure in legend.structures if not structure.is_invented)
+    return settings.structures or dict.fromkeys(names)

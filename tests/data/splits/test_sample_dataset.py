@@ -9,6 +9,7 @@ import SimpleITK as sitk
 import torch
 from image_folders import write
 from monai.transforms import Compose, DivisiblePadd, Orientationd, RandSpatialCropd, Spacingd
+from prediction_factory import read_external
 from sample_steps import make_single_shard
 from split_study import write_folds, write_nodules
 from torch.utils.data import DataLoader
@@ -16,7 +17,6 @@ from torch.utils.data import DataLoader
 from quorum import InputError, SampleDataset
 from quorum.core.files import write_text
 from quorum.data.samples.clicks import click_points
-from quorum.data.samples.mask_files import read_image_masks
 
 KEYS = ["image", "label"]
 
@@ -125,7 +125,7 @@ def test_the_study_reads_back_the_masks_of_padded_whole_images(tmp_path, shape, 
     item = data[0]
     for mask in (item["label"], item["label"][0] + 2 * item["label"][1]):
         data.write_mask(item, mask, tmp_path / "mine")
-        masks = read_image_masks(tmp_path / "mine/fold0/case0.nii.gz", samples, 0)
+        masks = read_external(tmp_path / "mine/fold0/case0.nii.gz", samples, 0)
         assert np.array_equal(masks.to_readers().squeeze(), [labels == 1, labels == 2])
 
 

@@ -1,6 +1,7 @@
 """import_masks: any model's masks arrive at the right voxels, and only those of the right cases."""
 
 import json
+import re
 import shutil
 
 import nibabel
@@ -19,6 +20,7 @@ from labelled_folders import (
     save,
     save_pairs,
 )
+from prediction_factory import read_external
 from sample_steps import make_single_shard, split
 from score_factory import freeze
 from shard_factory import make_shard
@@ -26,7 +28,7 @@ from shard_factory import make_shard
 from quorum.config.cohort import SplitConfig
 from quorum.core.errors import InputError
 from quorum.data.datasets.folder.splits_file import SplitsFile
-from quorum.data.samples.mask_files import read_cube_mask, read_image_masks, write_mask
+from quorum.data.samples.mask_files import write_mask
 from quorum.data.samples.shards import open_shards
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_volume
@@ -115,7 +117,6 @@ def test_a_mask_of_another_part_is_refused(study, masks, tmp_path, part):
         (lambda path: path.write_bytes(b"half"), "can't be read"),
         (lambda path: save(path.with_suffix(""), SWAPPED_LABELS), "both"),
         (lambda path: save(path, LABELS), "the label 1"),
-        (lambda path: save(path, 0.8 * ORGAN), "probabilities"),
         (lambda path: save(path, SWAPPED_LABELS, origin_mm=9), "field of view"),
         (lambda path: save(path, SWAPPED_LABELS, spacing_mm=1.3), "field of view"),
         (lambda path: save(path, SWAPPED_LABELS.T), "field of view"),
@@ -126,6 +127,44 @@ def test_a_missing_or_faulty_mask_is_refused(study, masks, tmp_path, spoil, mess
     with pytest.raises(InputError, match=message):
         imported(study, tmp_path / "fold0")
     assert not (tmp_path / "fold0.h5").exists()
+
+
+def test_nnunets_own_folder_is_accepted(study, masks, tmp_path):
+    folder = shutil.copytree(tmp_path / "fold1", tmp_path / "fold_1/validation")
+    run = imported(study, folder)
+    assert (run.fold, run.part, len(run.sample_id)) == (1, "fold1", 2)
+
+
+def test_a_model_whose_masks_are_all_empty_gets_a_warning(study, masks, tmp_path, caplog):
+    for path in masks["fold0"]:
+        assert "are empty" not in caplog.text
+        save(path, 0 * SWAPPED_LABELS)
+        imported(study, tmp_path / "fold0")
+    assert "all masks of mine" in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("settings", "predicted", "is_asked"),
+    [
+        ("structures: {liver: 7, tumour: 3}", np.uint8(3 * ORGAN + 7 * LESION), True),
+        ("structures: {tumour: 3}\nbackground: [0, 7]", np.uint8(7 * LESION), True),
+        ("structures: {tumour: 3}\nbackground: [0, 7]", SWAPPED_LABELS, False),
+        ("structures: {tumour: 3}\nbackground: [0, 7]", 0.1 + 0.7 * LESION, False),
+    ],
+    ids=["swapped", "the readers' background", "the readers' labels", "probabilities"],
+)
+def test_a_perfect_model_stays_perfect_with_any_labels(tmp_path, settings, predicted, is_asked):
+    save_pairs(tmp_path / "data", [SWAPPED_LABELS] * 2)
+    (tmp_path / "data/quorum.yaml").write_text(settings)
+    samples = make_single_shard(tmp_path, kind="folder", root=tmp_path / "data")
+    folder = tmp_path / split(tmp_path, num_folds=2)["c0"]
+    save(folder / "c0.nii.gz", predicted)
+    if is_asked:
+        with pytest.raises(InputError, match=str(tmp_path / "data")) as question:
+            imported(tmp_path, folder)
+        answer = re.search("`(structures_of.*?)`", str(question.value))[1]
+        (tmp_path / "data/quorum.yaml").write_text(f"{settings}\n{answer}")
+    assert np.array_equal(imported(tmp_path, folder).masks("c0"), samples.readers(0))
 
 
 def test_masks_of_the_test_set_need_the_frozen_plan(study, masks, tmp_path):
@@ -145,7 +184,7 @@ def test_a_padded_mask_on_the_samples_grid_returns_to_the_files_grid(study, tmp_
     (path,) = tmp_path.iterdir()
     expected = np.zeros((2, *LABELS.shape))
     expected[1, :, 4:10] = 1
-    assert np.array_equal(read_image_masks(path, samples, 0).to_readers(), expected)
+    assert np.array_equal(read_external(path, samples, 0).to_readers(), expected)
 
 
 def test_a_mask_that_kept_only_its_images_mirrored_qform_stays_on_its_voxels(tmp_path):
@@ -176,10 +215,10 @@ def test_overlapping_structures_have_a_file_each(tmp_path):
     (tmp_path / "data/quorum.yaml").write_text(patterns)
     samples = make_single_shard(tmp_path, kind="folder", root=tmp_path / "data")
     write_mask(tmp_path, samples, 0, np.stack([ORGAN, CORE]), samples.geometry(0))
-    assert np.array_equal(read_image_masks(tmp_path / "c0", samples, 0).to_readers(), [ORGAN, CORE])
+    assert np.array_equal(read_external(tmp_path / "c0", samples, 0).to_readers(), [ORGAN, CORE])
     (tmp_path / "c0/tumour.nii.gz").unlink()
     with pytest.raises(InputError, match="lacks tumour"):
-        read_image_masks(tmp_path / "c0", samples, 0)
+        read_external(tmp_path / "c0", samples, 0)
 
 
 def test_2d_images_of_several_sizes_take_masks_on_either_grid(tmp_path, monkeypatch):
@@ -200,7 +239,7 @@ def test_2d_images_of_several_sizes_take_masks_on_either_grid(tmp_path, monkeypa
         save(tmp_path / "mask.png", truth)
         write_mask(tmp_path, samples, index, samples.readers(index) > 0, samples.geometry(index))
         for name in ("mask.png", f"c{index}.nii.gz"):
-            masks = read_image_masks(tmp_path / name, samples, index)
+            masks = read_external(tmp_path / name, samples, index)
             # Interpolation may round the box's corners.
             assert np.count_nonzero(masks.values[0] != truth) <= 4
 
@@ -217,7 +256,7 @@ def test_a_crop_returns_to_its_place_in_the_cube(cube, tmp_path, is_found):
     crop = cube.geometry(0).part([(2, 20), (3, 24), (0, 21)])
     write_mask(tmp_path / "fold0", cube, 0, mask[:, 2:20, 3:, :21], crop)
     (path,) = (tmp_path / "fold0").iterdir()
-    assert np.array_equal(read_cube_mask(path, cube, 0, np.full(3, 12), None), mask[0])
+    assert np.array_equal(read_external(path, cube, 0).to_readers(), mask)
 
 
 def test_of_a_whole_scans_mask_a_cube_gets_only_its_own_lesion(cube, tmp_path):
@@ -227,12 +266,12 @@ def test_of_a_whole_scans_mask_a_cube_gets_only_its_own_lesion(cube, tmp_path):
     legend = Legend(structures=(Structure("lung", (1,)), Structure("nodule", (2,))))
     path = tmp_path / "scan.nii.gz"
     write_volume(path, labels, Geometry.regular(labels.shape, (2, 0.5, 0.5), (-19.75, -19.75, -19)))
-    mask = read_cube_mask(path, cube, 0, np.full(3, 12), legend)
+    (mask,) = read_external(path, cube, 0, scan_legend=legend).to_readers()
     assert mask.sum() == mask[8:16, 9:15, 9:15].sum() == 8 * 6 * 6
 
     save(path, labels, origin_mm=50)
     with pytest.raises(InputError, match="elsewhere"):
-        read_cube_mask(path, cube, 0, np.full(3, 12), legend)
+        read_external(path, cube, 0, scan_legend=legend)
 
 
 @pytest.mark.parametrize(

@@ -1,24 +1,29 @@
 """Masks that another program predicted for a study's samples, as files like `quorum predict`'s.
 
-`CASE.nii.gz` is a label map with the data set's own labels, and `CASE/STRUCTURE.nii.gz` is one
-structure. Other image formats work too.
+`CASE.nii.gz` is a label map, and `CASE/STRUCTURE.nii.gz` is one structure. Other image formats,
+and probabilities, work too.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
+from typing import NamedTuple
 
 import numpy as np
 
-from quorum.core.arrays import Array, BoolArray, FloatArray, distinct_values, paste
-from quorum.core.errors import Dropped, InputError, reading
-from quorum.core.files import atomic_file, safe_file_name, temporary_next_to
+from quorum.core.arrays import BoolArray, FloatArray, paste
+from quorum.core.errors import InputError
+from quorum.core.files import atomic_file, temporary_next_to
+from quorum.data.samples.clicks import click_points
 from quorum.data.samples.shards import SampleSet
-from quorum.folders.cases import MaskSource
-from quorum.folders.masks.structures import BINARY_LABELS
+from quorum.folders.added_reader import ModelMasks
+from quorum.folders.cases import Case, MaskSource
+from quorum.folders.masks.matching import MaskKey, structures_line
 from quorum.folders.names import image_stem, image_suffix
+from quorum.folders.settings import FolderSettings, OpenQuestionError
 from quorum.folders.voxels.grids import by_same_form
-from quorum.folders.voxels.label_files import OWN_NOTE, NeedsThreshold, read_labels
+from quorum.folders.voxels.label_files import OWN_NOTE
+from quorum.folders.voxels.reading import read_masks
 from quorum.folders.voxels.writing import MaskWriter, NewMask
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap, LabelMapBuilder
@@ -64,18 +69,107 @@ def mask_legend(samples: SampleSet) -> Legend:
     return replace(samples.legend, structures=structures)
 
 
-def read_image_masks(
-    path: Path, samples: SampleSet, index: int, image: Geometry | None = None
-) -> LabelMap:
-    """Return a whole image's masks on the grid of its `native_masks`, from a file or a folder.
+class MaskFile(NamedTuple):
+    """Where a model's masks of a sample are."""
 
-    `image` is the header of its NIfTI file, whose qform and sform may disagree; see `by_same_form`.
+    path: Path
+    """A file, or a folder with one for each structure."""
+    image: Geometry | None = None
+    """The header of the image's NIfTI file, whose two forms may disagree; see `by_same_form`."""
+    scan_legend: Legend | None = None
+    """If it shows the whole scan of a cube: the meaning of that scan's labels."""
+
+
+class ExternalMasks(ModelMasks):
+    """A model's masks of some samples. Its labels and names are read as by `quorum compare`.
+
+    Args:
+        name: The model's.
+        files: By the index of their sample; at least one, and all in one folder.
+        samples: A study's samples.
+        settings: Their `structures_of` and `scale_of` say how the model differs from the readers.
 
     Raises:
-        InputError: If they are unreadable, have unknown labels, or another field of view.
+        InputError: If a file is unusable, or it is unclear which label is which structure.
     """
+
+    def __init__(
+        self, name: str, files: Mapping[int, MaskFile], samples: SampleSet, settings: FolderSettings
+    ) -> None:
+        folder = next(iter(files.values())).path.parent
+        scan_legends = (file.scan_legend for file in files.values() if file.scan_legend)
+        super().__init__(name, folder, next(scan_legends, mask_legend(samples)), settings, folder)
+        self._samples = samples
+        self._files = files
+
+        sources = {samples.sample_id[index]: _sources(file.path) for index, file in files.items()}
+        self.read([Case(sample_id, sample_id) for sample_id in sources], sources)
+        for index, file in files.items():
+            case = self.cases.get(samples.sample_id[index])
+            if case is None or case.unusable:
+                detail = f": {case.unusable[0].detail}" if case else ""
+                raise InputError(f"{file.path} can't be read{detail}", "a mask", "write it again")
+        self.match(list(self.cases.values()))
+        if self.invented and self.user_rules is None:
+            raise OpenQuestionError(
+                f"the masks of {name} have the label {format_label(self.invented[0])}",
+                "the readers' labels, or to be told which label is which structure",
+                structures_line(name, self.matches, settings),
+            )
+
+    def of_sample(self, index: int) -> LabelMap:
+        """Return a sample's masks of all structures, on the grid of its `native_masks`.
+
+        Raises:
+            InputError: If one is missing, or lies elsewhere than its image.
+        """
+        structures = self._samples.structures
+        return self._placed(index, {name: self.matches.get(name) for name in structures})
+
+    def _read_for_comparison(self, case: Case) -> tuple[dict[str, Mask], dict[MaskKey, Mask]]:
+        samples = self._samples
+        index = samples.index_of[case.name]
+        majority = samples.native_masks(index).consensus_map("majority")
+        labelled = np.flatnonzero(samples.drawn_by[index]).tolist()
+        references = {samples.structures[number]: majority.mask(number) for number in labelled}
+        key_of = self._keys(case)
+        if not key_of:
+            return references, {}
+        masks = self._placed(index, {name: [key] for name, key in key_of.items()}).masks()
+        return references, dict(zip(key_of.values(), masks, strict=True))
+
+    def _placed(self, index: int, matches: Mapping[str, Sequence[MaskKey] | None]) -> LabelMap:
+        samples, file = self._samples, self._files[index]
+        case = self.cases[samples.sample_id[index]]
+        known = {name: keys for name, keys in matches.items() if keys is not None}
+        sources = tuple(self._sources(case, known))
+        if lacking := sorted(matches.keys() - {source.structure for source in sources}):
+            fix = "add it, if need be as an empty mask; or name it with `structures_of`"
+            raise InputError(f"{file.path} lacks {lacking[0]}", "a mask of each structure", fix)
+        legend = Legend(
+            structures=tuple(map(Structure, matches)),
+            readers=(self.name,),
+            background=self.legend.background,
+        )
+        read = read_masks(replace(case, masks=sources, legend=legend), self.root)
+        masks = read.structures_of(self.name)
+        reoriented, geometry = _reoriented(masks, read.geometry, file, samples.geometry(index))
+        place = _on_image if samples.is_whole else _on_cube
+        return place(reoriented, geometry, file, samples, index)
+
+
+def _sources(path: Path) -> list[MaskSource]:
+    if not path.is_dir():
+        return [MaskSource(str(path))]
+    files = filter(image_stem, sorted(path.iterdir()))
+    return [MaskSource(str(file), structure=image_stem(file)) for file in files]
+
+
+def _on_image(
+    masks: LabelMap, geometry: Geometry, file: MaskFile, samples: SampleSet, index: int
+) -> LabelMap:
+    path = file.path
     native = samples.native_geometry(index)
-    masks, geometry = _read_masks(path, mask_legend(samples), samples.structures, native, image)
     if image_suffix(path) in RASTER_SUFFIXES and geometry.shape == native.shape:
         geometry = Geometry.regular(native.shape, native.spacing_mm)
     # A 2D sample may have been resized, and so have other coordinates than its files.
@@ -90,118 +184,51 @@ def read_image_masks(
     return masks.resampled(geometry, native if is_native else samples.prediction_grid(index))
 
 
-def read_cube_mask(
-    path: Path,
-    samples: SampleSet,
-    index: int,
-    click_vox: FloatArray,
-    scan_legend: Legend | None,
-    image: Geometry | None = None,
-) -> BoolArray:
-    """Return a lesion's mask (z, y, x) on its cube's grid. Like a reader's, it keeps its volume.
+def _on_cube(
+    masks: LabelMap, geometry: Geometry, file: MaskFile, samples: SampleSet, index: int
+) -> LabelMap:
+    """Return masks on a cube's grid. Like a reader's, each keeps its volume.
 
-    Args:
-        path: The mask's file, or its folder with a file per structure.
-        samples: The cubes.
-        index: The lesion.
-        click_vox: The click (z, y, x) in its cube.
-        scan_legend: If the mask is a whole scan's, the meaning of its labels. It may then show
-            other lesions too, so only the connected component nearest to the click counts.
-        image: As for `read_image_masks`.
-
-    Raises:
-        InputError: If it is unreadable, has unknown labels, or its grid doesn't contain the click.
+    A whole scan's may show other lesions too, so only its component nearest to the click counts.
     """
     cube = samples.geometry(index)
-    legend = scan_legend or mask_legend(samples)
-    masks, geometry = _read_masks(path, legend, samples.structures, cube, image)
-    click_lps_mm = cube.index_to_lps(click_vox)
+    click_lps_mm = cube.index_to_lps(click_points(samples, index, offsets_mm=[0])[0])
     if not geometry.contains(click_lps_mm):
-        raise _misplaced(path, "lies elsewhere than its lesion")
+        raise _misplaced(file.path, "lies elsewhere than its lesion")
     first, last = np.rint(_corners_vox(cube, geometry)).astype(int)
-    inside = masks.mask(0).within(list(map(slice, first, last + 1)))
-    if scan_legend and inside.any():
-        voxels = np.argwhere(inside)
-        offsets_mm = (voxels + first - geometry.lps_to_index(click_lps_mm)) * geometry.spacing_mm
-        nearest = tuple(voxels[np.linalg.norm(offsets_mm, axis=1).argmin()])
-        components = (component.to_array() for component in split_components(Mask.of(inside)))
-        inside = next(component for component in components if component[nearest])
+    click_vox = geometry.lps_to_index(click_lps_mm) - first
     margin_vox = int(samples.spacing_mm / min(geometry.spacing_mm)) + 1
-    padded = np.pad(inside, margin_vox)
-    return resample_mask(padded, geometry.continued(first - margin_vox, padded.shape), cube)
+    resampled = []
+    for mask in masks.masks():
+        inside = mask.within(list(map(slice, first, last + 1)))
+        if file.scan_legend and inside.any():
+            voxels = np.argwhere(inside)
+            distances_mm = np.linalg.norm((voxels - click_vox) * geometry.spacing_mm, axis=1)
+            nearest = tuple(voxels[distances_mm.argmin()])
+            components = (component.to_array() for component in split_components(Mask.of(inside)))
+            inside = next(component for component in components if component[nearest])
+        padded = np.pad(inside, margin_vox)
+        grid = geometry.continued(first - margin_vox, padded.shape)
+        resampled.append(resample_mask(padded, grid, cube))
+    return LabelMap.from_readers(np.stack(resampled))
 
 
-def _read_masks(
-    path: Path, legend: Legend, names: Sequence[str], parallel: Geometry, image: Geometry | None
+def _reoriented(
+    masks: Sequence[Mask], geometry: Geometry, file: MaskFile, parallel: Geometry
 ) -> tuple[LabelMap, Geometry]:
-    """Return the masks of the named structures and their grid, with the axes of a parallel one."""
-    if path.is_dir():
-        masks, geometry = _read_structure_files(path, names)
-    else:
-        labels, geometry = _read_file(path, legend)
-        values = _values_by_structure(path, set(distinct_values(labels).tolist()), legend)
-        masks = [Mask.of(np.isin(labels, list(values[name]))) for name in names]
+    """Return a file's masks and their grid, with the axes of a parallel grid."""
     # Our own masks have true coordinates, even if their axes happen to be the other form's.
     is_own = geometry.nifti and geometry.nifti.header["descrip"] == OWN_NOTE.encode()
-    if image and not is_own:
-        geometry = by_same_form(geometry, image)
+    if file.image and not is_own:
+        geometry = by_same_form(geometry, file.image)
     orientation = orientation_to(geometry, parallel)
     geometry = orientation.apply_to_geometry(geometry)
     if np.abs(geometry.direction - parallel.direction).max() > _MAX_DIRECTION_ERROR:
-        raise _misplaced(path, "is rotated against its image")
-    builder = LabelMapBuilder(geometry.shape, len(names))
+        raise _misplaced(file.path, "is rotated against its image")
+    builder = LabelMapBuilder(geometry.shape, len(masks))
     for number, mask in enumerate(masks):
         builder.add(orientation.apply_to_mask(mask), number)
     return builder.build(), replace(geometry, direction=parallel.direction)
-
-
-def _read_structure_files(folder: Path, names: Sequence[str]) -> tuple[list[Mask], Geometry]:
-    files = {image_stem(file): file for file in sorted(folder.iterdir())}
-    masks = []
-    grids = []
-    for stem in map(safe_file_name, names):
-        if stem not in files:
-            fix = "add it; if the model found nothing, as an empty mask"
-            raise InputError(f"{folder} lacks {stem}.nii.gz", "a file for each structure", fix)
-        labels, grid = _read_file(files[stem], Legend())
-        masks.append(Mask.of(labels != 0))
-        grids.append(grid)
-        if grid.shape != grids[0].shape or not np.allclose(grid.affine, grids[0].affine):
-            raise _misplaced(files[stem], "has another grid than the other structures")
-    return masks, grids[0]
-
-
-def _read_file(path: Path, legend: Legend) -> tuple[Array, Geometry]:
-    known = [0, *(value for structure in legend.structures for value in structure.values)]
-    what = f"{path} has probabilities, or several values per voxel"
-    no_label_map = InputError(what, "a label map", "apply your model's threshold or argmax first")
-    with reading(f"the mask {path}", "a label map", "write it again", Dropped):
-        try:
-            file = read_labels(MaskSource(str(path)), known)
-        except NeedsThreshold:
-            raise no_label_map from None
-    if len(file.layers) > 1:
-        raise no_label_map
-    return file.layers[0], file.geometry
-
-
-def _values_by_structure(path: Path, present: set[int], legend: Legend) -> dict[str, set[int]]:
-    """Return each structure's values in a label map that has the values `present`."""
-    values = {structure.name: set(structure.values) for structure in legend.structures}
-    background = present.intersection(legend.background) or {0}
-    foreground = present - background
-    first, *others = legend.structures
-    is_binary = len(foreground) == 1 and foreground <= BINARY_LABELS
-    if not others and (is_binary or not first.values):
-        return {first.name: foreground}
-    if unknown := foreground.difference(*values.values()):
-        raise InputError(
-            f"{path} has the label {format_label(min(unknown))}, which belongs to no structure",
-            f"the labels that the readers' masks have for {', '.join(values)}",
-            "use those, or write a file per structure, such as "
-            f"{image_stem(path)}/{safe_file_name(first.name)}.nii.gz",
-        )
-    return values
 
 
 def _corners_vox(geometry: Geometry, grid: Geometry) -> FloatArray:

@@ -13,6 +13,7 @@ from quorum.config.training import TrainingConfig
 from quorum.core.content_digests import content_digest
 from quorum.core.errors import InputError, one_line_errors
 from quorum.core.files import sha256_file
+from quorum.folders.settings import SETTINGS_FILE
 from quorum.jobs.inputs.paths import Paths, existing_files, expand_paths, optional_path
 from quorum.jobs.params import format_flags, module_code, project_file
 from quorum.jobs.study import Study
@@ -308,6 +309,9 @@ class RunInputs:
         part = "test" if wildcards.run == "ensemble" else wildcards.run.removesuffix("_seed0")
         root = os.path.expandvars(self._config.external_models[wildcards.model])
         folder = Path(os.path.expanduser(root), part)
+        of_nnunet = folder.with_name(part.replace("fold", "fold_")) / "validation"
+        if os.path.isdir(of_nnunet) and not os.path.isdir(folder):
+            return of_nnunet
         with one_line_errors():
             if not os.path.isdir(folder):
                 raise InputError(
@@ -318,8 +322,10 @@ class RunInputs:
         return folder
 
     def masks_digest(self, wildcards: Wildcards) -> str:
-        """Return a digest of a `mask_folder`. As a param, it has changed masks scored again."""
-        return content_digest([self.mask_folder(wildcards)])
+        """Return a digest of a `mask_folder`, and of the file that may say how to read it."""
+        root = self._config.source.root_folder
+        settings = root.glob(SETTINGS_FILE) if root else []
+        return content_digest([self.mask_folder(wildcards), *settings])
 
     def frozen_plan(self, wildcards: Wildcards) -> Paths:
         """Return the frozen analysis plan if the run is "ensemble", which sees the test set."""

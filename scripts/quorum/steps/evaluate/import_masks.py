@@ -13,23 +13,24 @@ from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import current_provenance, step
 from quorum.core.tables import read_table
 from quorum.core.walking import is_hidden
+from quorum.data.datasets.folder import FolderSource
 from quorum.data.datasets.folder.splits_file import SPLITS_FILE, case_names
-from quorum.data.samples.clicks import click_points
+from quorum.data.samples.description import read_description
 from quorum.data.samples.listing import read_listing
-from quorum.data.samples.mask_files import read_cube_mask, read_image_masks
+from quorum.data.samples.mask_files import ExternalMasks, MaskFile
 from quorum.data.samples.sample import ListedSample
-from quorum.data.samples.shards import open_shards
+from quorum.data.samples.shards import SampleSet, open_shards
+from quorum.data.samples.source import SourceConfig
 from quorum.data.splits.split import TEST_PART, samples_of
 from quorum.folders.cases import Case
 from quorum.folders.names import image_stem, plain_name
-from quorum.images.geometry import Geometry
+from quorum.folders.settings import OpenQuestionError, read_settings
 from quorum.images.image_files import read_header
 from quorum.images.volume_files import is_nifti
 from quorum.results.evaluation.analysis_plan import read_frozen_plan
 from quorum.results.prediction.prediction_files import (
     ENSEMBLE,
     EXTERNAL,
-    PredictedMask,
     PredictionAttributes,
     PredictionsWriter,
 )
@@ -40,6 +41,7 @@ def import_masks(
     *,
     masks: Path,
     listed: Path,
+    description: Path | None = None,
     splits: Path,
     shards: list[Path],
     frozen_plan: Path | None = None,
@@ -49,11 +51,14 @@ def import_masks(
     """Store an external model's masks of a held-out fold, or of the test set, as predictions.
 
     They are placed by their world coordinates, and aren't post-processed. A mask is named after its
-    sample, its case or its image's file. So a whole scan's mask serves all its cubes.
+    sample, its case or its image's file. So a whole scan's mask serves all its cubes. Labels, names
+    and probabilities are read as in `quorum compare`, with `structures_of` and `scale_of`.
 
     Args:
         masks: The folder, named after its part of the split: `fold0` and so on, or `test`.
+            nnU-Net's `fold_0/validation` works too.
         listed: Table `listed_samples`, for the cases' names.
+        description: The JSON file of list_samples; by default, the one beside `listed`.
         splits: Table `splits`.
         shards: The samples, from make_samples.
         frozen_plan: The file of freeze_plan. The test set needs it.
@@ -65,7 +70,7 @@ def import_masks(
     """
     samples = open_shards(shards)
     split_table = read_table(splits, "splits")
-    part = masks.name
+    part = masks.parent.name.replace("_", "") if masks.name == "validation" else masks.name
     indices = samples_of(samples, split_table, [part])
     scored = [k for k in indices if samples.num_readers[k] and not samples.is_sparse[k]]
     is_test = part == TEST_PART
@@ -91,8 +96,11 @@ def import_masks(
     patient_of = {case_of[sample_id]: sample.patient_id for sample_id, sample in listing.items()}
     patient_of.update(zip(samples.sample_id, samples.patient_id, strict=True))
     part_of = pd.Series(patient_of).map(split_table.set_index("patient_id")["part"])
-    files = _list_masks(masks, part_of.to_dict(), case_of_stem)
+    files = _list_masks(masks, part, part_of.to_dict(), case_of_stem)
     sample_ids = samples.sample_id[scored].tolist()
+    if not scored:
+        fix = "label some of its cases fully"
+        raise InputError(f"{part} has no fully labelled case", "cases to score on", fix)
     names = [each if each in files else case_of.get(each, each) for each in sample_ids]
     if missing := sorted(set(names) - set(files)):
         raise InputError(
@@ -101,36 +109,55 @@ def import_masks(
             "add or rename them; if the model found nothing, write an empty mask",
         )
 
+    file_of = {
+        index: _mask_file(files[case], case, listing.get(samples.sample_id[index]))
+        for index, case in zip(scored, names, strict=True)
+    }
+    source = read_description(description or listed.with_name("description.json")).source
+    model = _open_model(name, file_of, samples, source, masks)
     with (
         atomic_file(out_predictions) as temporary,
         PredictionsWriter(temporary, attributes, samples, scored) as writer,
     ):
+        num_voxels = 0
         for row, index in enumerate(progress(scored, "masks")):
-            path = files[names[row]]
-            image = _nifti_header(listing[sample_ids[row]]) if sample_ids[row] in listing else None
-            if samples.is_whole:
-                writer.put_image(row, read_image_masks(path, samples, index, image), None)
-                continue
-            is_of_scan = names[row] != sample_ids[row]
-            legend = listing[sample_ids[row]].recipe_as(Case).legend if is_of_scan else None
-            (click,) = click_points(samples, index, offsets_mm=[0])
-            mask = read_cube_mask(path, samples, index, click, legend, image)
-            writer.put_cube(row, [PredictedMask(click, np.array([0, 0, 0, *mask.shape]), mask)])
+            predicted = model.of_sample(index)
+            writer.put_image(row, predicted, probabilities=None)
+            num_voxels += np.count_nonzero(predicted.values)
+    if not num_voxels:
+        LOG.warning("warning: all masks of %s in %s are empty; check their labels", name, masks)
     unused = {"of no fully labelled sample": len(set(files) - set(names))}
     log_counts("masks", came_in=len(files), dropped=unused, went_out=len(set(names)))
 
 
-def _nifti_header(sample: ListedSample) -> Geometry | None:
-    """Return the grid of a sample's first image, if that is a NIfTI file on this machine."""
+def _open_model(
+    name: str, files: Mapping[int, MaskFile], samples: SampleSet, source: SourceConfig, masks: Path
+) -> ExternalMasks:
+    """Apply the settings of the user's folder or, for another data set, of the masks' folder."""
+    folder, overrides = masks, None
+    if isinstance(source, FolderSource):
+        folder, overrides = source.require_root(), source
     try:
-        image = Path(sample.recipe_as(Case).images[0])
+        return ExternalMasks(name, files, samples, read_settings(folder, overrides))
+    except OpenQuestionError as question:
+        raise InputError(question.what, question.expected, f"{question.fix} {folder}") from None
+
+
+def _mask_file(path: Path, name: str, sample: ListedSample | None) -> MaskFile:
+    """Add to the path of a mask what its sample's own files say, if they are a user's."""
+    if sample is None:
+        return MaskFile(path)
+    try:
+        case = sample.recipe_as(Case)
     except ValidationError:
-        return None
-    return read_header(image).geometry if is_nifti(image) and image.is_file() else None
+        return MaskFile(path)
+    image = Path(case.images[0])
+    header = read_header(image).geometry if is_nifti(image) and image.is_file() else None
+    return MaskFile(path, header, scan_legend=None if name == sample.sample_id else case.legend)
 
 
 def _list_masks(
-    folder: Path, part_of: Mapping[str, str], case_of_stem: Mapping[str, str]
+    folder: Path, part: str, part_of: Mapping[str, str], case_of_stem: Mapping[str, str]
 ) -> dict[str, Path]:
     """Return each case's file or folder. Refuse those that `part_of` puts into another part."""
     with reading(folder, "a folder of masks", "check its permissions"):
@@ -145,10 +172,10 @@ def _list_masks(
             name = case_of_stem.get(name, name)
         if name in files:
             raise InputError(f"both {files[name]} and {path} exist", "one mask", "remove one")
-        if part_of.get(name, folder.name) != folder.name:
+        if part_of.get(name, part) != part:
             raise InputError(
                 f"{path} is a case of {part_of[name]}, so the model seems to have another split",
-                f"only cases of {folder.name}, from a model that never trained on them",
+                f"only cases of {part}, from a model that never trained on them",
                 f"train on this study's folds, which split_patients/{SPLITS_FILE} lists",
             )
         files[name] = path
