@@ -8,7 +8,15 @@ import pytest
 import SimpleITK as sitk
 import torch
 from image_folders import write
-from monai.transforms import Compose, DivisiblePadd, Orientationd, RandSpatialCropd, Spacingd
+from monai.transforms import (
+    Compose,
+    DivisiblePadd,
+    Flipd,
+    Lambdad,
+    Orientationd,
+    RandSpatialCropd,
+    Spacingd,
+)
 from prediction_factory import read_external
 from sample_steps import make_single_shard
 from split_study import write_folds, write_nodules
@@ -129,11 +137,52 @@ def test_the_study_reads_back_the_masks_of_padded_whole_images(tmp_path, shape, 
         assert np.array_equal(masks.to_readers().squeeze(), [labels == 1, labels == 2])
 
 
-def test_probabilities_other_shapes_and_other_parts_are_not_written(results):
+@pytest.mark.parametrize("has_background", [False, True], ids=["sigmoid", "softmax"])
+def test_probabilities_become_a_mask_on_the_finer_grid_of_the_files(tmp_path, has_background):
+    """The mask ends within one of the sample's voxels, which are four of the file's long."""
+    ramp = np.broadcast_to(np.arange(32, dtype=np.int16), (8, 12, 32))
+    for number in range(4):
+        write(tmp_path / f"data/images/case{number}.nii.gz", 10 * ramp - 1000 + number)
+        write(tmp_path / f"data/masks/case{number}.nii.gz", np.uint8(ramp > 13))
+    source = {"kind": "folder", "root": tmp_path / "data"}
+    fine = make_single_shard(tmp_path / "fine", **source).spacing_zyx_mm
+    samples = make_single_shard(
+        tmp_path / "make_samples", np.multiply(fine, (1, 1, 4)).tolist(), **source
+    )
+    write_folds(tmp_path, samples)
+    data = SampleDataset(tmp_path, part="held_out")
+    item = data[0]
+    item["label"][:] = (torch.arange(1.5, 32, 4) - 13.5) / 100 + (0.5 if has_background else 0.3)
+    item = Orientationd(KEYS, "RAS", labels=None)(item)
+    probability = item["label"]
+    if has_background:
+        probability = torch.cat([1 - probability, probability])
+    data.write_mask(item, probability, tmp_path / "mine", threshold=0.3)
+    masks = read_external(tmp_path / "mine/fold0/case0.nii.gz", samples, 0)
+    assert np.array_equal(masks.values, ramp > 13)
+
+
+@pytest.mark.parametrize(
+    ("transform", "is_misplaced"),
+    [
+        (Flipd(KEYS, 2), False),
+        (DivisiblePadd(KEYS, 32), False),
+        (Lambdad("image", lambda image: image.clip(-500, 400) / 100), False),
+        (Lambdad(KEYS, lambda array: array.flip(-1)), True),
+        (Lambdad(KEYS, lambda array: array.transpose(1, 2)), True),
+    ],
+)
+def test_an_item_that_has_left_its_affine_gets_a_warning(results, caplog, transform, is_misplaced):
+    data = SampleDataset(results, part="held_out", transform=transform)
+    data.write_mask(data[0], data[0]["label"], results / "mine")
+    assert ("correlates poorly" in caplog.text) == is_misplaced
+
+
+def test_logits_other_shapes_and_other_parts_are_not_written(results):
     data = SampleDataset(results, part="held_out")
     item = data[0]
-    for mask in (0.9 * item["label"], item["label"].transpose(1, 3)):
-        with pytest.raises(InputError, match="threshold or argmax"):
+    for mask in (item["label"] - 0.5, item["label"].transpose(1, 3)):
+        with pytest.raises(InputError, match="sigmoid or softmax"):
             data.write_mask(item, mask, results / "mine")
     with pytest.raises(InputError, match="isn't in the part held_out"):
         data.write_mask(SampleDataset(results)[0], item["label"], results / "mine")

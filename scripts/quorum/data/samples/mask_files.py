@@ -11,7 +11,8 @@ from typing import NamedTuple
 
 import numpy as np
 
-from quorum.core.arrays import BoolArray, FloatArray, paste
+from quorum.core.array_backend import ArrayBackend
+from quorum.core.arrays import Array, BoolArray, FloatArray, paste
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_file, temporary_next_to
 from quorum.data.samples.clicks import click_points
@@ -30,9 +31,10 @@ from quorum.images.label_map import LabelMap, LabelMapBuilder
 from quorum.images.legend import Legend, Structure, format_label
 from quorum.images.lesions import split_components
 from quorum.images.mask import Mask
-from quorum.images.orientation import orientation_to
-from quorum.images.resampling import resample_mask
+from quorum.images.orientation import Orientation, orientation_to
+from quorum.images.resampling import grid_weights, resample_mask
 from quorum.images.suffixes import RASTER_SUFFIXES
+from quorum.inference.segmenting import MaskRule
 
 # ASSUME: a resampled mask ends within one and a half of the coarser voxels from its image's border,
 # and a header's rounding moves it by less than half a voxel (choice).
@@ -49,18 +51,41 @@ def write_mask(
     A whole image's masks lose their padding. If they were cropped, the rest is background.
     """
     if samples.is_whole:
-        first, last = np.sort(_corners_vox(samples.geometry(index), geometry), axis=0)
-        start = np.rint(first).astype(int)
-        geometry = geometry.continued(start, np.rint(last).astype(int) - start + 1)
-        masks = paste(masks, [0, *-start], [len(masks), *geometry.shape])
-    name = str(samples.sample_id[index])
-    legend = mask_legend(samples)
-    new_masks = map(NewMask.of, legend.structures, map(Mask.of, masks))
-    with temporary_next_to(folder / name) as written:
-        MaskWriter(name, legend, geometry, ".nii.gz").write_masks(written, new_masks, "predicted")
-        for path in list(written.rglob("*.nii.gz")):
-            with atomic_file(folder / path.relative_to(written)) as temporary:
-                path.replace(temporary)
+        masks, geometry = _over_extent(masks, geometry, samples.geometry(index))
+    _write(folder, samples, index, list(map(Mask.of, masks)), geometry)
+
+
+def write_probabilities_as_mask(
+    folder: Path,
+    samples: SampleSet,
+    index: int,
+    probabilities: FloatArray,
+    geometry: Geometry,
+    rule: MaskRule,
+) -> None:
+    """Write the masks of probabilities (structure, z, y, x), on any grid parallel to their sample.
+
+    As for a study's own models, they are first interpolated to the grid that is scored on.
+
+    Raises:
+        InputError: If the grids aren't parallel.
+    """
+    stored = samples.geometry(index)
+    orientation, geometry = _parallel_to(stored, geometry, f"the item {samples.sample_id[index]}")
+    probabilities, geometry = _over_extent(orientation.apply(probabilities), geometry, stored)
+    weights = grid_weights(geometry, samples.prediction_grid(index))
+    native = samples.native_geometry(index)
+    masks = [Mask.merge(native.shape, ())] * len(probabilities)
+    for number, inside in rule.apply(probabilities, ArrayBackend(), weights):
+        masks[number] = Mask.of(inside)
+    # NIfTI has no uneven slices. With the same size and ends, each is read back in its place.
+    steps_mm = [
+        np.diff(axis.centers_mm).mean() if len(axis) > 1 else axis.spacing_mm
+        for axis in native.axes
+    ]
+    origin_lps_mm = native.index_to_lps((0, 0, 0))
+    even = Geometry.regular(native.shape, steps_mm, origin_lps_mm, native.direction)
+    _write(folder, samples, index, masks, even)
 
 
 def mask_legend(samples: SampleSet) -> Legend:
@@ -158,6 +183,38 @@ class ExternalMasks(ModelMasks):
         return place(reoriented, geometry, file, samples, index)
 
 
+def _write(
+    folder: Path, samples: SampleSet, index: int, masks: Sequence[Mask], geometry: Geometry
+) -> None:
+    name = str(samples.sample_id[index])
+    legend = mask_legend(samples)
+    new_masks = map(NewMask.of, legend.structures, masks)
+    with temporary_next_to(folder / name) as written:
+        MaskWriter(name, legend, geometry, ".nii.gz").write_masks(written, new_masks, "predicted")
+        for path in list(written.rglob("*.nii.gz")):
+            with atomic_file(folder / path.relative_to(written)) as temporary:
+                path.replace(temporary)
+
+
+def _over_extent(values: Array, geometry: Geometry, image: Geometry) -> tuple[Array, Geometry]:
+    """Crop values (structure, z, y, x), or pad them with zeros, to a parallel image's extent."""
+    first, last = np.sort(_corners_vox(image, geometry), axis=0)
+    start = np.rint(first).astype(int)
+    geometry = geometry.continued(start, np.rint(last).astype(int) - start + 1)
+    return paste(values, [0, *-start], [len(values), *geometry.shape]), geometry
+
+
+def _parallel_to(
+    grid: Geometry, geometry: Geometry, name: Path | str
+) -> tuple[Orientation, Geometry]:
+    """Return how to give a geometry the axes of a grid, and the result."""
+    orientation = orientation_to(geometry, grid)
+    geometry = orientation.apply_to_geometry(geometry)
+    if np.abs(geometry.direction - grid.direction).max() > _MAX_DIRECTION_ERROR:
+        raise _misplaced(name, "is rotated against its image")
+    return orientation, replace(geometry, direction=grid.direction)
+
+
 def _sources(path: Path) -> list[MaskSource]:
     if not path.is_dir():
         return [MaskSource(str(path))]
@@ -221,14 +278,11 @@ def _reoriented(
     is_own = geometry.nifti and geometry.nifti.header["descrip"] == OWN_NOTE.encode()
     if file.image and not is_own:
         geometry = by_same_form(geometry, file.image)
-    orientation = orientation_to(geometry, parallel)
-    geometry = orientation.apply_to_geometry(geometry)
-    if np.abs(geometry.direction - parallel.direction).max() > _MAX_DIRECTION_ERROR:
-        raise _misplaced(file.path, "is rotated against its image")
+    orientation, geometry = _parallel_to(parallel, geometry, file.path)
     builder = LabelMapBuilder(geometry.shape, len(masks))
     for number, mask in enumerate(masks):
         builder.add(orientation.apply_to_mask(mask), number)
-    return builder.build(), replace(geometry, direction=parallel.direction)
+    return builder.build(), geometry
 
 
 def _corners_vox(geometry: Geometry, grid: Geometry) -> FloatArray:
@@ -246,6 +300,6 @@ def _border_error_vox(geometry: Geometry, grid: Geometry) -> float:
     return float((errors_vox / coarser_vox).max())
 
 
-def _misplaced(path: Path, fault: str) -> InputError:
+def _misplaced(name: Path | str, fault: str) -> InputError:
     fix = "write it with the size and header of the image that the model was given"
-    return InputError(f"{path} {fault}", "a mask in its image's world coordinates", fix)
+    return InputError(f"{name} {fault}", "a mask in its image's world coordinates", fix)

@@ -5,30 +5,38 @@ from pathlib import Path
 from typing import Any, Literal, TypeAlias, get_args
 
 import numpy as np
+import pandas as pd
 import torch
 from monai.data import MetaTensor
+from scipy import ndimage
 
 from quorum.agreement.consensus import share_of_readers
 from quorum.config.experiment import Experiment
 from quorum.config.training import MIN_FOLDS_WITH_VALIDATION, TrainingConfig
 from quorum.config.types import Consensus
-from quorum.core.arrays import Array, BoolArray, IntArray, paste
+from quorum.core.arrays import Array, IntArray, paste
 from quorum.core.errors import InputError, check_name
 from quorum.core.logs import LOG
 from quorum.core.tables import read_table
 from quorum.data.samples.clicks import click_points, crop_starts
-from quorum.data.samples.mask_files import write_mask
+from quorum.data.samples.mask_files import write_mask, write_probabilities_as_mask
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.assignments import Assignments
 from quorum.data.splits.split import TEST_PART, fold_name, run_samples, samples_of
 from quorum.images.geometry import Geometry
 from quorum.images.nifti_forms import RAS_TO_LPS
+from quorum.inference.segmenting import MaskRule
 
 Item: TypeAlias = dict[str, Any]
 """A sample as the dictionary transforms of MONAI and TorchIO expect it."""
 Part: TypeAlias = Literal["train", "validation", "held_out", "test"]
 
 _DEFAULT_EXPERIMENT = "unet"
+# What a softmax in 16 bits may be off by.
+_ROUNDING = 0.01
+_NUM_COMPARED_VOXELS = 10_000
+# ASSUME: a resampled image has at least this rank correlation with its original (choice).
+_MIN_CORRELATION = 0.7
 
 
 class SampleDataset(torch.utils.data.Dataset[Item]):
@@ -121,18 +129,32 @@ class SampleDataset(torch.utils.data.Dataset[Item]):
             item[name] = samples.columns[name][index]
         return self.transform(item) if self.transform else item
 
-    def write_mask(self, item: Item, mask: torch.Tensor | Array, folder: str | Path) -> None:
+    def write_mask(
+        self,
+        item: Item,
+        mask: torch.Tensor | Array,
+        folder: str | Path,
+        *,
+        threshold: float | Sequence[float] = 0.5,
+    ) -> None:
         """Write an item's predicted mask, for the study's setting `external_models`.
+
+        Pass probabilities if you have them. Like those of the study's own models, they are
+        interpolated to the grid of the readers' files before they become a mask. A warning says if
+        the item's image isn't where its affine puts it, as after `torch.flip`.
 
         Args:
             item: One item of the part `held_out` or `test`, with or without MONAI's transforms.
-            mask: On the grid of the item's `image`. Either binary, (structure, z, y, x), or a label
-                map (z, y, x) in which 1 is the first of `structures`. Axes of length 1 are ignored.
+            mask: On the grid of the item's `image`. Probabilities or binary masks, (structure,
+                z, y, x); a softmax with the background as a further, first channel; or a label map
+                (z, y, x) in which 1 is the first of `structures`. Axes of length 1 are ignored.
             folder: The model's folder of masks. It gets a subfolder such as `fold0`, or `test`.
+            threshold: The lowest probability inside a mask, for all structures or for each. After
+                a softmax, the most probable channel wins instead.
 
         Raises:
             InputError: If the part isn't scored, the item has lost its geometry, or the mask has
-                another shape or holds probabilities.
+                another shape or holds logits.
         """
         if self.part not in ("held_out", TEST_PART):
             what = f"the part {self.part} isn't scored"
@@ -142,9 +164,22 @@ class SampleDataset(torch.utils.data.Dataset[Item]):
         if index is None or index not in self._indices:
             what = f"{item['sample_id']} isn't in the part {self.part}"
             raise InputError(what, "an item of this dataset", "use the dataset that gave the item")
-        masks = _binary_masks(mask, geometry.shape, len(self.structures))
-        subfolder = TEST_PART if self.part == TEST_PART else fold_name(self.fold)
-        write_mask(Path(folder, subfolder), self._samples, index, masks, geometry)
+        samples = self._samples
+        num_structures = len(self.structures)
+        channels = _as_channels(mask, geometry.shape, num_structures)
+        _warn_if_misplaced(_to_array(item["image"][0]), geometry, samples, index)
+
+        folder = Path(folder, TEST_PART if self.part == TEST_PART else fold_name(self.fold))
+        by_structure = channels[-num_structures:]
+        if channels.dtype == bool:
+            write_mask(folder, samples, index, by_structure, geometry)
+            return
+        if len(channels) > num_structures:
+            rule = MaskRule(thresholds=None, is_exclusive=True)
+        else:
+            thresholds = np.full(num_structures, threshold, float)
+            rule = MaskRule(thresholds, is_exclusive=samples.legend.has_disjoint_labels)
+        write_probabilities_as_mask(folder, samples, index, by_structure, geometry, rule)
 
     def _box(self, index: int) -> tuple[IntArray, IntArray]:
         """Return the first voxel and the size of what an item shows of its sample."""
@@ -259,20 +294,61 @@ def _geometry_of(image: object) -> Geometry:
     return Geometry.regular(image.shape[1:], spacing_mm, affine_lps[:, 3], direction)
 
 
-def _binary_masks(
-    mask: torch.Tensor | Array, shape: tuple[int, ...], num_structures: int
-) -> BoolArray:
-    """Return (structure, z, y, x), from that or from a label map."""
-    values = mask.float().numpy(force=True) if isinstance(mask, torch.Tensor) else mask
+def _to_array(values: torch.Tensor | Array) -> Array:
+    return values.float().numpy(force=True) if isinstance(values, torch.Tensor) else values
+
+
+def _as_channels(mask: torch.Tensor | Array, shape: tuple[int, ...], num_structures: int) -> Array:
+    """Return (channel, z, y, x), with any background first: bool for masks, else probabilities."""
+    values = _to_array(mask)
     given_sides = values.squeeze().shape
     sides = tuple(side for side in shape if side > 1)
     labels = np.arange(num_structures + 1)
     if given_sides == sides and np.isin(values, labels).all():
         return np.stack([values.reshape(shape) == label for label in labels[1:]])
-    if given_sides == (num_structures, *sides) and np.isin(values, (0, 1)).all():
-        return values.reshape(num_structures, *shape).astype(bool)
+    are_probabilities = 0 <= values.min() <= values.max() <= 1 + _ROUNDING
+    if sides in (given_sides, given_sides[1:]) and are_probabilities:
+        channels = values.reshape(-1, *shape)
+        is_softmax = len(channels) == len(labels) and np.allclose(
+            channels.sum(0), 1, atol=_ROUNDING
+        )
+        if is_softmax or len(channels) == num_structures:
+            return channels.astype(bool if np.isin(values, (0, 1)).all() else np.float32)
     raise InputError(
         f"the mask is {values.shape}, with values from {values.min():g} to {values.max():g}",
-        f"0 or 1 in {(num_structures, *shape)}, or labels up to {num_structures} in {shape}",
-        "apply a threshold or argmax to the prediction for the item's whole image",
+        f"0 to 1 in {(num_structures, *shape)}, a softmax with one more channel, "
+        f"or labels up to {num_structures} in {shape}",
+        "apply a sigmoid or softmax to the prediction for the item's whole image",
     )
+
+
+def _warn_if_misplaced(image: Array, geometry: Geometry, samples: SampleSet, index: int) -> None:
+    """Compare an item's first channel (z, y, x) with the stored image at the same coordinates."""
+    voxels = np.random.default_rng(0).integers(image.shape, size=(_NUM_COMPARED_VOXELS, 3))
+    grid = samples.geometry(index)
+    # The columns of an affine are x, y, z and the origin.
+    points_lps_mm = geometry.affine[:, 2::-1] @ voxels.T + geometry.affine[:, 3:]
+    positions = np.linalg.solve(grid.affine[:, 2::-1], points_lps_mm - grid.affine[:, 3:])
+    stored = [
+        ndimage.map_coordinates(channel, positions.round(3), float, order=1, cval=np.nan)
+        for channel in samples.image(index)
+    ]
+
+    def correlation(shown: Array) -> float:
+        values = pd.Series(shown[*voxels.T])
+        # Ranks survive any scaling, except where a window has clipped the values.
+        unclipped = values[values.between(values.min(), values.max(), inclusive="neither")]
+        table = pd.DataFrame(np.transpose(stored)).assign(item=unclipped)
+        return float(table.corr("spearman")["item"].drop("item").abs().max())
+
+    in_place = correlation(image)
+    # A symmetric body correlates well with its mirror image, too.
+    mirrored = max(correlation(np.flip(image, axis)) for axis in range(3))
+    if in_place < max(_MIN_CORRELATION, mirrored):
+        LOG.warning(
+            "warning: the image of %s correlates poorly (%.2f) with the stored one at its affine, "
+            "so its mask may be misplaced. Flip and transpose only with transforms that update the "
+            "affine, such as MONAI's Flipd and Orientationd",
+            samples.sample_id[index],
+            in_place,
+        )
