@@ -130,12 +130,54 @@ def test_numbers_ask_and_each_line_does_what_it_says(
     assert true_classes(patient_of, listed) in outcomes
 
 
-@pytest.mark.parametrize("cells", [["L", "R"], ["OD", "OS"], ["baseline", "follow-up 1"]])
-def test_sides_and_visits_are_asked_about_under_any_header(tmp_path, cells):
+@pytest.mark.parametrize("header", ["class", "diagnosis", "histology", "effusion"])
+@pytest.mark.parametrize("ids", [["P1", "P2"], [1, 2]])
+def test_a_class_for_several_images_is_asked_about_once(tmp_path, header, ids):
     save_images(tmp_path, "P1/x.png", "P1/y.png", "P2/x.png", "P2/y.png")
-    save_table(tmp_path, {"patient": ["P1", "P2"], "which": cells, "class": ["a", "b"]})
-    follow_advice(tmp_path, "the column which")
-    assert [case.category for case in describe(tmp_path).cases] == list("aabb")
+    cells = [1, 0] if header == "effusion" else ["ill", "well"]
+    save_table(tmp_path, {"patient": ids, header: cells})
+    paste_first(tmp_path)
+    labels = [row.category or row.labels[header] for row in images_in(tmp_path).values()]
+    assert labels == [cells[0], cells[0], cells[1], cells[1]]
+
+
+def test_covariates_reach_all_of_a_patients_images_without_a_question(tmp_path):
+    paths = ["P1/1.png", "P1/2.png", "P2/1.png", "P2/2.png"]
+    save_images(tmp_path, *paths)
+    save_table(tmp_path, {"image": paths, "diagnosis": list("abab")})
+    covariates = {"age": [2, 60], "smoker": ["yes", "no"], "side": ["L", "R"]}
+    save_table(tmp_path, {"patient": ["P1", "P2"], **covariates}, "clinical.csv")
+    assert [row.labels["age"] for row in images_in(tmp_path).values()] == [2, 2, 60, 60]
+
+
+@pytest.mark.parametrize("header", ["patient_id", "image"])
+def test_a_second_column_of_names_is_offered_under_any_header(tmp_path, header):
+    patient_of = save_patients(tmp_path, "P{patient}.png")
+    names = {header: [f"P{k}" for k in SHUFFLED], "pseudonym": [f"P{k}" for k in PATIENTS]}
+    save_table(tmp_path, names | {"diagnosis": diagnoses(PATIENTS)})
+    paste(tmp_path, answers_for(tmp_path)[1])
+    assert classes_in(tmp_path) == true_classes(patient_of)
+
+
+def test_a_table_of_covariates_asks_if_it_names_another_visit(tmp_path):
+    save_images(tmp_path, "P1/pre.png", "P2/post.png")
+    save_table(tmp_path, {"patient": ["P1", "P2"], "when": "pre", "age": 50, "sex": "f"})
+    paste_first(tmp_path)
+    assert [row.labels["sex"] for row in images_in(tmp_path).values()] == ["f", ""]
+
+
+def test_several_visits_are_not_merged_into_a_patients_only_image(tmp_path):
+    save_images(tmp_path, "P1.png", "P2.png")
+    (tmp_path / "labels.csv").write_text("patient,when,mass\nP1,May,\nP1,June,1\nP2,May,")
+    with pytest.raises(OpenQuestionError, match="differ in when"):
+        images_in(tmp_path)
+
+
+def test_any_column_may_be_offered_as_the_number_of_a_patients_image(tmp_path):
+    save_images(tmp_path, "P7/1.png", "P7/2.png")
+    (tmp_path / "labels.csv").write_text("patient,round,class\nP7,2,ill")
+    paste(tmp_path, answers_for(tmp_path)[1])
+    assert classes_in(tmp_path) == {"P7/2.png": "ill"}
 
 
 def test_an_id_under_two_sites_of_a_table_is_asked_about(tmp_path):
@@ -178,6 +220,10 @@ def test_a_key_table_leads_to_the_labels(tmp_path):
         (["P1/visit2.png", "P1/visit1.png"], "patient,visit,class\nP1,2,ill"),
         (["P1/left.png", "P1/right.png"], "patient,Auge,class\nP1,L,ill"),
         (["P1/left.png", "P2/right.png"], "patient,side,class\nP1,L,ill\nP2,L,ill"),
+        (["P1/2019-03-01.png", "P1/2023-05-01.png"], "patient,mri_date,class\nP1,2019-03-01,ill"),
+        (["P1/2019.png", "P2/2023.png"], "patient,year,class\nP1,2019,ill\nP2,2019,ill"),
+        (["P1/visit1.png", "P2/visit2.png"], "patient,x,class\nP1,visit1,ill\nP2,visit1,ill"),
+        (["P1/lesion1.png", "P2/lesion2.png"], "patient,lesion,class\nP1,1,ill\nP2,1,ill"),
         (["bern/P1.png", "ulm/P1.png"], "patient,class\nP1,ill"),
         (["bern/1.png", "ulm/1.png"], "patient,class\n1,ill"),
         (["train/1.png", "test/1.png"], "filename,class\n1.png,ill"),
@@ -381,12 +427,12 @@ def test_the_first_offered_line_settles_a_counter_beside_the_patient(tmp_path, l
     ],
 )
 def test_a_clear_join_is_used_and_printed(tmp_path, columns, line):
-    patient_of = save_patients(tmp_path, LAYOUTS[0])
+    patient_of = save_patients(tmp_path, "patient_{patient:03}/left.png")
     save_table(tmp_path, columns | {"diagnosis": diagnoses(SHUFFLED)})
     (tmp_path / "quorum.yaml").write_text(line or "{}")
     text = to_yaml(describe(tmp_path))
     example = f"patient_001/left.png to '.*1' in line {SHUFFLED.index(1) + 2}"
-    assert re.search(f"by patient_id.*: 24 of 24 cases to 12 of 12 rows, such as {example}", text)
+    assert re.search(f"by patient_id.*: 12 of 12 cases to 12 of 12 rows, such as {example}", text)
     (tmp_path / "quorum.yaml").write_text(text)
     assert classes_in(tmp_path) == true_classes(patient_of)
 
@@ -464,7 +510,7 @@ def test_all_layouts_know_the_same_columns(tmp_path, header, layout):
 
 
 def test_a_counter_is_neither_the_patient_nor_the_class(tmp_path):
-    paths = [f"patient{number // 2}/{'ab'[number % 2]}.png" for number in range(4)]
+    paths = [f"patient{number // 2}/{'xy'[number % 2]}.png" for number in range(4)]
     save_images(tmp_path, *paths)
     save_table(tmp_path, {"ID": range(4), "image": paths, "histology": list("aabb")})
     known = {(case.patient, case.category) for case in describe(tmp_path).cases}

@@ -22,7 +22,6 @@ from quorum.folders.tables.columns import (
     find_columns,
     repeats_like_an_id,
 )
-from quorum.folders.tables.labels import assign_labels
 from quorum.folders.tables.side_tables import fill_from_tables
 
 _VIEWS = (
@@ -68,7 +67,6 @@ def assign_patients(rows_by_case: RowsByCase, table: FileTable, query: FolderQue
         fix = f"correct `patient_column` in {SETTINGS_FILE}"
         check_name(column_name(column), known, "column", fix)
     cells = fill_from_tables(heads, table, query)
-    assign_labels(list(heads.values()), table, query.settings)
     if has_patients:
         table.patient_origin = table.patient_origin or "the wildcard or column patient"
     elif origin := table.patient_origin:

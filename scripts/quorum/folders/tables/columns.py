@@ -25,13 +25,6 @@ PATIENT_COLUMNS = (*PERSON_COLUMNS, "lesionid", "(patient|subject)name")
 ID_COLUMNS = (*PATIENT_COLUMNS, "id|case|study|accession|folder|record", f".+{_ID}")
 KEY_COLUMNS = (*IMAGE_COLUMNS, *ID_COLUMNS, "(case|folder|sample)?name|sample|uid")
 """Only these join a table without the setting `join_by`."""
-SIDE_OR_VISIT_COLUMNS = (
-    ".*(side|seite|laterality|eye|leftorright.*)|(image)?view(position)?|breast|knee",
-    f".*(visit|session|timepoint).*|(event|tp|time|day|week|month|phase|slice)({_ID}|name)?",
-    f"(scan|exam|series|accession){_ID}?|(scan|exam|study|acquisition)?date",
-    *IMAGE_COLUMNS,
-)
-"""These may say which of a patient's images a row is about."""
 COUNTER_COLUMNS = (
     r"(unnamed\d*)?",
     "index|idx",
@@ -71,7 +64,6 @@ MAX_CATEGORIES = 10
 
 # If rows share one of these, their images are one patient's.
 _SHARED_ID_COLUMNS = (f"(case|accession){_ID}", "id")
-_SIDE_OR_VISIT = r"[lr]t?|left|right|o[ds]|baseline|follow\W?up.*|(pre|post)(\W?op)?|v(isit)? ?\d"
 _PART = re.compile(r"train|test|fold\d+")
 
 
@@ -118,12 +110,6 @@ def with_standard_names(
     meaning_of = {name: meaning for meaning, name in column_of.items()}
     displaced = [name for name in meaning_of.values() if name in table and name not in meaning_of]
     return table.drop(columns=displaced).rename(columns=meaning_of)
-
-
-def has_sides_or_visits(column: pd.Series) -> bool:
-    """Return whether most of a column's filled cells are such as `L` or `baseline`."""
-    cells = [cell.lower() for cell in column if cell]
-    return 2 * sum(bool(re.fullmatch(_SIDE_OR_VISIT, cell)) for cell in cells) > len(cells)
 
 
 def repeats_like_an_id(column: pd.Series) -> bool:

@@ -6,7 +6,7 @@ import unicodedata
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from itertools import product
+from itertools import accumulate, product
 from typing import Generic, Self, TypeAlias, TypeVar
 
 import pandas as pd
@@ -25,6 +25,8 @@ LETTER = re.compile(r"[^\W\d_]")
 
 _Owner = TypeVar("_Owner", str, int)
 _WORD = re.compile(r"\d+|[^\W\d_]+")
+# Such as `left` in `left7`, or `l` in `p7l`; but not the letters of a hash.
+_NON_HEX_WORD = re.compile(r"(?![a-f]+(?:\d|_|\b))[^\W\d_]+")
 _MAX_WORDS = 6
 _SUFFIX = re.compile(f"(?:{'|'.join(map(re.escape, (*IMAGE_SUFFIXES, '.dcm', '.dicom')))})$")
 _SIDES = {"left": "l", "right": "r"}
@@ -48,9 +50,7 @@ class Names(Generic[_Owner]):
         """The cases or lines that have each name, in lower case and without an extension."""
         owners = defaultdict(list)
         for owner, text in self.texts.items():
-            # macOS writes letters and their accents apart.
-            folded = unicodedata.normalize("NFC", plain_number(text)).casefold()
-            owners[_SUFFIX.sub("", folded.replace("\\", "/").rstrip("/"))].append(owner)
+            owners[_folded(text)].append(owner)
         return {name: each for name, each in owners.items() if name}
 
     @functools.cached_property
@@ -138,6 +138,26 @@ def matching_keys(cases: Cases, table: pd.DataFrame, *, tries_pieces: bool) -> I
 def words_in(text: str) -> tuple[str, ...]:
     """Return a text's words and numbers, which are the same in `p-7 left` and `P007_L`."""
     return tuple(_SIDES.get(word, word).lstrip("0") for word in _WORD.findall(text.casefold()))
+
+
+def name_in(cell: str) -> tuple[str, ...]:
+    """Return the `words_in` a cell or a path, without an extension."""
+    return words_in(_folded(cell))
+
+
+def names_in_path(path: str) -> Iterator[tuple[str, ...]]:
+    """Yield the words of all that a cell may name, such as `P7`, `left` and `P7_left`."""
+    path = _folded(path)
+    yield from map(words_in, [path, *path.split("/"), *_NON_HEX_WORD.findall(path)])
+    parts = [words_in(part) for part in re.findall(r"[^\W_]+", path)]
+    for start in range(len(parts)):
+        yield from accumulate(parts[start : start + _MAX_WORDS])
+
+
+def _folded(text: str) -> str:
+    # macOS writes letters and their accents apart.
+    folded = unicodedata.normalize("NFC", plain_number(text)).casefold()
+    return _SUFFIX.sub("", folded.replace("\\", "/").rstrip("/"))
 
 
 def _tails(path: str) -> list[str]:

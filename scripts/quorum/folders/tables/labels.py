@@ -47,13 +47,16 @@ _TYPO_SIMILARITY = 0.8
 _MAX_COMPARED_CLASSES = 100
 
 
-def assign_labels(rows: Sequence[FileRow], table: FileTable, settings: FolderSettings) -> None:
+def assign_labels(rows: Sequence[FileRow], table: FileTable, settings: FolderSettings) -> list[str]:
     """Turn cells into `category` and `labels`, and note in the table how they were understood.
 
     Args:
         rows: The first row of each case. They are changed in place.
         table: The table that they are in.
         settings: What the user said about the columns and cells.
+
+    Returns:
+        The columns that became the classes or findings; none if the cases keep their `category`.
 
     Raises:
         InputError: If the settings name a column that doesn't suit, or there is nothing to learn
@@ -69,12 +72,13 @@ def assign_labels(rows: Sequence[FileRow], table: FileTable, settings: FolderSet
                 row.labels[name] = value
     if findings:
         _assign_findings(rows, {name: columns[name] for name in findings}, table, settings)
-        return
+        return findings
     if class_column:
         table.class_origin = f"the column {class_column}"
         for row, cell in zip(rows, columns[class_column], strict=True):
             row.category = cell
     _assign_classes(rows, table, settings)
+    return [class_column] if class_column else []
 
 
 def label_columns(columns: Columns, settings: FolderSettings) -> list[str]:

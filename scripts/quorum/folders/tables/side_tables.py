@@ -13,7 +13,8 @@ from quorum.folders.tables import columns
 from quorum.folders.tables.cells import CONFLICT, merge_cells, read_marks
 from quorum.folders.tables.columns import find_column, find_columns, standard_columns
 from quorum.folders.tables.identifiers import Cases
-from quorum.folders.tables.table_join import Join, find_join, join_line
+from quorum.folders.tables.labels import assign_labels
+from quorum.folders.tables.table_join import Join, check_class_join, find_join, join_line
 
 _FIELD_OF = {"patient": "patient", "class": "category", "part": "part", "site": "site"}
 _USEFUL_COLUMNS = (
@@ -29,7 +30,7 @@ _TABLE_SUFFIXES = (".csv", ".tsv", ".xlsx", ".xls", ".ods")
 
 
 def fill_from_tables(cases: Cases, table: FileTable, query: FolderQuery) -> list[dict[str, str]]:
-    """Fill the empty fields of each case's first row from the spreadsheets.
+    """Fill the empty fields of each case's first row from the spreadsheets, and assign labels.
 
     The cases also get the clinical columns or, if they have nothing to learn yet, all columns.
 
@@ -42,6 +43,7 @@ def fill_from_tables(cases: Cases, table: FileTable, query: FolderQuery) -> list
     settings = query.settings.replace(join_by=table.join_by | (query.settings.join_by or {}))
     has_targets = table.with_role("mask") or any(row.category for row in cases.values())
     needs_cells = bool(settings.class_column or settings.findings or not has_targets)
+    lacks_classes = not all(row.category for row in cases.values())
     has_patients = any(row.patient for row in cases.values())
     files = [file for file in query.spreadsheets if file.name not in table.listed_in]
     files = [file for file in files if _is_useful(file, settings, needs_cells=needs_cells)]
@@ -74,6 +76,13 @@ def fill_from_tables(cases: Cases, table: FileTable, query: FolderQuery) -> list
         _require_same_labels(first, second)
     _fill_parts(joins)
     table.table_facts += _unused_tables(joins, table, query)
+    targets = assign_labels(list(cases.values()), table, query.settings)
+    if lacks_classes and not targets:
+        targets = ["class"]
+    for join in joins:
+        # A format such as BIDS defines what its table's rows are about.
+        if join.name not in table.join_by and join.table.columns.isin(targets).any():
+            check_class_join(join)
     return list(own_cells.values())
 
 

@@ -6,7 +6,7 @@ import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from itertools import groupby, islice, product
+from itertools import chain, groupby, islice, product
 
 import pandas as pd
 
@@ -16,16 +16,27 @@ from quorum.folders.names import published_part
 from quorum.folders.parsers.spreadsheets import column_name
 from quorum.folders.settings import FolderSettings, UnclearJoinError
 from quorum.folders.tables import columns
-from quorum.folders.tables.cells import CONFLICT, merge_cells
+from quorum.folders.tables.cells import CONFLICT, is_missing, merge_cells, plain_number
 from quorum.folders.tables.columns import find_column, find_columns, standard_columns
-from quorum.folders.tables.identifiers import Cases, Key, LinesByCase, matching_keys, words_in
+from quorum.folders.tables.identifiers import (
+    LETTER,
+    Cases,
+    Key,
+    LinesByCase,
+    matching_keys,
+    name_in,
+    names_in_path,
+)
 from quorum.folders.tables.labels import label_columns
 
 _FOR_ALL = " for all images"
 _CHOICE = re.compile(f"(?P<keys>.*?)(?: in (?P<folders>[^=]+/))?(?P<all>{_FOR_ALL})?", re.DOTALL)
 _MAX_OFFERS = 4
 _MAX_KEYS = 3
-_FURTHER_KEYS = columns.KEY_COLUMNS + columns.SIDE_OR_VISIT_COLUMNS + columns.CATEGORY_COLUMNS
+# ASSUME: numbers name images only if they are as long as a year, and a tenth of the cases have
+# their own row's number in their path. Others match by chance, as ages do (choice).
+_LONG_NUMBER = re.compile(r"\d{4}|\d+\D\d+\D\d+")
+_MIN_AGREEING_SHARE = 0.1
 
 
 @dataclass(frozen=True, eq=False)
@@ -91,6 +102,25 @@ class Join:
             groups[lines].append(case)
         return [group for group in groups.values() if len(group) > 1]
 
+    @functools.cached_property
+    def varying_columns(self) -> list[str]:
+        """The columns, other than labels, in which the rows of one case differ."""
+        others = (name for name in self.other_columns if name not in self.labels)
+        return [
+            name for name in others if any(row[name] == CONFLICT for row in self.cells.values())
+        ]
+
+    @functools.cached_property
+    def contradictions(self) -> dict[str, set[tuple[str, ...]]]:
+        """By column, the names from other cases' paths that a case's rows spell."""
+        others = [name for name in self.other_columns if name not in self.labels]
+        if not others:
+            return {}
+        known = {name for row in self.cases.values() for name in names_in_path(row.path) if name}
+        return {
+            column: names for column in others if (names := _foreign_names(self, column, known))
+        }
+
     @property
     def extent(self) -> str:
         """How many cases get how many rows, with an example."""
@@ -133,9 +163,21 @@ def find_join(
             why = "its IDs disagree" if keys else "no ID spells out whole names, such as P007"
             raise _question(join, why, _possible_joins(join, table))
         join = replace(join, keys=(key,))
-    if doubt := _doubt(join):
-        raise _question(join, doubt, [join])
+    if doubt := _doubt(join, is_stated=bool(choice)):
+        others = _possible_joins(join, table[list(join.contradictions)])
+        rivals = [other for other in others if _is_notable(other.lines, join.lines)]
+        raise _question(join, doubt, [join, *rivals])
     return join
+
+
+def check_class_join(join: Join) -> None:
+    """Check the join of a table from which the cases get their classes or findings.
+
+    Raises:
+        UnclearJoinError: If a row may be about only one of a patient's images.
+    """
+    if doubt := _class_doubt(join):
+        raise _question(join, doubt, [join])
 
 
 def spelled_out_keys(cases: Cases, table: pd.DataFrame) -> list[Key]:
@@ -202,15 +244,20 @@ def _stated(join: Join, choice: str) -> Join:
     return stated
 
 
-def _doubt(join: Join) -> str:
+def _doubt(join: Join, *, is_stated: bool = True) -> str:
     """Return why a row may reach an image that it isn't about; empty if it can't."""
     if join.is_for_all and not (join.has_boxes and join.shared):
         return ""
-    if column := _telling_column(join):
-        return f"the column {column} may say which of a patient's images a row is about"
-    for column in find_columns(join.other_columns, columns.SITE_COLUMNS + columns.PART_COLUMNS):
-        if not join.has_boxes and any(cells[column] == CONFLICT for cells in join.cells.values()):
-            return f"rows with the same {join.column} differ in {column}"
+    for column, names in join.contradictions.items():
+        is_rival_key = not names.isdisjoint(join.keys[0].names.by_words)
+        # One image may have boxes on both sides.
+        describes_boxes = join.has_boxes and find_column([join.column], columns.IMAGE_COLUMNS)
+        is_settled = is_stated if is_rival_key else describes_boxes
+        if not is_settled:
+            return f"the column {column} names other images than {join.column} does"
+    origin = find_column(join.varying_columns, columns.SITE_COLUMNS + columns.PART_COLUMNS)
+    if origin and not join.has_boxes:
+        return f"rows with the same {join.column} differ in {origin}"
     if not join.shared:
         return ""
     namesakes = _namesakes(join)
@@ -226,25 +273,45 @@ def _doubt(join: Join) -> str:
     return ""
 
 
-def _telling_column(join: Join) -> str:
-    """Return a column of sides, visits or sites that the join would wrongly pass over."""
-    if join.has_boxes and find_column([join.column], columns.IMAGE_COLUMNS):
-        # One image may have boxes on both sides.
+def _class_doubt(join: Join) -> str:
+    """Return why a row's class may not be that of a case that gets it; empty if it must be."""
+    if join.is_for_all or join.has_boxes:
         return ""
-    others = [name for name in join.other_columns if name not in join.labels]
-    details = find_columns(others, columns.SIDE_OR_VISIT_COLUMNS)
-    details += (name for name in others if columns.has_sides_or_visits(join.table[name]))
-    if details and join.shared:
-        return details[0]
-    words_of = {case: words_in(row.path) for case, row in join.cases.items()}
-    in_paths = {(word,) for words in words_of.values() for word in words if word.isalpha()}
-    for name in others if join.shared else details + find_columns(others, columns.SITE_COLUMNS):
-        for case, cells in join.cells.items():
-            words = words_in(cells[name])
-            names_another = words in in_paths and words[0] not in words_of[case]
-            if names_another or (name in details and cells[name] == CONFLICT):
-                return name
+    if join.shared:
+        first, second, *_ = (join.cases[case].path for case in join.shared[0])
+        return f"{first} and {second} would get their class from the same row"
+    if join.varying_columns and _is_by_patient(join):
+        return f"rows with the same {join.column} differ in {join.varying_columns[0]}"
     return ""
+
+
+def _foreign_names(join: Join, column: str, known: set[tuple[str, ...]]) -> set[tuple[str, ...]]:
+    """Return the `known` names that a column gives to cases whose paths lack them."""
+    cells = join.table[column].to_dict()
+    name_of = {
+        cell: name for cell in set(cells.values()) if (name := _spelled(column, cell, known))
+    }
+    foreign = set()
+    agreeing = set()
+    for case, lines in join.lines.items():
+        for name in filter(None, (name_of.get(cells[line]) for line in lines)):
+            words = name_in(join.cases[case].path)
+            if any(words[start : start + len(name)] == name for start in range(len(words))):
+                agreeing.add(case)
+            else:
+                foreign.add(name)
+    has_letters = any(LETTER.search(cell + "".join(name)) for cell, name in name_of.items())
+    is_chance = not has_letters and len(agreeing) < _MIN_AGREEING_SHARE * len(join.lines)
+    return set() if is_chance else foreign
+
+
+def _spelled(column: str, cell: str, known: set[tuple[str, ...]]) -> tuple[str, ...] | None:
+    """Return the `known` name in a cell. Under the header `visit`, a 2 spells `visit2`."""
+    texts = [f"{column} {plain_number(cell)}"] if LETTER.search(column) else []
+    if LETTER.search(cell) or _LONG_NUMBER.match(cell):
+        texts.append(cell)
+    names = (name for name in map(name_in, texts) if name in known)
+    return None if is_missing(cell) else next(names, None)
 
 
 def _is_by_patient(join: Join) -> bool:
@@ -313,11 +380,17 @@ def _counts_rows(cells: pd.Series) -> bool:
 
 def _settled(join: Join) -> Iterator[Join]:
     """Yield a join or, if it is in doubt, those that say more."""
-    if not _doubt(join):
+    if not (_doubt(join) or _class_doubt(join)):
         yield join
         return
-    further = find_columns(join.other_columns, _FURTHER_KEYS)
-    further += filter(None, [_telling_column(join)])
+    further = find_columns(join.other_columns, columns.KEY_COLUMNS + columns.CATEGORY_COLUMNS)
+    yield from _narrowed(join, [*further, *join.contradictions, *join.varying_columns])
+    if not (join.has_boxes and join.shared):
+        yield replace(join, is_for_all=True)
+
+
+def _narrowed(join: Join, further: Iterable[str]) -> Iterator[Join]:
+    """Yield the likeliest joins that add one of the `further` columns, or a folder."""
     table = join.table[sorted(set(further)) if len(join.keys) < _MAX_KEYS else []]
     keys = matching_keys(join.cases, table, tries_pieces=True)
     values = [*join.labels, *find_columns(table, columns.CLINICAL_COLUMNS)]
@@ -334,8 +407,6 @@ def _settled(join: Join) -> Iterator[Join]:
     notable = (each for each in narrower if _is_notable(each.lines, join.lines))
     for each in _first_distinct(notable)[:2]:
         yield from islice(_settled(each), 1)
-    if not (join.has_boxes and join.shared):
-        yield replace(join, is_for_all=True)
 
 
 def _first_distinct(joins: Iterable[Join]) -> list[Join]:
@@ -348,9 +419,12 @@ def _first_distinct(joins: Iterable[Join]) -> list[Join]:
     return distinct
 
 
-def _question(join: Join, why: str, candidates: Iterable[Join]) -> UnclearJoinError:
+def _question(join: Join, why: str, candidates: Sequence[Join]) -> UnclearJoinError:
+    likely = map(_settled, candidates)
+    # Any column may number a patient's images, but a score of 1 or 2 matches them just as well.
+    possible = (_narrowed(each, each.other_columns) for each in candidates[:1] if each.shared)
     answers = []
-    for offer in _first_distinct(each for candidate in candidates for each in _settled(candidate)):
+    for offer in _first_distinct(chain(*likely, *possible)):
         caution = "; it may only count the rows" if _counts_rows(join.table[offer.column]) else ""
         line = join_line(join.name, str(offer), join.settings)
         answers.append(printable(f"{line}  # joins {offer.extent}{caution}"))

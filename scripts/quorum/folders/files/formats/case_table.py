@@ -30,7 +30,7 @@ from quorum.folders.tables.columns import (
 )
 from quorum.folders.tables.identifiers import LETTER
 from quorum.folders.tables.labels import find_findings
-from quorum.folders.tables.table_join import agreed_key, join_fact, spelled_out_keys
+from quorum.folders.tables.table_join import Join, agreed_key, join_fact, spelled_out_keys
 from quorum.images.legend import Structure
 from quorum.images.suffixes import IMAGE_SUFFIXES
 
@@ -160,16 +160,20 @@ def _read_listing(file: Spreadsheet, query: FolderQuery) -> _Listing | None:
 def _image_column(file: Spreadsheet, table: pd.DataFrame, query: FolderQuery) -> str | None:
     """Return the column that spells out the images; None if the table needs `find_join`."""
     named = _columns_of_files(table, IMAGE_COLUMNS) or find_columns(table, IMAGE_COLUMNS)
+    has_masks = _mask_columns(table) or _columns_of_files(table, MASK_COLUMNS)
     if choice := (query.settings.join_by or {}).get(file.name):
         chosen = column_name(choice).removesuffix(" = file name").removesuffix(" = path")
-        has_masks = _mask_columns(table) or _columns_of_files(table, MASK_COLUMNS)
         return chosen if has_masks and chosen in named else None
     named = [name for name in named if all(map(LETTER.search, filter(None, table[name])))]
-    if named and len(find_columns(table, KEY_COLUMNS)) > 1:
+    if named:
         paths = (path for path in query.paths if path.lower().endswith(_SUFFIXES))
         images = {path: FileRow(path, "image") for path in paths if not is_mask_name(path)}
         keys = spelled_out_keys(images, table)
-        if keys and not agreed_key(keys):
+        if key := agreed_key(keys):
+            join = Join(images, file.name, table, query.settings, has_boxes=False, keys=(key,))
+            if not has_masks and join.contradictions:
+                return None
+        elif keys and len(find_columns(table, KEY_COLUMNS)) > 1:
             return None
         named.sort(key=lambda name: all(key.cells.source != name for key in keys))
     return next(iter(named), None)
