@@ -5,6 +5,7 @@ import functools
 import json
 import os
 import secrets
+import shlex
 from collections.abc import Callable, Iterable
 from pathlib import Path
 
@@ -32,6 +33,8 @@ class _Owner(BaseModel):
     """Random. A file in `.snakemake` is named after it, to show that they belong together."""
     contents: str | None = None
     """A digest of the files in `root`, by which they are recognised in another place."""
+    splits_digest: str | None = None
+    """That of the splits_final.json that the study follows; "" for none, and None up to 2.0."""
 
     def source(self) -> dict[str, str | None]:
         root = self.root and portable_path(Path(self.root))
@@ -81,6 +84,8 @@ def claim_results(results: Path, source: SourceConfig) -> None:
     owner.number = earlier_number or secrets.token_hex(8)
     owner.root = owner.source()["root"]
     owner.contents = source.root_digest()
+    if isinstance(source, FolderSource):
+        owner.splits_digest = source.splits_file.digest if source.splits_file else ""
     write_text(marker, owner.model_dump_json(indent=1) + "\n")
     note_history(results)
 
@@ -147,13 +152,55 @@ def earlier_split_settings(results: Path, source: SourceConfig) -> Block:
     Raises:
         InputError: If that split's record is damaged.
     """
-    paths = recorded_splits([results]) or recorded_splits(other_results(results, source))
+    paths = _earlier_splits(results, source)
     if not paths:
         return {}
     errors = (OSError, KeyError, TypeError, ValueError)
     with reading(paths[0], "the record of a split", "restore it, or remove it", errors):
         config = json.loads(paths[0].read_bytes())["config"]
         return {key: config[key] for key in ("test_fraction", "num_folds", "seed")}
+
+
+def ignores_found_splits(results: Path, source: FolderSource) -> bool:
+    """Return whether a splits_final.json that was merely found only repeats the recorded folds.
+
+    Following such a copy would leave out the test set, and all patients who are added later.
+
+    Raises:
+        InputError: If the file disagrees with the recorded split.
+    """
+    file = source.splits_file if source.splits == "auto" else None
+    if file is None or not (paths := _earlier_splits(results, source)):
+        return False
+    marker = paths[0].parent.parent / _MARKER
+    followed = _read_owner(marker).splits_digest if marker.is_file() else None
+    if followed == file.digest:
+        return False
+    # This loads pandas, which would slow every start of Snakemake.
+    from quorum.data.splits.assignments import Assignments
+
+    record = Assignments.read(paths[0])
+    patient_of = record.patients_by_name()
+    known = file.part_of.keys() & patient_of.keys()
+    moved = {name for name in known if record.parts.get(patient_of[name]) != file.part_of[name]}
+    omitted = record.parts.keys() - {patient_of[name] for name in known} - {*record.published_test}
+    is_same_split = not (moved or omitted) and file.num_folds == record.config.num_folds
+    if is_same_split and followed != "":
+        return False
+    if disputed := moved or file.part_of.keys() - known or (omitted if followed else None):
+        setting = shlex.quote(f"source={{splits: {json.dumps(str(file.path))}}}")
+        raise InputError(
+            f"{file.path} disagrees with the split in {paths[0]}, for example on {min(disputed)}",
+            "to be told which split to use",
+            "keep the recorded one by removing splits_final.json, or with "
+            "--config 'source={splits: null}'; or use only the file's cases and folds, with "
+            f"--config {setting}",
+        )
+    return True
+
+
+def _earlier_splits(results: Path, source: SourceConfig) -> list[Path]:
+    return recorded_splits([results]) or recorded_splits(other_results(results, source))
 
 
 def _is_same_source(

@@ -24,7 +24,7 @@ from quorum.data.samples.fields import COMMON_FIELDS
 from quorum.data.samples.source import DATASETS, SourceConfig
 from quorum.images.settings import MIN_LESION_MM, MinLesionSize
 from quorum.jobs.earlier_study import EarlierStudy
-from quorum.jobs.results_folder import earlier_split_settings
+from quorum.jobs.results_folder import earlier_split_settings, ignores_found_splits
 from quorum.learning.training.strategy import strategy_of
 from quorum.results.papers.paper import find_paper, paper_paths
 from quorum.study_config import PathVariables, StudyConfig
@@ -91,6 +91,10 @@ class Study:
         defaults = source.study_defaults()
         if isinstance(source, FolderSource):
             defaults = _among_other_studies(defaults, content, source, name)
+            results = _results_folder(merge(defaults, content))
+            ignores = functools.partial(ignores_found_splits, results, source)
+            if saved_for_jobs(f"found splits {results} {source!r}", ignores):
+                return cls.from_config(merge(content, {"source": {"splits": None}}), name=name)
         earlier = None
         if path := start_from_setting(content, "study"):
             earlier = EarlierStudy.read(path, start_from_setting(content, "weights"))
@@ -472,8 +476,7 @@ def _among_other_studies(defaults: Block, content: Block, source: FolderSource, 
     """Return a folder's defaults with the study's own results folder, and the earlier split."""
     if name:
         defaults["pathvars"]["results"] += f"_{name}"
-    folders = PathVariables.parse(merge(defaults, content)["pathvars"], origin="pathvars")
-    results = Path(folders.resolve("<results>"))
+    results = _results_folder(merge(defaults, content))
     split = saved_for_jobs(
         f"split {results} {source!r}", lambda: earlier_split_settings(results, source)
     )
@@ -481,6 +484,10 @@ def _among_other_studies(defaults: Block, content: Block, source: FolderSource, 
     if "num_folds" in defaults["split_patients"]:
         split.pop("num_folds", None)
     return merge(defaults, {"split_patients": split})
+
+
+def _results_folder(content: Block) -> Path:
+    return Path(PathVariables.parse(content["pathvars"], origin="pathvars").resolve("<results>"))
 
 
 def _needed_experiments(settings: TrainingConfig) -> list[str]:

@@ -1,8 +1,12 @@
 """A folder's runs train on all other folds, and keep those of a splits_final.json."""
 
 import json
+import re
+import shutil
+from pathlib import Path
 
 import pytest
+import yaml
 from labelled_folders import ORGAN, save_pairs
 from own_folders import HOSPITAL_ID_PREFIX, series_with_segmentations
 from sample_steps import make_single_shard, read_dropped
@@ -10,14 +14,18 @@ from sample_steps import make_single_shard, read_dropped
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.data.splits.split import run_samples
+from quorum.jobs.results_folder import claim_results
 from quorum.jobs.study import Study
+from quorum.steps.filter.list_samples import list_samples
 from quorum.steps.train.split_patients import split_patients
 
 NAMES = [f"c{number}" for number in range(6)]
+RESULTS = Path("results/studies/Dataset001")
 
 
 @pytest.fixture
-def data(tmp_path):
+def data(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
     root = tmp_path / "nnUNet_raw" / "Dataset001"
     save_pairs(root, [ORGAN] * len(NAMES))
     return root
@@ -116,3 +124,75 @@ def test_a_file_that_divides_a_patient_is_refused(data, tmp_path):
     write_splits(data / "splits_final.json", ["c0"])
     with pytest.raises(InputError, match="share a patient"):
         cases_of_run(data, tmp_path / "out", fold=0)
+
+
+def run_split(data, name="", source=None, **split) -> dict[str, str]:
+    """Return each patient's part after a study's first steps."""
+    source = {"kind": "folder", "root": str(data), **(source or {})}
+    config = Study.from_config({"source": source, "split_patients": split}, name=name).config
+    claim_results(config.results, config.source)
+    out = config.results / "split_patients"
+    list_samples(
+        out_samples=out / "listed.parquet",
+        out_dropped=out / "dropped.csv",
+        out_description=out / "description.json",
+        out_names=out / "names.csv",
+        source=config.source,
+        config=config.make_samples,
+    )
+    split_patients(
+        samples=out / "listed.parquet",
+        out_splits=out / "splits.csv",
+        out_nnunet_splits=out / "splits_final.json",
+        out_assignments=out / "assignments.json",
+        config=config.split_patients,
+    )
+    return read_table(out / "splits.csv", "splits").set_index("patient_id")["part"].to_dict()
+
+
+def forget_followed_file():
+    """Leave the results as version 2.0 wrote them."""
+    marker = json.loads((RESULTS / "source.json").read_text())
+    del marker["splits_digest"]
+    (RESULTS / "source.json").write_text(json.dumps(marker))
+
+
+@pytest.mark.parametrize("is_of_2_0", [False, True])
+def test_a_copy_of_the_studys_own_folds_keeps_its_test_set(data, is_of_2_0):
+    parts = run_split(data, test_fraction=0.34, num_folds=2)
+    shutil.copy(RESULTS / "split_patients/splits_final.json", data)
+    if is_of_2_0:
+        forget_followed_file()
+    assert list(parts.values()).count("test") == 2
+    assert run_split(data) == parts
+    assert run_split(data, name="other") == parts
+
+
+def test_a_copy_of_the_studys_own_folds_lets_new_patients_in(data):
+    parts = run_split(data)
+    shutil.copy(RESULTS / "split_patients/splits_final.json", data)
+    save_pairs(data, [ORGAN] * 7)
+    assert run_split(data).items() > parts.items()
+
+
+def test_a_study_keeps_following_its_file_until_that_loses_a_case(data):
+    write_splits(data / "splits_final.json", ["c1"], names=NAMES[:5])
+    parts = run_split(data)
+    assert run_split(data) == parts
+    forget_followed_file()
+    assert run_split(data) == parts
+    write_splits(data / "splits_final.json", ["c1"], names=NAMES[:4])
+    with pytest.raises(InputError, match=r"disagrees.*c4"):
+        run_split(data)
+
+
+def test_a_found_file_with_other_folds_asks_and_both_answers_work(data):
+    parts = run_split(data)
+    write_splits(data / "splits_final.json", ["c1"])
+    with pytest.raises(InputError, match="disagrees") as question:
+        run_split(data)
+    keep, follow = map(yaml.safe_load, re.findall("'source=(.*?)'", question.value.fix))
+    assert run_split(data, source=keep) == parts
+    of_file = dict.fromkeys(NAMES, "train") | {"c1": "fold0"}
+    assert run_split(data, source=follow) == of_file
+    assert run_split(data) == of_file

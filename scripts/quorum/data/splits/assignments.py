@@ -1,5 +1,6 @@
 """The record of a split, by which each patient keeps their part when the data set changes."""
 
+import re
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -12,6 +13,7 @@ from quorum.core.errors import reading
 from quorum.core.files import write_text
 from quorum.data.samples.sample import ListedSample
 from quorum.data.splits.split import TEST_PART, TRAINING_PART
+from quorum.folders.names import plain_name
 
 _Part = Annotated[str, StringConstraints(pattern=r"^(test|train|fold\d+)$")]
 
@@ -59,6 +61,14 @@ class Assignments(BaseModel):
     def save(self, path: Path) -> None:
         """Write the file."""
         write_text(path, self.model_dump_json(indent=1) + "\n")
+
+    def patients_by_name(self) -> dict[str, str]:
+        """Return the patient behind the `plain_name` of each patient, sample and lesion's scan."""
+        patient_of = {patient: patient for patient in self.parts}
+        for sample_id, case in self.cases.items():
+            patient_of.setdefault(re.sub(r"_lesion\d+$", "", sample_id), case.patient_id)
+            patient_of[sample_id] = case.patient_id
+        return {plain_name(name): patient for name, patient in patient_of.items()}
 
     def earlier_ids(self, samples: Sequence[ListedSample]) -> dict[str, set[str]]:
         """Return the IDs that each of the samples' patients may have in this record.

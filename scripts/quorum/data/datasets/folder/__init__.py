@@ -79,7 +79,8 @@ class FolderSource(FolderSettings, CaseSource):
     splits: str | None = "auto"
     """A splits_final.json of nnU-Net, whose folds are kept; empty to split the patients here.
 
-    `auto` looks for it in the folder, and in `nnUNet_preprocessed` under the folder's name.
+    `auto` looks for it in the folder, and in `nnUNet_preprocessed` under the folder's name. A file
+    that is only found never replaces a recorded split.
     """
     inherited_channels: tuple[Channel, ...] = ()
     """Filled in by `start_from.study`: its channels, whose scaling those of the same name get."""
@@ -90,6 +91,17 @@ class FolderSource(FolderSettings, CaseSource):
     def refuses_losses(self) -> bool:
         """True unless `allows_losses`."""
         return not self.allows_losses
+
+    @functools.cached_property
+    def splits_file(self) -> SplitsFile | None:
+        """The file that the setting `splits` names or finds."""
+        from quorum.data.datasets.folder.splits_file import SplitsFile, find_splits_file
+
+        if self.splits == "auto":
+            path = find_splits_file(self.require_root())
+        else:
+            path = expand_path(self.splits, "source.splits") if self.splits else None
+        return SplitsFile.read(path) if path else None
 
     def check_samples(self, samples: SamplesConfig) -> None:
         """Refuse `cubes` without a cube's grid, and a cube's size without `cubes`."""
@@ -111,14 +123,14 @@ class FolderSource(FolderSettings, CaseSource):
 
         return saved_for_jobs(
             f"defaults {self!r}",
-            lambda: study_defaults(self.require_root(), self, self._splits_file),
+            lambda: study_defaults(self.require_root(), self, self.splits_file),
         )
 
     def has_too_few_new_patients(self, known: frozenset[str]) -> bool:
         """Return whether no fold can be scored without the patients with these `patient_digest`."""
         from quorum.data.datasets.folder.study import has_too_few_new_patients
 
-        return not self._splits_file and saved_for_jobs(
+        return not self.splits_file and saved_for_jobs(
             f"too few {self!r} {sorted(known)}",
             lambda: has_too_few_new_patients(self.require_root(), self, known),
         )
@@ -133,7 +145,7 @@ class FolderSource(FolderSettings, CaseSource):
 
     def watched_folders(self) -> list[Path]:
         """Return the folder, any splits_final.json or table of files, and what that names."""
-        splits = [self._splits_file.path] if self._splits_file else []
+        splits = [self.splits_file.path] if self.splits_file else []
         files = read_settings(self.require_root(), self).files
         tables = [self.require_root() / os.path.expanduser(files)] if files else []
         return [*super().watched_folders(), *splits, *tables, *map(Path, self._files.elsewhere)]
@@ -256,8 +268,8 @@ class FolderSource(FolderSettings, CaseSource):
         from quorum.data.datasets.folder.samples import list_folder
 
         samples = list_folder(self._description)
-        if self._splits_file:
-            samples = self._splits_file.assign(samples)
+        if self.splits_file:
+            samples = self.splits_file.assign(samples)
         if not self.cubes:
             return samples
         structure = self._cube_structure.name
@@ -284,16 +296,6 @@ class FolderSource(FolderSettings, CaseSource):
             f"files {self!r}", lambda: find_used_files(self.require_root(), self)
         )
         return UsedFiles(FolderSize(*size), elsewhere)
-
-    @functools.cached_property
-    def _splits_file(self) -> SplitsFile | None:
-        from quorum.data.datasets.folder.splits_file import SplitsFile, find_splits_file
-
-        if self.splits == "auto":
-            path = find_splits_file(self.require_root())
-        else:
-            path = expand_path(self.splits, "source.splits") if self.splits else None
-        return SplitsFile.read(path) if path else None
 
     @functools.cached_property
     def _description(self) -> FolderDescription:

@@ -9,7 +9,7 @@ from pathlib import Path
 from pydantic import BaseModel, Field, TypeAdapter, ValidationError
 
 from quorum.core.errors import DropReason, InputError, reading
-from quorum.core.files import write_text
+from quorum.core.files import sha256_text, write_text
 from quorum.core.logs import LOG
 from quorum.data.samples.sample import ListedSample
 from quorum.folders.cases import Case
@@ -62,6 +62,11 @@ class SplitsFile:
                 raise InputError(what, "folds that don't overlap", _FIX)
             part_of |= dict.fromkeys(fold.val, f"fold{number}")
         return cls(path, len(folds), {plain_name(name): part for name, part in part_of.items()})
+
+    @property
+    def digest(self) -> str:
+        """A digest of its folds, however the file is formatted."""
+        return sha256_text(json.dumps(self.part_of, sort_keys=True))
 
     def assign(self, samples: Sequence[ListedSample]) -> list[ListedSample]:
         """Return the samples, each with its part. The file may name cases, images or patients.
