@@ -10,6 +10,7 @@ import pytest
 import tifffile
 from labelled_folders import describe, made
 from PIL import Image
+from scipy.ndimage import zoom
 
 from quorum.core.errors import InputError
 from quorum.folders.added_reader import add_reader
@@ -349,3 +350,33 @@ def test_numpy_arrays_are_refused_by_name(tmp_path):
     np.save(made(tmp_path / "model/case0.npy"), shells(0, [1]))
     with pytest.raises(InputError, match=r"\.npy files"):
         with_model(tmp_path)
+
+
+def enlarged(labels, order):
+    return zoom(np.float32(shells(0, labels)[6:26, 6:26, 2:22]), 1.5, order=order)
+
+
+@pytest.mark.parametrize("order", [1, 3, 5])
+@pytest.mark.parametrize(
+    ("labels", "scale"), [([1], 1), ([1, 0], 1), ([1, 0], 255), ([1, 0], 100), ([1, 2], 1)]
+)
+def test_interpolated_masks_keep_their_labels(tmp_path, labels, scale, order):
+    values = enlarged(labels, order)
+    save_all(tmp_path / "readers", lambda _: np.uint8(values.round().clip(0, max(labels))))
+    save_all(tmp_path / "model", lambda _: scale * values)
+    description = follow_advice(tmp_path, "soft") if scale == 100 else with_model(tmp_path)
+    assert list(lowest_dice(description).values()) == [1] * max(labels)
+
+
+def test_a_stated_scale_holds_for_higher_values_too(tmp_path):
+    values = enlarged([1, 2], order=3)
+    save_all(tmp_path / "readers", lambda _: np.uint8(values >= 0.5))
+    save_all(tmp_path / "model", lambda _: values)
+    assert lowest_dice(with_model(tmp_path, scale_of={"net": 1})) == {"roi": 1}
+
+
+def test_logits_that_are_padded_with_zeros_stay_logits(tmp_path):
+    logits = np.float32(np.clip(6.1 - distance((16, 16, 12)), -2, None) * ball(10))
+    save_all(tmp_path / "readers", lambda _: ball(6.1))
+    save_all(tmp_path / "model", lambda _: logits)
+    assert lowest_dice(with_model(tmp_path)) == {"roi": 1}

@@ -19,8 +19,13 @@ Scale: TypeAlias = float | Literal["logits"]
 """The value that stands for a probability of 1, or `logits`."""
 
 _INTEGER_SCALES = (WHITE, 65535)
-# ASSUME: cubic interpolation overshoots a scale by less than a fifth of it (choice).
-_OVERSHOOT = 0.2
+# A cubic spline overshoots by up to a fifth along each of three axes.
+_MAX_OVERSHOOT = 1.75
+# ASSUME: as shares of the highest value, interpolation undershoots by less than half, and mostly by
+# less than a tenth. Logits go lower, and below a fifth somewhere (choice).
+_MAX_UNDERSHOOT = 0.5
+_MAX_MEDIAN_UNDERSHOOT = 0.1
+_MIN_LOGIT_DEPTH = 0.2
 # ASSUME: whole numbers are soft if there are five or more, or over 20 if all are dark, and most
 # of those from a tenth to nine tenths of the highest form no area, or one of gentle slope (choice).
 _MIN_LEVELS = 5
@@ -40,8 +45,14 @@ class Threshold:
     scale: Scale
     takes_argmax: bool = False
     """Whether there is a channel per class. Otherwise each is thresholded at half the scale."""
+    is_declared: bool = False
+    """Whether the user has stated the scale, which then holds for any values."""
+    labels: tuple[int, ...] = ()
+    """Those of an interpolated label map, in ascending order. Each voxel gets the nearest."""
 
     def __str__(self) -> str:
+        if self.labels:
+            return "interpolated labels, rounded to the nearest, which may mislabel their edges"
         if self.takes_argmax:
             return "a channel per class, of which the highest wins"
         if self.scale == "logits":
@@ -55,9 +66,9 @@ class Threshold:
 
     def fits(self, values: Array) -> bool:
         """Return whether values are within the scale."""
-        if self.takes_argmax or self.scale == "logits":
+        if self.is_declared or self.takes_argmax or self.scale == "logits":
             return True
-        return bool(values.max() <= self.scale * (1 + _OVERSHOOT))
+        return bool(values.max() <= self.scale * _MAX_OVERSHOOT)
 
     def apply(self, values: Array) -> Array:
         """Return the labels (layer, z, y, x) of values (channel, z, y, x)."""
@@ -65,6 +76,9 @@ class Threshold:
             label_type = np.min_scalar_type(len(values))
             slices = values.swapaxes(0, 1)
             return np.stack([plane.argmax(axis=0).astype(label_type) for plane in slices])[None]
+        if self.labels:
+            midpoints = np.add(self.labels[:-1], self.labels[1:]) / 2
+            return np.array(self.labels, np.uint8).take(np.digitize(values, midpoints, right=True))
         is_inside = values > 0 if self.scale == "logits" else values >= self.scale / 2
         labels: Array = is_inside * np.uint8(self.label)
         return labels
@@ -77,6 +91,8 @@ class SoftValues:
     low: float
     high: float
     are_whole: bool
+    are_signed: bool
+    """Whether it has negative values that interpolation doesn't explain."""
     has_background_channel: bool
     may_be_image: bool
     """Whether it has more than soft edges, so that it may be an image, or several labels."""
@@ -86,9 +102,12 @@ class SoftValues:
         """Summarise values (channel, z, y, x)."""
         low, high = float(values.min()), float(values.max())
         are_whole = values.dtype.kind != "f"
-        scale = _usual_scale(low, high, are_whole=are_whole)
+        are_signed = low < 0 and not _is_undershoot(values[values < 0], high)
+        scale = _usual_scale(low, high, are_whole=are_whole, are_signed=are_signed)
         if len(values) > 1:
-            return cls(low, high, are_whole, _has_background_channel(values), scale is None)
+            return cls(
+                low, high, are_whole, are_signed, _has_background_channel(values), scale is None
+            )
 
         slices = _filled_slices(values[0])
         is_grey = _is_grey(slices, WHITE if is_lossy else high)
@@ -97,20 +116,28 @@ class SoftValues:
         has_grey_areas = (is_lossy or has_few_levels) and (is_flat & is_grey).any()
         is_mostly_grey = scale != 1 and _is_grey(slices, max(high, WHITE)).mean() > 0.5
         may_be_image = bool(has_grey_areas or is_mostly_grey or scale == "logits")
-        return cls(low, high, are_whole, False, may_be_image)
+        return cls(low, high, are_whole, are_signed, False, may_be_image)
 
 
-def choose_threshold(files: Sequence[SoftValues], declared: Scale | None) -> Threshold | None:
-    """Return the threshold for a reader's or model's soft files; None if their scale is unclear."""
+def choose_threshold(
+    files: Sequence[SoftValues], declared: Scale | None, labels: Collection[int]
+) -> Threshold | None:
+    """Return the threshold for a reader's or model's soft files; None if their scale is unclear.
+
+    The files may also be interpolated maps of the `labels`.
+    """
     takes_argmax = 2 * sum(file.has_background_channel for file in files) > len(files)
     if declared:
-        return Threshold(declared, takes_argmax)
+        return Threshold(declared, takes_argmax, is_declared=True)
+    if not takes_argmax and _are_interpolated_labels(files, labels):
+        return Threshold(max(labels), labels=tuple(sorted(labels)))
     # One stray image must not set the scale of all masks.
     files = [file for file in files if not file.may_be_image] or files
     scale = _usual_scale(
         min(file.low for file in files),
         max(file.high for file in files),
         are_whole=all(file.are_whole for file in files),
+        are_signed=any(file.are_signed for file in files),
     )
     if takes_argmax:
         return Threshold(scale or "logits", takes_argmax)
@@ -140,12 +167,28 @@ def are_soft(values: Array, known: Collection[int] = ()) -> bool:
     return bool(is_bright and is_gentle)
 
 
-def _usual_scale(low: float, high: float, *, are_whole: bool) -> Scale | None:
-    if low < -_OVERSHOOT * max(high, 1):
+def _usual_scale(low: float, high: float, *, are_whole: bool, are_signed: bool) -> Scale | None:
+    if are_signed and low < -_MIN_LOGIT_DEPTH * max(high, 1):
         return None if are_whole else "logits"
-    if high <= 1 + _OVERSHOOT:
+    if high <= _MAX_OVERSHOOT:
         return 1
-    return next((top for top in _INTEGER_SCALES if 0.5 < high / top <= 1 + _OVERSHOOT), None)
+    # Interpolation overshoots at least as far as it undershoots.
+    peak = high + min(low, 0)
+    return next((top for top in _INTEGER_SCALES if 0.5 < peak / top <= _MAX_OVERSHOOT), None)
+
+
+def _is_undershoot(negatives: Array, high: float) -> bool:
+    is_shallow = negatives.min() > -_MAX_UNDERSHOOT * high
+    return bool(is_shallow and np.median(negatives) > -_MAX_MEDIAN_UNDERSHOOT * high)
+
+
+def _are_interpolated_labels(files: Sequence[SoftValues], labels: Collection[int]) -> bool:
+    """Return whether floats exceed a probability, and peak at one of the labels."""
+    if any(file.are_whole or file.are_signed for file in files):
+        return False
+    highest = max(files, key=lambda file: file.high)
+    peak = round(highest.high + highest.low)
+    return highest.high > _MAX_OVERSHOOT and peak in labels
 
 
 def _has_background_channel(values: Array) -> bool:

@@ -72,6 +72,7 @@ _MIN_FAT_SHARE = 0.01
 _STORED_TISSUE_RANGE = (824, 1224)
 _MIN_STORED_TISSUE_SHARE = 0.1
 _NUM_SAMPLED = 4096
+_PERCENT = 100
 _MIN_FRAMES_DICE = 0.5
 # ASSUME: a model writes soft values if a tenth of its files show it. In the others, it may have
 # found nothing (choice).
@@ -300,6 +301,8 @@ class MaskSurveyor:
 
         # Unlike a reader's, a model's files may be unsure everywhere.
         is_model = any(source.is_model for case in cases for source in case.masks)
+        # Higher values may be percentages.
+        labels = [label for label in self.known if 0 <= label < _PERCENT / 2] if is_model else []
         thresholds: dict[str, Threshold] = {}
         for reader, paths in paths_of.items():
             soft_values = {path: soft[path] for path in paths if path in soft}
@@ -310,11 +313,13 @@ class MaskSurveyor:
                 }
             is_systematic = is_model and len(soft_values) >= _MIN_SOFT_SHARE * len(paths)
             threshold = (
-                choose_threshold(list(soft_values.values()), declared)
+                choose_threshold(list(soft_values.values()), declared, labels)
                 if soft_values or declared
                 else None
             )
-            if threshold:
+            if threshold and threshold.labels:
+                thresholds |= dict.fromkeys(soft_values, threshold)
+            elif threshold:
                 thresholds |= dict.fromkeys(
                     paths if declared or is_systematic else soft_values, threshold
                 )
@@ -329,8 +334,12 @@ class MaskSurveyor:
 
     def _scale_question(self, model: str, files: Collection[SoftValues]) -> InputError:
         low, high = min(file.low for file in files), max(file.high for file in files)
-        usual = [scale for scale in (100, WHITE, 1000, 65535) if scale >= high]
-        choices: Sequence[Scale] = ["logits"] if low < 0 else usual[:2] or [high]
+        # Half of a larger scale would leave every mask empty.
+        usual = [
+            scale for scale in (_PERCENT, WHITE, 1000, 65535) if 0.5 < (high + low) / scale < 2
+        ]
+        are_signed = any(file.are_signed for file in files)
+        choices: Sequence[Scale] = ["logits"] if are_signed else usual or [round(high + low)]
         return OpenQuestionError(
             f"the masks of {model} have soft values from {low:.4g} to {high:.4g}",
             "labels, or to be told which value is a probability of 1",
