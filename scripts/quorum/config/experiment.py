@@ -10,9 +10,10 @@ from quorum.config.losses import as_loss_blocks
 from quorum.config.sweeps import SWEEP_SEPARATOR, expand_sweep
 from quorum.config.training import BUDGET_KEYS, TrainingConfig
 from quorum.config.types import Consensus
+from quorum.core import advice
 from quorum.core.errors import InputError, check_name, reading
 from quorum.core.extensions import extension_files
-from quorum.core.paths import CONFIG
+from quorum.core.paths import CONFIG, portable_path
 from quorum.core.settings import Settings, unique
 from quorum.core.yaml_files import Block, differing_keys, load_yaml, merge
 from quorum.images.settings import MIN_LESION, MinLesionSize
@@ -77,6 +78,22 @@ class Experiment(Settings):
         if not (self.plan and other.plan and has_same_budget):
             return keys
         return [key for key in keys if not (self.plan.covers(key) and other.plan.covers(key))]
+
+    def how_to_set(self, **values: float) -> str:
+        """Return advice on changing settings. `--config` can't override those in its own file."""
+        lines = [f"{key}: {value:.12g}" for key, value in values.items()]
+        if self.changes.keys().isdisjoint(values):
+            return "add " + advice.flags(f"--config 'train_model={{{', '.join(lines)}}}'")
+        name = self.name.partition(SWEEP_SEPARATOR)[0]
+        path = portable_path(experiment_paths().get(name, Path(f"{name}.yaml")))
+        unswept = ", instead of any values in its sweep" if self.is_sweep_point else ""
+        return f"set `{'` and `'.join(lines)}` in {path}{unswept}"
+
+    def how_to_train_longer(self) -> str:
+        """Return advice for an experiment that isn't planned yet. Fixed steps ignore a budget."""
+        if "max_steps" in self.settings.auto:
+            return self.how_to_set(budget=advice.larger_budget(self.settings.budget))
+        return self.how_to_set(max_steps=advice.LONGER_TRAINING_FACTOR * self.settings.max_steps)
 
     def check_objects(self) -> None:
         """Check that a segmenter with these settings can learn instances or boxes.

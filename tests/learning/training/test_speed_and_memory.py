@@ -280,7 +280,8 @@ def test_running_out_of_memory_is_reported_with_the_batch_and_a_remedy(
         "strided_unet on 2 crops of [16, 32, 32]",
         "99 bytes",
         "MiB free",
-        "--find-batch-size",
+        "batch_size: 1",
+        "accumulate_batches: 2",
     ):
         assert phrase in str(caught.value)
 
@@ -301,6 +302,7 @@ def test_running_out_of_memory_before_the_first_step_suggests_streaming(
     def fail(*_, **__):
         raise MemoryError("Unable to allocate 99 bytes")
 
+    monkeypatch.delenv("QUORUM_STARTED_BY", raising=False)
     monkeypatch.setattr(failing_function, fail)
     with pytest.raises(InputError) as caught:
         cohort.train(cohort.write_experiment(), tmp_path, find_batch_size=find_batch_size)

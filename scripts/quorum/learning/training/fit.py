@@ -10,6 +10,7 @@ from typing import cast
 import torch
 
 from quorum.config.training import GPU_BUDGET, MIN_GPU_MEMORY_GB, TrainingConfig
+from quorum.core import advice
 from quorum.core.errors import InputError, Preempted
 from quorum.core.logs import LOG
 from quorum.data.samples.shards import SampleSet
@@ -43,11 +44,6 @@ from quorum.learning.training.store import (
 from quorum.learning.training.task import AnyTask
 from quorum.learning.training.trial_steps import compile_if_faster, find_batch_size
 
-_USE_LESS_MEMORY = (
-    "if other jobs share that memory, run fewer at once (--resources gpu_share=1); otherwise, "
-    "reduce train_model.batch_size and increase accumulate_batches accordingly; the same command "
-    "with --find-batch-size True finds a size that fits"
-)
 # ASSUME: a plan for this share of the memory makes up for an error in its estimate (choice).
 _SMALLER_PLAN_SHARE = 0.75
 # ASSUME: this many held-out samples show whether a network learns, in little time (choice).
@@ -156,7 +152,7 @@ def train(
     when = f"in a run of {settings.network.name} on {batch}"
     held_out = _held_out_to_show(task, data, group.device)
     with (
-        explaining_out_of_memory(device, when, _USE_LESS_MEMORY, _smaller_plan(task.run)),
+        explaining_out_of_memory(device, when, _less_memory(task.run), _smaller_plan(task.run)),
         explaining_lost_processes(),
     ):
         compile_if_faster(trainer)
@@ -282,6 +278,21 @@ def _held_out_to_show(task: AnyTask, data: TrainingData, device: torch.device) -
     )
 
 
+def _less_memory(run: RunSpec) -> str:
+    """Return how to train in less memory, with at least as many crops per step."""
+    settings = run.settings
+    remedy = "reduce the experiment's crop_vox and training_crop_vox"
+    if batch_size := settings.batch_size // 2:
+        num_batches = math.ceil(settings.batch_size * settings.accumulate_batches / batch_size)
+        remedy = run.experiment.how_to_set(batch_size=batch_size, accumulate_batches=num_batches)
+    return f"{_fewer_jobs()}; otherwise, {remedy}"
+
+
+def _fewer_jobs() -> str:
+    flags = advice.flags("--resources gpu_share=1")
+    return f"if other jobs share that memory, run fewer at once ({flags})"
+
+
 def _smaller_plan(run: RunSpec) -> str | None:
     """Return how to plan for less GPU memory, if that would shrink the run's crops or batches."""
     plan = run.experiment.plan
@@ -290,12 +301,12 @@ def _smaller_plan(run: RunSpec) -> str | None:
     chosen = {key for choice in plan.choices for key in choice.values}
     if not {"crop_vox", "batch_size"} <= chosen:
         return None
-    return _plan_for(_SMALLER_PLAN_SHARE * min(plan.memory_gb, run.settings.gpu_memory_gb))
+    return _plan_for(run, _SMALLER_PLAN_SHARE * min(plan.memory_gb, run.settings.gpu_memory_gb))
 
 
-def _plan_for(memory_gb: float) -> str:
+def _plan_for(run: RunSpec, memory_gb: float) -> str:
     whole_gb = max(math.floor(memory_gb), MIN_GPU_MEMORY_GB)
-    return f"add --config 'train_model={{gpu_memory_gb: {whole_gb}}}'"
+    return run.experiment.how_to_set(gpu_memory_gb=whole_gb)
 
 
 def _planned_gpu_gb(task: AnyTask, device: str) -> float:
@@ -323,7 +334,7 @@ def _check_plan_fits(task: AnyTask, device: str) -> None:
         return
     plan = task.run.experiment.plan
     if task.settings.gpu_memory_gb > fitting_gb:
-        remedy = _plan_for(fitting_gb)
+        remedy = _plan_for(task.run, fitting_gb)
     elif plan and any("batch_size" in choice.values for choice in plan.choices):
         remedy = "reduce train_model.crop_vox, set train_model.batch_size to try anyway"
     else:
@@ -337,4 +348,8 @@ def _check_plan_fits(task: AnyTask, device: str) -> None:
 
 def _explaining_too_many_samples(data: TrainingData, device: str) -> AbstractContextManager[None]:
     when = f"before the first step, while loading {data.num_loaded} samples and the network"
-    return explaining_out_of_memory(device, when, "give it more memory, or use --loading workers")
+    fix = f"{_fewer_jobs()}; otherwise, give the job more memory"
+    if advice.STARTED_BY not in os.environ:
+        # Only the rule's script has this flag.
+        fix = "give it more memory, or use --loading workers"
+    return explaining_out_of_memory(device, when, fix)

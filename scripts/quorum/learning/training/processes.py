@@ -163,7 +163,7 @@ def explaining_lost_processes() -> Iterator[None]:
                 f"the data loading processes returned nothing ({first_line})",
                 f"samples within {WORKER_TIMEOUT_S:g} s",
                 "check for full memory or a disk that doesn't respond, then run again: it resumes "
-                "from the last checkpoint (fewer --threads start fewer processes)",
+                "from the last checkpoint (a job with fewer threads starts fewer processes)",
             ) from error
         if first_line.startswith("DataLoader worker (pid"):
             _kill_workers()

@@ -1,5 +1,6 @@
 """Everything that the report reads: settings, tables, samples and predictions."""
 
+import contextlib
 import functools
 import json
 import math
@@ -13,6 +14,7 @@ import pandas as pd
 
 from quorum.agreement.lesion_scores.display import describe_rules
 from quorum.agreement.lesion_scores.summary import LesionScores
+from quorum.config.experiment import Experiment
 from quorum.config.sweeps import SWEEP_SEPARATOR
 from quorum.core.arrays import FloatArray
 from quorum.core.command_line import json_flag
@@ -239,6 +241,14 @@ class ReportInputs:
     def is_linear_probe(self, experiment: str) -> bool:
         """Return whether an experiment's runs are linear probes, which can't train longer."""
         return Dinov2ProbeConfig.title in (self.architecture_of(experiment) or "")
+
+    def configured(self, name: str) -> Experiment:
+        """Return an experiment before planning. One without a file has the study's settings."""
+        with contextlib.suppress(InputError):
+            return self.study.experiment(name)
+        return Experiment(
+            name=name, consensus=self.study.consensus, settings=self.study.train_model
+        )
 
     def display_name(self, experiment: str) -> str:
         """Return what a sentence calls an experiment, such as `the 2D U-Net`."""

@@ -135,10 +135,12 @@ def _study_variables(inputs: ReportInputs) -> dict[str, object]:
     kind = inputs.terms.object_kind
     is_external = inputs.shown_experiment in inputs.study.external_models
     can_train_longer = not (is_external or inputs.is_linear_probe(inputs.shown_experiment))
+    experiment = inputs.configured(inputs.shown_experiment)
     return {
         "data_kind": inputs.data_kind,
         "data_label": label_of(inputs.data_kind),
-        "is_quick_run": inputs.study.train_model.has_laptop_budget and can_train_longer,
+        "is_quick_run": experiment.settings.has_laptop_budget and can_train_longer,
+        "configured_experiment": experiment,
         "terms": inputs.terms,
         "subject": _subject(inputs),
         "counts": inputs.terms.count(inputs.data_kind, len(samples or ()), len(patients)),

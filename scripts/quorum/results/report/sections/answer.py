@@ -8,7 +8,6 @@ from dataclasses import dataclass
 
 import pandas as pd
 
-from quorum.core import advice
 from quorum.core.data_kinds import label_of
 from quorum.metrics.bootstrap import MIN_PATIENTS, Estimate
 from quorum.metrics.intervals import why_no_interval
@@ -188,12 +187,9 @@ class MainResults(Section):
         if not result.shortfall or label_of(self.inputs.data_kind).is_simulated:
             return ""
         study = self.inputs.study
-        is_planned = study.make_samples.shape_vox is None
-        budget = advice.larger_budget(study.train_model.budget)
-        longer = advice.flags(f"--config 'train_model={{budget: {budget:g}}}'")
         remedies = [
             f"check in the report's pictures that the labels fit the {self.terms.samples}",
-            f"train longer, with {longer if is_planned else 'a higher train_model.max_steps'}",
+            f"to train longer, {self.inputs.configured(result.experiment).how_to_train_longer()}",
         ]
         if self.inputs.is_linear_probe(result.experiment):
             remedies[-1] = "if the finding is small, crop the images to its organ, or segment it"

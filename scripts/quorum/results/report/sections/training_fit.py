@@ -2,7 +2,6 @@
 
 import pandas as pd
 
-from quorum.core import advice
 from quorum.pages.formatting import format_count
 from quorum.results.report import FIT_LINES, SECTIONS
 from quorum.results.report.section import Content, File, Section
@@ -35,7 +34,7 @@ class TrainingFit(Section):
             name = self.inputs.display_name(experiment)
             count = format_count(rows["sample_id"].nunique(), f"training {self.terms.sample}")
             lines.append(f"fit of {name} to {count} (not a score): {_list_fits(fits['fit'])}")
-            warnings += self._warnings(name, fits["lowest"])
+            warnings += self._warnings(experiment, fits["lowest"])
 
         table = pd.concat(tables)
         if table["lowest"].equals(table["fit"]):
@@ -61,7 +60,8 @@ class TrainingFit(Section):
         fits["num_samples"] = counts.reindex(fits.index, fill_value=0)
         return fits.rename(index=self.inputs.structure_label)
 
-    def _warnings(self, name: str, fits: pd.Series) -> list[str]:
+    def _warnings(self, experiment: str, fits: pd.Series) -> list[str]:
+        name = self.inputs.display_name(experiment)
         warnings = []
         if absent := fits.index[fits.isna()].tolist():
             warnings.append(
@@ -69,20 +69,12 @@ class TrainingFit(Section):
                 f"{self.terms.sample} has."
             )
         if poor := fits.index[fits.round(2) < _MIN_FIT].tolist():
+            remedy = self.inputs.configured(experiment).how_to_train_longer()
             warnings.append(
                 f"{name} hasn't learned {_join(poor)}: a run's fit to its own training "
-                f"{self.terms.samples} is below {_MIN_FIT}. {self._remedy()}"
+                f"{self.terms.samples} is below {_MIN_FIT}. To train longer, {remedy}"
             )
         return warnings
-
-    def _remedy(self) -> str:
-        settings = self.inputs.study.train_model
-        # A budget doesn't change a number of steps that the user has set.
-        change = f"max_steps: {advice.LONGER_TRAINING_FACTOR * settings.max_steps}"
-        if settings.budget and "max_steps" in settings.auto:
-            change = f"budget: {advice.larger_budget(settings.budget):g}"
-        flags = advice.flags(f"--config 'train_model={{{change}}}'")
-        return f"To train longer, add this to the same command, or to its --config: {flags}"
 
 
 def _list_fits(fits: pd.Series) -> str:

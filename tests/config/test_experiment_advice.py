@@ -1,0 +1,53 @@
+"""Advice on an experiment's settings works when it is pasted."""
+
+import re
+from pathlib import Path
+
+import pytest
+import yaml
+
+from quorum.results.report.inputs import ReportInputs
+from quorum.study_config import StudyConfig
+
+FILE = Path("config/experiments/mine.yaml")
+
+
+@pytest.fixture(autouse=True)
+def _project(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    FILE.parent.mkdir(parents=True)
+
+
+def experiment(**train_model):
+    study = StudyConfig.parse({"train_model": {"budget": 1} | train_model}, "a test")
+    return ReportInputs(study=study).configured("mine")
+
+
+def settings_after(advice):
+    if flag := re.search("--config 'train_model=(.*)'", advice):
+        return experiment(**yaml.safe_load(flag[1])).settings
+    path = Path(advice.rpartition(" in ")[2])
+    pasted = yaml.safe_load("\n".join(re.findall("`(.*?)`", advice)))
+    path.write_text(yaml.safe_dump(yaml.safe_load(path.read_text()) | pasted))
+    return experiment().settings
+
+
+@pytest.mark.parametrize(
+    ("own", "key", "value"),
+    [
+        ("{}", "budget", 6),
+        ("budget: 10", "budget", 30),
+        ("max_steps: 500000", "max_steps", 1_500_000),
+        ("{budget: 10, max_steps: 5}", "max_steps", 15),
+    ],
+)
+def test_the_training_gets_longer(own, key, value):
+    FILE.write_text(own)
+    assert getattr(settings_after(experiment().how_to_train_longer()), key) == value
+
+
+@pytest.mark.parametrize("own", ["{}", "batch_size: 8"])
+def test_the_batch_gets_smaller(own):
+    FILE.write_text(own)
+    settings = settings_after(experiment().how_to_set(batch_size=2, accumulate_batches=4))
+    assert (settings.batch_size, settings.accumulate_batches) == (2, 4)
