@@ -11,6 +11,7 @@ from pathlib import Path
 
 from pydantic import BaseModel
 
+from quorum.config.types import expand_path
 from quorum.core.errors import InputError, reading
 from quorum.core.files import sha256_text, write_text
 from quorum.core.paths import STUDIES, portable_path
@@ -161,16 +162,20 @@ def earlier_split_settings(results: Path, source: SourceConfig) -> Block:
         return {key: config[key] for key in ("test_fraction", "num_folds", "seed")}
 
 
-def ignores_found_splits(results: Path, source: FolderSource) -> bool:
+def ignores_found_splits(results: Path, source: FolderSource, from_file: str | None) -> bool:
     """Return whether a splits_final.json that was merely found only repeats the recorded folds.
 
     Following such a copy would leave out the test set, and all patients who are added later.
+    The record is the one in `from_file`, or else that of this study or another of the same folder.
 
     Raises:
         InputError: If the file disagrees with the recorded split.
     """
     file = source.splits_file if source.splits == "auto" else None
-    if file is None or not (paths := _earlier_splits(results, source)):
+    if file is None:
+        return False
+    imported = [expand_path(from_file, "split_patients.from_file")] if from_file else []
+    if not (paths := imported or _earlier_splits(results, source)):
         return False
     marker = paths[0].parent.parent / _MARKER
     followed = _read_owner(marker).splits_digest if marker.is_file() else None
@@ -184,10 +189,13 @@ def ignores_found_splits(results: Path, source: FolderSource) -> bool:
     known = file.part_of.keys() & patient_of.keys()
     moved = {name for name in known if record.parts.get(patient_of[name]) != file.part_of[name]}
     omitted = record.parts.keys() - {patient_of[name] for name in known} - {*record.published_test}
-    is_same_split = not (moved or omitted) and file.num_folds == record.config.num_folds
-    if is_same_split and followed != "":
-        return False
-    if disputed := moved or file.part_of.keys() - known or (omitted if followed else None):
+    disputed = moved or file.part_of.keys() - known
+    may_follow_file = followed != ""
+    if may_follow_file:
+        if not (moved or omitted) and file.num_folds == record.config.num_folds:
+            return False
+        disputed |= {patient for patient in omitted if record.parts[patient] != "test"}
+    if disputed:
         setting = shlex.quote(f"source={{splits: {json.dumps(str(file.path))}}}")
         raise InputError(
             f"{file.path} disagrees with the split in {paths[0]}, for example on {min(disputed)}",

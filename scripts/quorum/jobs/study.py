@@ -91,19 +91,18 @@ class Study:
         defaults = source.study_defaults()
         if isinstance(source, FolderSource):
             defaults = _among_other_studies(defaults, content, source, name)
-            results = _results_folder(merge(defaults, content))
-            ignores = functools.partial(ignores_found_splits, results, source)
-            if saved_for_jobs(f"found splits {results} {source!r}", ignores):
-                return cls.from_config(merge(content, {"source": {"splits": None}}), name=name)
         earlier = None
         if path := start_from_setting(content, "study"):
             earlier = EarlierStudy.read(path, start_from_setting(content, "weights"))
             defaults = merge(defaults, earlier.study_defaults(source))
+        given = content
         if defaults:
             if "run_folds" in content:
                 defaults["cross_validates_probes"] = False
             content = merge(defaults, content)
         config = StudyConfig.parse(content, origin="the configuration")
+        if _ignores_found_splits(config):
+            return cls.from_config(merge(given, {"source": {"splits": None}}), name=name)
         study = cls(config, _load_paper_studies(config), content, earlier)
         are_probes = [experiment.settings.is_linear_probe for experiment in study.experiments()]
         if config.cross_validates_probes and are_probes and all(are_probes):
@@ -476,7 +475,8 @@ def _among_other_studies(defaults: Block, content: Block, source: FolderSource, 
     """Return a folder's defaults with the study's own results folder, and the earlier split."""
     if name:
         defaults["pathvars"]["results"] += f"_{name}"
-    results = _results_folder(merge(defaults, content))
+    folders = PathVariables.parse(merge(defaults, content)["pathvars"], origin="pathvars")
+    results = Path(folders.resolve("<results>"))
     split = saved_for_jobs(
         f"split {results} {source!r}", lambda: earlier_split_settings(results, source)
     )
@@ -486,8 +486,12 @@ def _among_other_studies(defaults: Block, content: Block, source: FolderSource, 
     return merge(defaults, {"split_patients": split})
 
 
-def _results_folder(content: Block) -> Path:
-    return Path(PathVariables.parse(content["pathvars"], origin="pathvars").resolve("<results>"))
+def _ignores_found_splits(config: StudyConfig) -> bool:
+    source = config.source
+    return isinstance(source, FolderSource) and saved_for_jobs(
+        f"found splits {config.results} {source!r}",
+        lambda: ignores_found_splits(config.results, source, config.split_patients.from_file),
+    )
 
 
 def _needed_experiments(settings: TrainingConfig) -> list[str]:

@@ -196,3 +196,10 @@ def test_a_found_file_with_other_folds_asks_and_both_answers_work(data):
     of_file = dict.fromkeys(NAMES, "train") | {"c1": "fold0"}
     assert run_split(data, source=follow) == of_file
     assert run_split(data) == of_file
+
+
+def test_a_found_file_does_not_replace_a_colleagues_split(data):
+    parts = run_split(data, test_fraction=0.34, num_folds=2)
+    shutil.move(RESULTS / "split_patients", "theirs")
+    shutil.copy("theirs/splits_final.json", data)
+    assert run_split(data, from_file="theirs/assignments.json", num_folds=2) == parts
