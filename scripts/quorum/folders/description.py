@@ -54,7 +54,7 @@ from quorum.folders.voxels.survey import (
     survey_cases,
 )
 from quorum.images.exclusions import no_samples_error
-from quorum.images.legend import UNNAMED_STRUCTURE, Channel, Legend, Structure, label_name
+from quorum.images.legend import COLOURS, UNNAMED_STRUCTURE, Channel, Legend, Structure, label_name
 from quorum.images.orientation import find_planes
 
 _SETTINGS = "your settings"
@@ -109,6 +109,16 @@ class FolderDescription:
     def channels(self) -> tuple[Channel, ...]:
         """The images' channels; empty if there are only masks."""
         return self.legend.channels
+
+    def blank_channels(self) -> dict[str, list[str]]:
+        """Return the cases in which one of several channels is constant, by the channel's name."""
+        cases_of = defaultdict(list)
+        for case in self.cases:
+            surveyed = self.surveys[case.name].channels
+            for channel, values in zip(self.channels, surveyed, strict=False):
+                if values.low == values.high and len(surveyed) > 1 and channel.name not in COLOURS:
+                    cases_of[channel.name].append(case.name)
+        return cases_of
 
     @property
     def structures(self) -> tuple[Structure, ...]:

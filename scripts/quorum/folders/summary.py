@@ -87,6 +87,11 @@ def list_facts(
             f"the boxes in {description.files.unused_boxes} aren't used, as there are other labels"
         )
         facts.append(Fact("warning", text, "to learn the boxes instead, add `boxes: true`"))
+    for channel_name, names in description.blank_channels().items():
+        text = f"the channel {channel_name} is blank in {len(names)} of {len(cases)} cases"
+        facts.append(
+            discreet(Fact("warning", f"{text}, such as {joined(names)}", "check their files"))
+        )
     if description.unreadable:
         warning = Fact("warning", unreadable_warning(description.unreadable), ACCESS_ADVICE)
         facts.append(discreet(warning))

@@ -21,6 +21,7 @@ from quorum.folders.voxels.duplicates import (
     find_duplicates,
     perceptual_hash,
 )
+from quorum.images.legend import COLOURS
 
 NoduleSize: TypeAlias = Literal["large", "small"]
 
@@ -81,6 +82,8 @@ class ContentSummary:
     """Segmented voxels without image data."""
     min_intensity: float
     max_intensity: float
+    blank_channels: tuple[str, ...]
+    """The names of the channels that are constant. A pure colour is no fault."""
     perceptual_hash: PerceptualHash | None = None
     """Only whole, real images have one."""
 
@@ -109,6 +112,11 @@ def summarize_content(samples: SampleSet, index: int) -> ContentSummary:
         num_uncovered_vox=int(num_structures[masks.values[~is_covered]].sum()),
         min_intensity=float(intensities.min()) if intensities.size else 0,
         max_intensity=float(intensities.max()) if intensities.size else 0,
+        blank_channels=tuple(
+            channel.name
+            for channel, values in zip(samples.legend.channels, intensities, strict=False)
+            if channel.name not in COLOURS and values.size and values.min() == values.max()
+        ),
         perceptual_hash=perceptual_hash(image[:, central_slices(image.shape[1])])
         if is_real_image
         else None,
@@ -279,6 +287,7 @@ def check_content(
         _expect_none(
             "image not blank", scope, blank, "no covered voxel, constant, or not a number"
         ),
+        *_report_blank_channels(scope, contents),
         _expect_none("geometry finite", scope, without_position, "no position"),
         Check(
             f"{samples.legend.object_kind or 'masks'} covered",
@@ -376,6 +385,16 @@ def bias_checks(scope: str, size: NoduleSize, errors: FloatArray) -> list[Check]
         limit = MAX_ABSOLUTE_BIAS[size]
         checks.append(check_mean(_ABSOLUTE_BIAS, np.abs(errors), limit, f"|{formula}|"))
     return checks
+
+
+def _report_blank_channels(scope: str, contents: Sequence[ContentSummary]) -> list[Check]:
+    """Warn of blank channels. The run goes on, since they may stand for missing sequences."""
+    blank = [f"{name} of {each.sample_id}" for each in contents for name in each.blank_channels]
+    if not blank:
+        return []
+    warning = f"warning: blank channels: {len(blank)}, such as {', '.join(blank[:_MAX_NAMED])}"
+    LOG.warning("%s", warning)
+    return [Check("blank channels", scope, True, float(len(blank)), None, warning)]
 
 
 def _expect_none(check: str, scope: str, offenders: Sequence[str], meaning: str) -> Check:

@@ -132,6 +132,8 @@ def _unusual_images(description: FolderDescription) -> _Remarks:
     channels = {name: survey.channels[0] for name, survey in surveys if survey.channels}
     ranges = {name: values.high - values.low for name, values in channels.items()}
     yield from ((name, "a blank image") for name, width in ranges.items() if not width)
+    for channel, names in description.blank_channels().items():
+        yield from ((name, f"the channel {channel} is blank") for name in names)
     yield from _outliers("range of values", ranges)
 
 
