@@ -140,8 +140,7 @@ def test_a_row_per_patient(tmp_path, path, patients):
             save(tmp_path / path.format(patient=patient, view=view), photo(3 * number + view))
     rows = [f"{patient},{name},50" for patient, name in class_of.items()]
     (tmp_path / "labels.csv").write_text("\n".join(["Patient ID,Diagnosis,Age", *rows]))
-    if patients[0] not in ("P01", "ann"):
-        follow_advice(tmp_path, "which row")
+    follow_advice(tmp_path, "which row")
     cases = describe(tmp_path).cases
     assert len(cases) == 9
     for patient, name in class_of.items():

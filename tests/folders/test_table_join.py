@@ -169,7 +169,7 @@ def test_a_table_of_covariates_asks_if_it_names_another_visit(tmp_path):
 def test_several_visits_are_not_merged_into_a_patients_only_image(tmp_path):
     save_images(tmp_path, "P1.png", "P2.png")
     (tmp_path / "labels.csv").write_text("patient,when,mass\nP1,May,\nP1,June,1\nP2,May,")
-    with pytest.raises(OpenQuestionError, match="differ in when"):
+    with pytest.raises(OpenQuestionError, match="the column when"):
         images_in(tmp_path)
 
 
@@ -544,3 +544,12 @@ def test_the_line_works_for_a_header_with_a_plus_or_an_equals_sign(tmp_path, hea
     save_table(tmp_path, {header: [2, 1], "class": ["b", "a"]})
     follow_advice(tmp_path, "which row")
     assert {case.name: case.category for case in describe(tmp_path).cases} == {"1": "a", "2": "b"}
+
+
+def test_a_participant_of_bids_has_one_class_in_all_sessions(tmp_path):
+    for number, (subject, session) in enumerate(["11", "12", "21", "22"]):
+        name = f"sub-{subject}_ses-{session}_T1w.nii.gz"
+        save(tmp_path / f"sub-{subject}/ses-{session}/anat/{name}", LABELS + number)
+    (tmp_path / "dataset_description.json").write_text("{}")
+    (tmp_path / "participants.tsv").write_text("participant_id\tgroup\nsub-1\ta\nsub-2\tb")
+    assert list(classes_in(tmp_path).values()) == list("aabb")

@@ -259,7 +259,7 @@ def _doubt(join: Join, *, is_stated: bool = True) -> str:
     if origin and not join.has_boxes:
         return f"rows with the same {join.column} differ in {origin}"
     if not join.shared:
-        return ""
+        return _class_doubt(join) if join.has_boxes else ""
     namesakes = _namesakes(join)
     first, second, *_ = (join.cases[case].path for case in namesakes or join.shared[0])
     both = f"{first} and {second} would get the same row"
@@ -275,13 +275,15 @@ def _doubt(join: Join, *, is_stated: bool = True) -> str:
 
 def _class_doubt(join: Join) -> str:
     """Return why a row's class may not be that of a case that gets it; empty if it must be."""
-    if join.is_for_all or join.has_boxes:
+    if join.is_for_all:
         return ""
     if join.shared:
         first, second, *_ = (join.cases[case].path for case in join.shared[0])
         return f"{first} and {second} would get their class from the same row"
-    if join.varying_columns and _is_by_patient(join):
-        return f"rows with the same {join.column} differ in {join.varying_columns[0]}"
+    counters = find_columns(join.table, ["id|lesionid", *columns.COUNTER_COLUMNS])
+    varying = [name for name in join.varying_columns if name not in counters]
+    if varying and _is_by_patient(join):
+        return f"rows with the same {join.column} differ in the column {varying[0]}"
     return ""
 
 

@@ -165,7 +165,7 @@ def _image_column(file: Spreadsheet, table: pd.DataFrame, query: FolderQuery) ->
         chosen = column_name(choice).removesuffix(" = file name").removesuffix(" = path")
         return chosen if has_masks and chosen in named else None
     named = [name for name in named if all(map(LETTER.search, filter(None, table[name])))]
-    if named:
+    if named and len(table.columns.difference(["class"])) > 1:
         paths = (path for path in query.paths if path.lower().endswith(_SUFFIXES))
         images = {path: FileRow(path, "image") for path in paths if not is_mask_name(path)}
         keys = spelled_out_keys(images, table)
