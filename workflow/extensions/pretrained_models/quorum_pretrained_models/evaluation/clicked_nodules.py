@@ -66,7 +66,7 @@ def score_clicks(models: Models, results: Path, part: str | None) -> pd.DataFram
     Args:
         models: They must not have learned from the part's patients; that isn't checked.
         results: The folder of a study on NODE21's cubes.
-        part: Of its split, such as `fold0`; None for the patients who are new to the shipped models.
+        part: Of its split, such as `fold0`; None for all patients new to the shipped models.
     """
     samples = open_shards(sorted(results.glob("make_samples/*.h5")))
     if part:
