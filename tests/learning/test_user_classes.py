@@ -221,6 +221,20 @@ def test_other_files_of_the_working_directory_stay_out_of_reach():
     assert "torch" not in tiny_settings(network=NETWORK).user_code().sources
 
 
+@pytest.mark.parametrize("module", ["my_installed", "my_lab.net", "my_wrapper"])
+def test_an_installed_module_imports_nothing_from_the_working_directory(module, monkeypatch):
+    optional_import = "try:\n import my_download\nexcept ImportError:\n pass\nNet = 1"
+    write("installed/my_installed.py", optional_import)
+    write("installed/my_lab/net.py", optional_import)
+    write("my_wrapper.py", "from my_installed import Net")
+    for name in ("my_download.py", "my_lab.py"):
+        write(name, "open('ran', 'w').close()")
+    monkeypatch.syspath_prepend(Path("installed").resolve())
+    allow_classes([f"{module}.Net"])
+    assert import_class(f"{module}.Net") == 1
+    assert not Path("ran").exists()
+
+
 def test_only_the_experiments_that_the_user_asks_for_name_classes():
     start = {"start_from": {"weights": "experiment:other"}}
     write("config/experiments/unet.yaml", {"network": NETWORK} | start)

@@ -109,18 +109,24 @@ def _allowed_classes() -> set[str]:
 
 
 def _find_modules(modules: Iterable[str], folder: Path) -> dict[str, ModuleSpec]:
-    """Return the user's modules among these, their packages, and all that they import."""
+    """Return the user's modules among these, their packages, and all that they import.
+
+    What an installed module imports is never looked for in the folder.
+    """
     specs: dict[str, ModuleSpec] = {}
-    pending = list(modules)
+    pending = [(module, [str(folder)]) for module in modules]
     while pending:
+        module, search_path = pending.pop()
         package = None
         # Of a.b.c, Python imports a, a.b, and a.b.c if that is a module.
-        for name in itertools.accumulate(pending.pop().split("."), "{}.{}".format):
-            spec = _find_in(package, name) if package else _find_top_level(name, folder)
+        for name in itertools.accumulate(module.split("."), "{}.{}".format):
+            spec = _find_in(package, name) if package else _find_top_level(module, search_path)
             if spec is None:
                 break
+            if package is None and not _is_directly_in(spec, folder):
+                search_path = []
             if name not in specs and (path := _source_file(spec)):
-                pending += imported_names(name, path)
+                pending += [(imported, search_path) for imported in imported_names(name, path)]
             package = specs[name] = spec
     return specs
 
@@ -130,8 +136,9 @@ def _find_in(package: ModuleSpec, name: str) -> ModuleSpec | None:
     return PathFinder.find_spec(name.rpartition(".")[2], folders)
 
 
-def _find_top_level(name: str, folder: Path) -> ModuleSpec | None:
-    """Return a module if it is the user's. A file in the folder never shadows an installed one."""
+def _find_top_level(module: str, search_path: list[str]) -> ModuleSpec | None:
+    """Return a dotted name's first module if it is the user's. An installed one comes first."""
+    name, *inner_names = module.split(".")
     if name in sys.stdlib_module_names or name == "__main__":
         return None
     spec = importlib.util.find_spec(name)
@@ -142,7 +149,14 @@ def _find_top_level(name: str, folder: Path) -> ModuleSpec | None:
     # Any folder on `sys.path` passes for a namespace package, such as an extension's `config`.
     if spec and any(map(_is_in_library, spec.submodule_search_locations or ())):
         return None
-    return PathFinder.find_spec(name, [str(folder)]) or spec
+    if spec and inner_names and _find_in(spec, inner_names[0]):
+        return spec
+    return PathFinder.find_spec(name, search_path) or spec
+
+
+def _is_directly_in(spec: ModuleSpec, folder: Path) -> bool:
+    locations = spec.submodule_search_locations or [str(spec.origin)]
+    return all(Path(location).parent == folder for location in locations)
 
 
 def _is_in_library(path: str) -> bool:
