@@ -113,7 +113,7 @@ def clean(*, results: Path = Path("results"), earlier_models: bool = False) -> N
     Args:
         results: The results folder.
         earlier_models: Also delete the earlier models that `quorum status` lists, of all studies in
-            that folder. This can't be undone.
+            that folder, except each run's newest model. This can't be undone.
 
     Raises:
         InputError: If a run or one of its jobs is active in the working directory.
@@ -121,6 +121,9 @@ def clean(*, results: Path = Path("results"), earlier_models: bool = False) -> N
     require_idle(Path())
     for root in sorted(results.rglob(SAVED_MODELS)) if earlier_models else ():
         for model in list_earlier(root):
+            if model.is_latest:
+                LOG.info("keeping %s, the newest model of its run", model.folder)
+                continue
             LOG.info("removing %s", model.folder)
             model.delete()
     leftovers = find_leftovers(results)

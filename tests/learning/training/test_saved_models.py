@@ -179,6 +179,16 @@ def test_status_lists_earlier_models_and_only_a_flag_deletes_them(job, capsys):
     assert len(list_saved(SAVED)) == 2
 
 
+def test_cleaning_spares_the_last_model_of_a_run_that_has_no_outputs(job):
+    job()
+    job(max_steps=2)
+    job()
+    remove(OUT)
+    workflow.clean(earlier_models=True)
+    assert len(list_saved(SAVED)) == 1
+    assert not job()
+
+
 def test_one_voxel_of_an_original_mask_changes_its_digest(tmp_path):
     with h5py.File(tmp_path / "shard.h5", "w") as group:
         values = torch.zeros(2, 4, 4).numpy()

@@ -84,6 +84,12 @@ class SavedModel:
         results = self.folder.parents[2]
         return RunFiles.in_folder(results / "train_model" / self.experiment / self.folder.name)
 
+    @property
+    def is_latest(self) -> bool:
+        """Whether it is the last network that its run has trained or restored."""
+        store = ModelStore(self.folder.parents[1], self.experiment, self.folder.name)
+        return self == store.models()[0]
+
     def read_keys(self) -> list[ModelKey]:
         """Return the key of its training, then those it was kept for; none if it is unreadable."""
         try:
