@@ -128,6 +128,18 @@ def test_a_model_of_other_code_is_kept_on_request_with_its_record(job, monkeypat
     assert outputs() == second
 
 
+def test_a_model_is_kept_only_for_its_own_experiment(job, monkeypatch):
+    job()
+    first = outputs()
+    monkeypatch.setattr(restoring, "code_digest", lambda *_: "second")
+    assert job("edited", keep_models=True)
+    assert not job(keep_models=True)
+    assert outputs() == first
+    monkeypatch.setattr(restoring, "code_digest", lambda *_: "third")
+    assert not job(keep_models=True)
+    assert job("edited_again")
+
+
 def test_the_planners_choices_count_as_code_but_the_users_do_not(job):
     plan = Plan(choices=(), auto=("ema_decay",))
     job(plan=plan)

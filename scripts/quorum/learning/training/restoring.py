@@ -57,11 +57,16 @@ def compute_digests(
 
 
 def find_saved(store: ModelStore, key: ModelKey, *, keep_models: bool) -> SavedModel | None:
-    """Return a model with a key; or else, with `keep_models`, one that other code has trained."""
+    """Return a model with a key; or else, with `keep_models`, one that other code has trained.
+
+    Another experiment's model comes last, and only if it was trained with this key.
+    """
     models = store.models()
-    matches = [model for model in models if _has_key(model, key)]
+    own = [model for model in models if model.experiment == store.experiment]
+    matches = [model for model in own if _has_key(model, key)]
     if keep_models:
-        matches += [model for model in models if model not in matches and _can_keep(model, key)]
+        matches += [model for model in own if model not in matches and _can_keep(model, key)]
+    matches += [model for model in models if model not in own and _was_trained_with(model, key)]
     return next(filter(_is_usable, matches), None)
 
 
@@ -106,6 +111,11 @@ def announce_replacement(
 
 def _has_key(model: SavedModel, key: ModelKey) -> bool:
     return any(not each.differences(key) for each in model.read_keys())
+
+
+def _was_trained_with(model: SavedModel, key: ModelKey) -> bool:
+    keys = model.read_keys()
+    return bool(keys) and not keys[0].differences(key)
 
 
 def _can_keep(model: SavedModel, key: ModelKey) -> bool:

@@ -103,7 +103,7 @@ def train_model(
         resume: A folder of this run's checkpoints that is elsewhere.
         saved_models: Folder that keeps a copy of each trained network. If one has this run's
             settings, data, starting weights and code, it is restored instead of training.
-        keep_models: Also restore a network if only Quorum's code differs.
+        keep_models: Also restore this experiment's network if only Quorum's code differs.
         find_batch_size: Only log the largest batch that fits into memory, and write nothing.
         hardware: What the job may use.
 
