@@ -13,6 +13,7 @@ from model_factory import QUICK, Cohort, history_of, make_cohort, tiny_experimen
 
 from quorum.cli import workflow
 from quorum.config.experiment import Experiment, Plan
+from quorum.core import code_digest
 from quorum.core.errors import InputError
 from quorum.core.files import remove, write_text
 from quorum.data.samples.native_masks import digest_native_masks
@@ -138,6 +139,19 @@ def test_a_model_is_kept_only_for_its_own_experiment(job, monkeypatch):
     monkeypatch.setattr(restoring, "code_digest", lambda *_: "third")
     assert not job(keep_models=True)
     assert job("edited_again")
+
+
+def test_an_edit_of_the_step_itself_trains_anew(job, monkeypatch):
+    job()
+    describe = code_digest._describe
+
+    def describe_edited(definition):
+        text, used = describe(definition)
+        return "edited" if definition.name == "train_model" else text, used
+
+    monkeypatch.setattr(code_digest, "_describe", describe_edited)
+    monkeypatch.setattr(restoring, "code_digest", code_digest.code_digest.__wrapped__)
+    assert job()
 
 
 def test_the_planners_choices_count_as_code_but_the_users_do_not(job):

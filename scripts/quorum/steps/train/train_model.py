@@ -181,12 +181,7 @@ def _model_key(
     """Return a network's key; None for a baseline or a linear probe, which is quick to fit."""
     if task.settings.method != "network" or task.settings.is_linear_probe:
         return None
-    code = [
-        prepare_run.__module__,
-        f"{__name__}.{_train_network.__name__}",
-        f"{__name__}.{_with_postprocessing.__name__}",
-    ]
-    digests = compute_digests(task, data, code, hardware.num_processes)
+    digests = compute_digests(task, data, __name__, hardware.num_processes)
     return ModelKey(run=task.run.replace(experiment=planned), digests=digests)
 
 
