@@ -1,8 +1,11 @@
 """A user's own network and loss: how they train, when they train again, and who may import them."""
 
+import json
+import shutil
 import subprocess
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 import torch
@@ -21,10 +24,12 @@ from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError
 from quorum.core.user_code import CLASSES_VARIABLE, allow_classes, import_class, read_user_code
 from quorum.jobs.earlier_study import EarlierStudy
+from quorum.jobs.inputs.runs import RunInputs
 from quorum.jobs.study import Study
 from quorum.learning.training.model_files import load_model, pretrained_path
 from quorum.learning.training.monitoring import extension_states
 from quorum.learning.training.records import load_record
+from quorum.learning.training.saved_models import save_outputs
 from quorum.results.prediction.explanations.heat_maps import PooledLogit, grad_cam
 from quorum.steps.train.plan_experiment import plan_experiment
 from quorum.study_config import StudyConfig
@@ -37,7 +42,7 @@ from my_parts.layers import convolution
 open("imported", "w").close()
 
 class MyNet(nn.Sequential):
-    def __init__(self, spatial_dims, in_channels, out_channels, stride=1, bias=True):
+    def __init__(self, spatial_dims, in_channels, out_channels, stride=1, bias=True, files=()):
         torch.ones(1).item()  # fails on the device `meta`
         super().__init__(convolution(spatial_dims)(in_channels, out_channels, 1, stride, bias=bias))
 
@@ -52,6 +57,9 @@ FILES = {
 }
 NETWORK = {"class_path": "my_net.MyNet"}
 BCE = {"class_path": "torch.nn.BCEWithLogitsLoss"}
+WITH_FILE = NETWORK | {"init_args": {"files": [{"encoder": "encoder.pt"}, "", "x" * 300]}}
+UNET = SimpleNamespace(experiment="unet")
+OUT = Path("results/train_model/tiny/fold0_seed0")
 
 
 @pytest.fixture(autouse=True)
@@ -63,6 +71,27 @@ def working_directory(tmp_path, monkeypatch):
         write(name, text)
     yield
     forget_modules()
+
+
+@pytest.fixture
+def job(tmp_path):
+    """Run train_model with a class that is given a file, and return the record."""
+    cohort = make_photographs(tmp_path)
+    experiment = cohort.write_experiment(
+        network=WITH_FILE, crop_vox=[1, 32, 32], max_shift_vox=[0, 4, 4], max_steps=1
+    )
+    write("encoder.pt", "first")
+    allow_classes(NETWORK.values())
+
+    def run(**arguments):
+        cohort.train(experiment, OUT, saved_models=Path("results/saved_models"), **arguments)
+        return load_record(OUT / "record.json")
+
+    return run
+
+
+def start_workflow() -> RunInputs:
+    return RunInputs(Study.from_config({"train_model": {"network": WITH_FILE}}))
 
 
 def forget_modules():
@@ -209,6 +238,27 @@ def test_an_edit_changes_the_digest_of_only_the_experiments_that_import_it(name)
     assert (settings.user_code().digest == before) == ("unused" in name)
     assert tiny_settings(losses={"mine": BCE}).user_code().digest == ""
     assert not Path("imported").exists()
+
+
+def test_a_file_that_init_args_names_counts_by_its_content(job):
+    first, param = job(), start_workflow().plugins_code(UNET)
+    write("encoder.pt", "second")
+    assert start_workflow().plugins_code(UNET) != param
+    assert job(keep_models=True).key.differences(first.key) == ["named_files"]
+    write("encoder.pt", "first")
+    assert job() == first
+
+
+def test_a_model_of_version_2_0_is_kept_and_its_files_are_watched_from_then_on(job):
+    record = job().to_dict()
+    del record["digests"]["named_files"]
+    record["digests"]["code"] = "2.0"
+    (OUT / "record.json").write_text(json.dumps(record))
+    shutil.rmtree("results/saved_models")
+    save_outputs(Path("results"))
+    assert job(keep_models=True).digests.code == "2.0"
+    write("encoder.pt", "second")
+    assert job(keep_models=True).digests.code != "2.0"
 
 
 def test_other_files_of_the_working_directory_stay_out_of_reach():

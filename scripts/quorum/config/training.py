@@ -25,6 +25,7 @@ from quorum.config.strategy import STRATEGIES, StrategyConfig
 from quorum.config.task import TASKS, TaskConfig
 from quorum.config.types import Shape
 from quorum.config.user_class import CUSTOM, UserClass
+from quorum.core.content_digests import content_digest
 from quorum.core.errors import InputError, errors_of, raise_together
 from quorum.core.settings import Settings, unique
 from quorum.core.user_code import UserCode, read_user_code
@@ -463,10 +464,18 @@ class TrainingConfig(AugmentationSettings):
             *(plugin.__module__ for plugin in plugins),
         ]
 
-    def class_paths(self) -> list[str]:
-        """Return the dotted names of the user's classes: the network's, and the losses'."""
+    def user_classes(self) -> list[UserClass]:
+        """Return the user's classes: the network's, and the losses'."""
         plugins = [self.network, *self.losses.values()] if self.method == "network" else []
-        return [plugin.class_path for plugin in plugins if isinstance(plugin, UserClass)]
+        return [plugin for plugin in plugins if isinstance(plugin, UserClass)]
+
+    def class_paths(self) -> list[str]:
+        """Return the dotted names of the `user_classes`."""
+        return [user_class.class_path for user_class in self.user_classes()]
+
+    def named_files_digest(self) -> str:
+        """Return a digest of the files that their `init_args` name; empty if there are none."""
+        return content_digest([path for each in self.user_classes() for path in each.named_files()])
 
     def user_code(self) -> UserCode:
         """Return the modules of the user's classes and plugins, with their local imports."""

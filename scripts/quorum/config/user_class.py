@@ -3,8 +3,10 @@
 import contextlib
 import inspect
 import json
+import os
 import traceback
 from collections.abc import Iterator
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from pydantic import Field, JsonValue
@@ -30,6 +32,11 @@ class UserClass(Settings):
     """
     init_args: dict[str, JsonValue] = Field(default_factory=dict)
     """The arguments of its constructor."""
+
+    def named_files(self) -> list[Path]:
+        """Return the existing files that `init_args` names, also in its lists and mappings."""
+        paths = map(os.path.expanduser, _strings_in(self.init_args))
+        return [Path(path) for path in paths if os.path.isfile(path)]
 
     def load_class(self) -> "type[nn.Module]":
         """Import the class.
@@ -78,6 +85,14 @@ class UserClass(Settings):
                     place = f"line {line} of {module}: "
             what = f"{self.class_path} {what} ({place}{reason})"
             raise InputError(what, expected, fix) from error
+
+
+def _strings_in(value: JsonValue) -> Iterator[str]:
+    if isinstance(value, str):
+        yield value
+    elif isinstance(value, dict | list):
+        for item in value.values() if isinstance(value, dict) else value:
+            yield from _strings_in(item)
 
 
 def _parse_scalars(value: JsonValue) -> object:

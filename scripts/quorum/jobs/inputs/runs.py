@@ -38,6 +38,9 @@ class RunInputs:
         self._is_cut_out = study.config.make_samples.shape_vox is not None
         self._seeds_of = functools.cache(study.config.seeds_of)
         self._sha256_file = functools.cache(sha256_file)
+        self._files_digest = functools.cache(
+            lambda name: self.settings_of(name).named_files_digest()
+        )
         self.experiments = study.config.experiment_names()
         self.scored = [
             name for name in self.experiments if study.folds_of(name)[0] in study.all_folds
@@ -180,9 +183,10 @@ class RunInputs:
         return module_code(*modules) + self.user_code(wildcards)
 
     def user_code(self, wildcards: Wildcards) -> str:
-        """Return the digest of the user's own modules that an experiment runs; "" for none."""
+        """Return the digest of the user's own modules and files in an experiment; "" for none."""
+        name = wildcards.experiment
         with one_line_errors():
-            return self.settings_of(wildcards.experiment).user_code().digest
+            return self.settings_of(name).user_code().digest + self._files_digest(name)
 
     def fingerprint(self, wildcards: Wildcards) -> Paths:
         """Return the samples' fingerprint, if a setting is `auto` or a user's class is tried."""

@@ -21,6 +21,7 @@ _DIGEST_CHANGES = {
     "start": "the starting weights have changed",
     "code": "the training's code has changed",
     "own_code": "your own code has changed",
+    "named_files": "a file that init_args names has changed",
 }
 _MAX_NAMED_CHANGES = 8
 # Facts of the study and its data that a record without `digests` lacks too.
@@ -143,6 +144,8 @@ class RunDigests(Settings):
     """Of the code that trains the network and chooses its post-processing."""
     own_code: str | None = None
     """Of the user's part of that code."""
+    named_files: str | None = None
+    """Of the files that the `init_args` of the user's classes name; empty without any."""
     processes: int
     """How many trained together. Each has batches of its own."""
 

@@ -51,6 +51,7 @@ def compute_digests(
         start=sha256_file(find_start(settings)) if settings.start_from.weights else "",
         code=code_digest(step_module, *plugins),
         own_code=read_user_code((*settings.class_paths(), *plugins), Path.cwd()).digest,
+        named_files=settings.named_files_digest(),
         processes=num_processes,
     )
 
@@ -119,8 +120,8 @@ def _was_trained_with(model: SavedModel, key: ModelKey) -> bool:
 
 def _can_keep(model: SavedModel, key: ModelKey) -> bool:
     keys = model.read_keys()
-    # The keys that it was kept for also know what a record of version 1.4 lacks.
-    return any(each.differs_only_in_code(key) for each in keys[1:] or keys)
+    # The keys that it was kept for also know what an earlier version's record lacks.
+    return bool(keys) and all(each.differs_only_in_code(key) for each in keys[1:] or keys)
 
 
 def _is_usable(model: SavedModel) -> bool:

@@ -180,7 +180,7 @@ class ModelStore:
         inputs = record["made_by"]["input_sha256"]
         shared = [inputs[name] for name in sorted(inputs) if not name.startswith("start:")]
         digests = record.get("digests") or {}
-        shared += [digests.get("code"), digests.get("own_code")]
+        shared += [digests.get("code"), digests.get("own_code"), digests.get("named_files")]
         # Only another experiment's weights differ from run to run.
         start = record["run"]["experiment"]["settings"]["start_from"]["weights"]
         if not str(start).startswith("experiment:"):
