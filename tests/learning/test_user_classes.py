@@ -22,7 +22,13 @@ from tensorboard.backend.event_processing.event_accumulator import EventAccumula
 from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError
-from quorum.core.user_code import CLASSES_VARIABLE, allow_classes, import_class, read_user_code
+from quorum.core.user_code import (
+    CHANGED_CODE_VARIABLE,
+    CLASSES_VARIABLE,
+    allow_classes,
+    import_class,
+    read_user_code,
+)
 from quorum.jobs.earlier_study import EarlierStudy
 from quorum.jobs.inputs.runs import RunInputs
 from quorum.jobs.study import Study
@@ -58,6 +64,7 @@ FILES = {
 NETWORK = {"class_path": "my_net.MyNet"}
 BCE = {"class_path": "torch.nn.BCEWithLogitsLoss"}
 WITH_FILE = NETWORK | {"init_args": {"files": [{"encoder": "encoder.pt"}, "", "x" * 300]}}
+LOSSES = {"mine": {"class_path": "my_loss.MyLoss"}}
 UNET = SimpleNamespace(experiment="unet")
 OUT = Path("results/train_model/tiny/fold0_seed0")
 
@@ -66,6 +73,7 @@ OUT = Path("results/train_model/tiny/fold0_seed0")
 def working_directory(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv(CLASSES_VARIABLE, "")
+    monkeypatch.setenv(CHANGED_CODE_VARIABLE, "")
     monkeypatch.setattr(sys, "meta_path", list(sys.meta_path))
     for name, text in FILES.items():
         write(name, text)
@@ -78,10 +86,11 @@ def job(tmp_path):
     """Run train_model with a class that is given a file, and return the record."""
     cohort = make_photographs(tmp_path)
     experiment = cohort.write_experiment(
-        network=WITH_FILE, crop_vox=[1, 32, 32], max_shift_vox=[0, 4, 4], max_steps=1
+        network=WITH_FILE, losses=LOSSES, crop_vox=[1, 32, 32], max_shift_vox=[0, 4, 4], max_steps=1
     )
     write("encoder.pt", "first")
-    allow_classes(NETWORK.values())
+    write("my_loss.py", "from torch.nn import BCEWithLogitsLoss as MyLoss")
+    allow_classes(["my_net.MyNet", "my_loss.MyLoss"])
 
     def run(**arguments):
         cohort.train(experiment, OUT, saved_models=Path("results/saved_models"), **arguments)
@@ -91,7 +100,7 @@ def job(tmp_path):
 
 
 def start_workflow() -> RunInputs:
-    return RunInputs(Study.from_config({"train_model": {"network": WITH_FILE}}))
+    return RunInputs(Study.from_config({"train_model": {"network": WITH_FILE, "losses": LOSSES}}))
 
 
 def forget_modules():
@@ -102,6 +111,12 @@ def forget_modules():
 def write(name: str, content: str | dict):
     Path(name).parent.mkdir(parents=True, exist_ok=True)
     Path(name).write_text(content if isinstance(content, str) else yaml.safe_dump(content))
+
+
+def edit(name: str, line: str = "WIDTH = 2"):
+    """Add a line to a file, and let Quorum see it as a new process would."""
+    write(name, f"{Path(name).read_text()}\n{line}")
+    read_user_code.cache_clear()
 
 
 def plan(settings: TrainingConfig) -> Experiment:
@@ -233,8 +248,7 @@ def test_losses_replace_the_defaults_and_the_studys_and_can_be_swept():
 def test_an_edit_changes_the_digest_of_only_the_experiments_that_import_it(name):
     settings = tiny_settings(network=NETWORK)
     before = settings.user_code().digest
-    write(name, FILES[name] + "\nWIDTH = 2")
-    read_user_code.cache_clear()
+    edit(name)
     assert (settings.user_code().digest == before) == ("unused" in name)
     assert tiny_settings(losses={"mine": BCE}).user_code().digest == ""
     assert not Path("imported").exists()
@@ -259,6 +273,28 @@ def test_a_model_of_version_2_0_is_kept_and_its_files_are_watched_from_then_on(j
     assert job(keep_models=True).digests.code == "2.0"
     write("encoder.pt", "second")
     assert job(keep_models=True).digests.code != "2.0"
+
+
+@pytest.mark.parametrize("is_of_2_0", [False, True])
+def test_a_model_runs_in_a_changed_network_only_on_request(is_of_2_0, job, caplog):
+    job()
+    path = OUT / "model.pt"
+    if is_of_2_0:
+        content = torch.load(path)
+        del content["module_digests"]
+        torch.save(content, path)
+    else:
+        path = shutil.copy(path, "alone.pt")
+    edit("my_net.py", "# A comment")
+    edit("my_loss.py")
+    load_model(path).load_network()
+
+    edit("my_parts/choice.py")
+    with pytest.raises(InputError, match=r"my_parts\.choice .*record\.json.*--allow-changed-code"):
+        load_model(path).load_network()
+    allow_classes([], allow_changed_code=True)
+    load_model(path).load_network()
+    assert "my_parts.choice changed" in caplog.text
 
 
 def test_other_files_of_the_working_directory_stay_out_of_reach():

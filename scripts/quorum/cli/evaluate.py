@@ -31,6 +31,7 @@ def evaluate(
     folder: Path,
     models: list[Path],
     class_path: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
+    allow_changed_code: bool = False,
     out_folder: Path = Path("external"),
     images: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
     masks: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
@@ -60,6 +61,7 @@ def evaluate(
         models: Files of quorum export onnx, which need no PyTorch. Or a study's results: then
             images that the model learned from are recognised, and excluded.
         class_path: The class of your own network, such as `my_net.MyNet`, to allow its import.
+        allow_changed_code: Go on even if your network's code has changed since the training.
         out_folder: It gets index.html, summary.csv, each case's scores, and the predictions.
         images: A pattern of the images' paths, such as `{site}/{class}/{case}.png`. Repeat the flag
             for more patterns.
@@ -80,7 +82,7 @@ def evaluate(
     Raises:
         InputError: If the folder's labels aren't the model's, or no case can be scored.
     """
-    allow_classes(class_path)
+    allow_classes(class_path, allow_changed_code=allow_changed_code)
     check_output_folder(out_folder, kind=ExternalTestPage.kind, source=folder)
     threads = resolve_threads(threads)
     user_threshold = parse_thresholds(threshold)

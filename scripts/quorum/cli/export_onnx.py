@@ -33,6 +33,7 @@ def export_onnx(
     models: list[Path],
     out_folder: Path,
     class_path: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
+    allow_changed_code: bool = False,
 ) -> None:
     """Export your trained models as ONNX, to run them without PyTorch.
 
@@ -46,6 +47,7 @@ def export_onnx(
         models: Each is a model.pt, or a folder of results. Of a folder, the newest model for each
             role is exported, except those of sweeps and of training on fewer patients.
         class_path: The class of your own network, such as `my_net.MyNet`, to allow its import.
+        allow_changed_code: Go on even if your network's code has changed since the training.
         out_folder: It gets one file with all runs of an experiment, such as unet_ensemble.onnx.
             The CT reader gets a file per role: detection.onnx, masses.onnx, segmentation.onnx and
             rating.onnx.
@@ -53,7 +55,7 @@ def export_onnx(
     Raises:
         InputError: If there is no model, one can't be exported, or a file of yours is in the way.
     """
-    allow_classes(class_path)
+    allow_classes(class_path, allow_changed_code=allow_changed_code)
     with open_output(out_folder, kind="export onnx") as output:
         origins = dict(_export(models, output.staging))
         # The CT reader's models may come from several studies, so those of other names stay.

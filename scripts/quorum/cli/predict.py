@@ -40,6 +40,7 @@ def predict(
     images: Path,
     models: list[Path],
     class_path: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
+    allow_changed_code: bool = False,
     out_folder: Path = Path("predictions"),
     overwrite: bool = False,
     pattern: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
@@ -71,6 +72,7 @@ def predict(
         models: Files of quorum export onnx, which need no PyTorch. Or a study's results, an
             experiment's folder in its train_model, or model.pt files.
         class_path: The class of your own network, such as `my_net.MyNet`, to allow its import.
+        allow_changed_code: Go on even if your network's code has changed since the training.
         out_folder: It gets index.html and cases.csv; masks on each image's own grid, with
             structures.csv; for lesions and instances, objects.csv and instances; for boxes, only
             the tables; for instances and boxes in 2D, coco.json; classes.csv; for nodules,
@@ -100,7 +102,7 @@ def predict(
         InputError: If no model can be applied, no image suits the models, or the folder holds
             predictions that these can't be added to.
     """
-    allow_classes(class_path)
+    allow_classes(class_path, allow_changed_code=allow_changed_code)
     check_output_folder(out_folder, kind=ReviewPage.kind, source=images, adds=not overwrite)
     outputs = Outputs(dicom, probabilities, heat_maps)
     loaded = load_for_many_images(

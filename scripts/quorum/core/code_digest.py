@@ -79,13 +79,15 @@ def package_digest() -> str:
     return hashlib.sha256(sources).hexdigest()[:16]
 
 
-def script_digest(path: Path) -> str:
+def script_digest(path: Path, source: bytes | None = None) -> str:
     """Return 8 hexadecimal digits that change with a script's own statements and imports.
+
+    If its `source` is given, the path only names it in errors.
 
     Raises:
         InputError: If it isn't valid Python.
     """
-    return sha256_text(json.dumps(_summarize_file(path), sort_keys=True))[:8]
+    return sha256_text(json.dumps(_summarize_file(path, source), sort_keys=True))[:8]
 
 
 def import_closure(*modules: str) -> dict[str, Path]:
@@ -247,9 +249,9 @@ def _summarize(module: str) -> FileSummary:
     return summary._replace(imports=imports)
 
 
-def _summarize_file(path: Path) -> FileSummary:
+def _summarize_file(path: Path, source: bytes | None = None) -> FileSummary:
     """Return a file's summary; from the cache, if an earlier process has seen the same content."""
-    source = path.read_bytes()
+    source = path.read_bytes() if source is None else source
     key = hashlib.sha256(_own_digest() + source).hexdigest()
     cache = _load_cache()
     if key not in cache:

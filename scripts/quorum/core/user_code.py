@@ -9,7 +9,7 @@ import importlib.util
 import itertools
 import os
 import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from importlib.machinery import ModuleSpec, PathFinder
 from pathlib import Path
@@ -22,6 +22,8 @@ from quorum.core.paths import PACKAGE, WORKFLOW
 
 CLASSES_VARIABLE = "QUORUM_CLASSES"
 """Lists the allowed classes, separated by commas. Jobs and their processes inherit it."""
+CHANGED_CODE_VARIABLE = "QUORUM_ALLOW_CHANGED_CODE"
+"""If it is 1, a model may run in a network whose code has changed since its training."""
 
 _LIBRARY_FOLDERS = {"site-packages", "dist-packages"}
 
@@ -31,12 +33,20 @@ class UserCode(NamedTuple):
 
     sources: dict[str, str]
     """Their text, by their dotted names."""
-    digest: str
-    """It ignores comments and layout, and is empty if there is no module."""
+    digests: dict[str, str]
+    """Their digests, which ignore comments and layout."""
+
+    @property
+    def digest(self) -> str:
+        """One digest of them all; empty if there is no module."""
+        text = " ".join(f"{name}:{digest}" for name, digest in self.digests.items())
+        return sha256_text(text)[:16] if text else ""
 
 
-def allow_classes(class_paths: Iterable[str]) -> None:
+def allow_classes(class_paths: Iterable[str], *, allow_changed_code: bool = False) -> None:
     """Let this process and its children import classes that the user has named."""
+    if allow_changed_code:
+        os.environ[CHANGED_CODE_VARIABLE] = "1"
     if added := set(class_paths):
         os.environ[CLASSES_VARIABLE] = ",".join(sorted(_allowed_classes() | added))
 
@@ -83,11 +93,16 @@ def read_user_code(modules: tuple[str, ...], folder: Path) -> UserCode:
     """
     specs = sorted(_find_modules(modules, folder).items())
     files = {name: path for name, spec in specs if (path := _source_file(spec))}
-    digests = " ".join(f"{name}:{script_digest(path)}" for name, path in files.items())
+    digests = {name: script_digest(path) for name, path in files.items()}
     sources = {
         name: importlib.util.decode_source(path.read_bytes()) for name, path in files.items()
     }
-    return UserCode(sources, sha256_text(digests)[:16] if files else "")
+    return UserCode(sources, digests)
+
+
+def find_changed(before: Mapping[str, str], now: Mapping[str, str]) -> list[str]:
+    """Return the names whose digests differ, among those that were watched both times."""
+    return sorted(name for name in before.keys() & now.keys() if before[name] != now[name])
 
 
 @dataclass

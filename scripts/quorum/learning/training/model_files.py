@@ -4,6 +4,7 @@ The file holds only tensors and plain values. It is read with `weights_only=True
 an untrusted model can't run code.
 """
 
+import os
 import pickle
 import textwrap
 from collections.abc import Callable, Iterable, Mapping
@@ -19,12 +20,16 @@ from torch.overrides import TorchFunctionMode
 from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
 from quorum.config.user_class import UserClass
+from quorum.core.code_digest import script_digest
 from quorum.core.data_kinds import check_model_suits
 from quorum.core.errors import InputError, reading
 from quorum.core.files import atomic_file
+from quorum.core.logs import LOG
 from quorum.core.paths import PRETRAINED
 from quorum.core.registry import UnknownPlugin
 from quorum.core.settings import Settings
+from quorum.core.user_code import CHANGED_CODE_VARIABLE, find_changed, read_user_code
+from quorum.learning.training.records import record_beside
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.task import AnyTask, Calibration, create_task
 
@@ -76,6 +81,10 @@ class TrainedModel:
     """The parameters of a baseline; empty for a network."""
     patients: tuple[str, ...] = field(default=(), repr=False)
     """The `patient_digest` of each patient whom it or its starting weights have learned from."""
+    module_digests: dict[str, str] = field(default_factory=dict, repr=False)
+    """The digest of each of the user's modules that its training ran, by their dotted names."""
+    path: Path | None = field(default=None, compare=False)
+    """The file that it was read from, if any."""
 
     @property
     def settings(self) -> TrainingConfig:
@@ -96,8 +105,10 @@ class TrainedModel:
 
         Raises:
             InputError: If the weights don't fit the network of the settings, or that is a user's
-                class which the environment variable `QUORUM_CLASSES` doesn't name.
+                class which the environment variable `QUORUM_CLASSES` doesn't name. Also if the
+                user's network has changed since the training, unless `QUORUM_ALLOW_CHANGED_CODE=1`.
         """
+        self._check_network_code()
         task = self.create_task()
         try:
             # First check the weights' shapes on the device `meta`, which allocates no memory: the
@@ -164,10 +175,38 @@ class TrainedModel:
             "calibration": self.calibration.model_dump(),
             "numbers": self.numbers,
             "patients": list(self.patients),
+            "module_digests": self.module_digests,
         }
         # Given a path instead of a stream, torch writes its name into the file.
         with atomic_file(path) as temporary, temporary.open("wb") as stream:
             torch.save(content, stream)
+
+    def _check_network_code(self) -> None:
+        network = self.settings.network
+        modules = [network.class_path] if isinstance(network, UserClass) else network.code_modules()
+        current = read_user_code(tuple(modules), Path.cwd()).digests
+        changed = find_changed(self._recorded_digests(), current) if current else []
+        if not changed:
+            return
+        what = f"{', '.join(changed)} changed after {self.path or 'the model'} was trained"
+        if os.environ.get(CHANGED_CODE_VARIABLE) != "1":
+            record = self.path.with_name("record.json") if self.path else None
+            place = record if record and record.is_file() else "the record.json of its run"
+            raise InputError(
+                what,
+                f"the code that is recorded under user_code in {place}",
+                "restore that code, or train again. To go on anyway, add --allow-changed-code to "
+                f"predict, evaluate or export onnx, and otherwise set {CHANGED_CODE_VARIABLE}=1",
+            )
+        LOG.warning("warning: %s, so its predictions may be wrong", what)
+
+    def _recorded_digests(self) -> dict[str, str]:
+        if self.module_digests or self.path is None:
+            return self.module_digests
+        # Version 2.0 kept the code only in the record.
+        record = record_beside(self.path)
+        sources = record.user_code if record else {}
+        return {name: script_digest(Path(name), text.encode()) for name, text in sources.items()}
 
 
 def load_model(path: str | Path, task: str | None = None) -> TrainedModel:
@@ -195,7 +234,7 @@ def load_model(path: str | Path, task: str | None = None) -> TrainedModel:
     if (schema, version) != (SCHEMA, SCHEMA_VERSION):
         raise InputError(f"{path} contains a {schema} of version {version}", expected, fix)
     try:
-        model = _parse_model(content)
+        model = _parse_model(content, Path(path))
     except InputError as error:
         if isinstance(error, UnknownPlugin):
             fix = "set QUORUM_EXTENSIONS to the folder of the extension that it was trained with"
@@ -263,6 +302,8 @@ class _ModelFile(Settings):
     """The parameters of a baseline."""
     patients: tuple[str, ...] = ()
     """Digests of the training patients."""
+    module_digests: dict[str, str] = Field(default_factory=dict)
+    """Digests of the user's modules."""
 
     def missing_keys(self) -> list[str]:
         """Return what the file must state but doesn't: defaults would silently be wrong."""
@@ -277,7 +318,7 @@ class _ModelFile(Settings):
         return missing
 
 
-def _parse_model(content: Mapping[str, object]) -> TrainedModel:
+def _parse_model(content: Mapping[str, object], path: Path) -> TrainedModel:
     """Return the model in a file's content; raise an `InputError` if it is incomplete or wrong."""
     file = _ModelFile.parse(content, "the model")
     if missing := file.missing_keys():
@@ -290,4 +331,6 @@ def _parse_model(content: Mapping[str, object]) -> TrainedModel:
     if file.run.settings.method == "network":
         task = create_task(file.run)
         calibration = task.calibration_type().parse(file.calibration, "the calibration")
-    return TrainedModel(file.run, file.weights, calibration, file.numbers, file.patients)
+    return TrainedModel(
+        file.run, file.weights, calibration, file.numbers, file.patients, file.module_digests, path
+    )

@@ -248,6 +248,12 @@ class RunRecord(Settings):
         write_text(path, json.dumps(self.to_dict(), indent=1, sort_keys=True) + "\n")
 
 
+def record_beside(model_file: Path) -> RunRecord | None:
+    """Return the record in a model's folder, if it has one. Errors are those of `load_record`."""
+    path = model_file.resolve().with_name("record.json")
+    return load_record(path) if path.is_file() else None
+
+
 def load_record(path: str | Path) -> RunRecord:
     """Read a run's `record.json`.
 

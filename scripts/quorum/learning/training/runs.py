@@ -141,6 +141,7 @@ def write_run(
     write_table(_history_table(result, run), outputs.history, "history")
     # A strategy may have to keep secret who took part.
     patients = _seen_patients(data) if run.settings.strategy is None else ()
+    user_code = run.settings.user_code()
     record = RunRecord(
         run=run,
         training=result.statistics,
@@ -151,12 +152,13 @@ def write_run(
         hardware=hardware_usage(uses_gpu=result.statistics.num_gpus > 0),
         git=git_state(PROJECT),
         extensions=extension_states(),
-        user_code=run.settings.user_code().sources,
+        user_code=user_code.sources,
         made_by=cast(dict[str, JsonValue], current_provenance()),
         digests=digests,
     )
     record.save(outputs.record)
-    replace(result.model, run=run, patients=patients).save(outputs.model)
+    model = replace(result.model, run=run, patients=patients, module_digests=user_code.digests)
+    model.save(outputs.model)
 
 
 def _measure_domain(samples: SampleSet, indices: Iterable[int]) -> TrainingDomain | None:
