@@ -1,6 +1,7 @@
 """A user's own network and loss: how they train, when they train again, and who may import them."""
 
 import json
+import shlex
 import shutil
 import subprocess
 import sys
@@ -295,6 +296,21 @@ def test_a_model_runs_in_a_changed_network_only_on_request(is_of_2_0, job, caplo
     allow_classes([], allow_changed_code=True)
     load_model(path).load_network()
     assert "my_parts.choice changed" in caplog.text
+
+
+@pytest.mark.parametrize("name", ["my_parts/choice.py", "my_loss.py", "encoder.pt"])
+def test_an_edit_during_a_workflow_stops_its_later_trainings(name, job, monkeypatch):
+    runs = start_workflow()
+    flag = runs.expected_digests_flag(UNET)
+    digests = json.loads(shlex.split(flag)[1])
+    job(expected_digests=digests)
+    edit(name)
+    assert runs.expected_digests_flag(UNET) == flag
+    with pytest.raises(InputError, match="changed while the workflow was running"):
+        job(seed=1, expected_digests=digests)
+    # A cluster's job reads the Snakefile again.
+    monkeypatch.setattr("quorum.core.saved_listings.IN_JOB.is_set", lambda: True)
+    assert start_workflow().expected_digests_flag(UNET) == flag
 
 
 def test_other_files_of_the_working_directory_stay_out_of_reach():

@@ -171,6 +171,7 @@ rule train_model:
         weights=RUNS.local_weights_digest,
         optional=optional_inputs("slices", "features", "start"),
         plugins=RUNS.plugins_code,
+        expected_digests=untracked(RUNS.expected_digests_flag),
         python=python,
         hardware=hardware_flags,
         checkpoints=resolve("<results>/.checkpoints/{experiment}/fold{fold}_seed{seed}"),
@@ -191,6 +192,7 @@ rule train_model:
         " --out-tensorboard {output.tensorboard:q}"
         " --checkpoints {params.checkpoints:q}"
         " {params.saving}"
+        " {params.expected_digests}"
         " --fold {wildcards.fold}"
         " --seed {wildcards.seed}"
         " --threads {threads}"

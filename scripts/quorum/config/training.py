@@ -25,6 +25,7 @@ from quorum.config.strategy import STRATEGIES, StrategyConfig
 from quorum.config.task import TASKS, TaskConfig
 from quorum.config.types import Shape
 from quorum.config.user_class import CUSTOM, UserClass
+from quorum.core.code_digest import code_digest
 from quorum.core.content_digests import content_digest
 from quorum.core.errors import InputError, errors_of, raise_together
 from quorum.core.settings import Settings, unique
@@ -91,6 +92,9 @@ FULL_BUDGET = 50_000
 """From this budget on, that recipe uses SGD. A segmenter from scratch also gets nnU-Net's steps."""
 DEFAULT_NETWORK = "compact_unet"
 LINEAR_PROBE = "dinov2_probe"
+
+NAMED_FILES = "a file of init_args"
+"""The name of these files among the `watched_digests`, and in messages."""
 
 _PLANNED_NETWORKS = (
     "class_map",
@@ -480,6 +484,11 @@ class TrainingConfig(AugmentationSettings):
     def user_code(self) -> UserCode:
         """Return the modules of the user's classes and plugins, with their local imports."""
         return read_user_code((*self.class_paths(), *self.plugin_modules()), Path.cwd())
+
+    def watched_digests(self, step_module: str) -> dict[str, str]:
+        """Return the digests of the code and files that a step runs these settings with."""
+        code = {name: code_digest(name) for name in (step_module, *self.plugin_modules())}
+        return self.user_code().digests | code | {NAMED_FILES: self.named_files_digest()}
 
     def with_changes(self, changes: Mapping[str, object], origin: str) -> "TrainingConfig":
         """Return these settings with some of them changed, as by an experiment's file.

@@ -9,13 +9,14 @@ from snakemake.io import ancient
 from snakemake.iocontainers import Wildcards
 
 from quorum.config.nnunet import NNUNET_VARIANTS
-from quorum.config.training import TrainingConfig
+from quorum.config.training import NAMED_FILES, TrainingConfig
 from quorum.core.content_digests import content_digest
 from quorum.core.errors import InputError, one_line_errors
 from quorum.core.files import sha256_file
+from quorum.core.saved_listings import saved_for_jobs
 from quorum.folders.settings import SETTINGS_FILE
 from quorum.jobs.inputs.paths import Paths, existing_files, expand_paths, optional_path
-from quorum.jobs.params import format_flags, module_code, project_file
+from quorum.jobs.params import format_flags, module_code, project_file, step_module
 from quorum.jobs.study import Study
 
 _RANKED_TASKS = ("classification", "rating", "detection")
@@ -38,9 +39,7 @@ class RunInputs:
         self._is_cut_out = study.config.make_samples.shape_vox is not None
         self._seeds_of = functools.cache(study.config.seeds_of)
         self._sha256_file = functools.cache(sha256_file)
-        self._files_digest = functools.cache(
-            lambda name: self.settings_of(name).named_files_digest()
-        )
+        self._digests_at_start = functools.cache(self._watched_digests)
         self.experiments = study.config.experiment_names()
         self.scored = [
             name for name in self.experiments if study.folds_of(name)[0] in study.all_folds
@@ -186,7 +185,13 @@ class RunInputs:
         """Return the digest of the user's own modules and files in an experiment; "" for none."""
         name = wildcards.experiment
         with one_line_errors():
-            return self.settings_of(name).user_code().digest + self._files_digest(name)
+            files_digest = self._digests_at_start(name)[NAMED_FILES]
+            return self.settings_of(name).user_code().digest + files_digest
+
+    def expected_digests_flag(self, wildcards: Wildcards) -> str:
+        """Return the flag by which a training notices an edit since the start of the workflow."""
+        with one_line_errors():
+            return format_flags(expected_digests=self._digests_at_start(wildcards.experiment))
 
     def fingerprint(self, wildcards: Wildcards) -> Paths:
         """Return the samples' fingerprint, if a setting is `auto` or a user's class is tried."""
@@ -364,6 +369,12 @@ class RunInputs:
         if not has_masks or planned == wildcards.experiment:
             return []
         return f"<results>/score_segmentations/{planned}/ensemble.csv"
+
+    def _watched_digests(self, experiment: str) -> dict[str, str]:
+        return saved_for_jobs(
+            f"code {self._config.results} {experiment}",
+            lambda: self.settings_of(experiment).watched_digests(step_module("train_model")),
+        )
 
     def _segmenters(self) -> list[str]:
         """Return the experiments whose networks predict masks, whether they are scored or not."""

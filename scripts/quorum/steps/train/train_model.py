@@ -4,14 +4,20 @@ import json
 import time
 from dataclasses import replace
 from pathlib import Path
+from typing import Annotated
 
 import numpy as np
 import torch
+from pydantic import TypeAdapter
 
 from quorum.config.experiment import Experiment
+from quorum.config.training import TrainingConfig
+from quorum.core.command_line import json_flag
+from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import read_table
+from quorum.core.user_code import find_changed
 from quorum.data.samples.shards import open_shards
 from quorum.jobs.allocations import is_first_process, requeueing_at_time_limit
 from quorum.learning.baselines.rules import fit_baseline, load_cases
@@ -47,6 +53,8 @@ from quorum.results.export.results_folder import run_name
 from quorum.results.prediction.confidence_choice import with_min_confidences
 from quorum.results.prediction.postprocessing_choice import with_chosen_postprocessing
 
+_DIGESTS = TypeAdapter(dict[str, str])
+
 
 @step
 def train_model(
@@ -68,6 +76,7 @@ def train_model(
     resume: Path | None = None,
     saved_models: Path | None = None,
     keep_models: bool = False,
+    expected_digests: Annotated[dict[str, str] | None, json_flag(_DIGESTS.validate_python)] = None,
     find_batch_size: bool = False,
     hardware: Hardware = Hardware(),  # noqa: B008 (it is frozen)
 ) -> None:
@@ -104,6 +113,8 @@ def train_model(
         saved_models: Folder that keeps a copy of each trained network. If one has this run's
             settings, data, starting weights and code, it is restored instead of training.
         keep_models: Also restore this experiment's network if only Quorum's code differs.
+        expected_digests: Those of the code and its files when the workflow started. If one differs
+            now, the job stops, so that all folds and seeds have the same network.
         find_batch_size: Only log the largest batch that fits into memory, and write nothing.
         hardware: What the job may use.
 
@@ -116,6 +127,7 @@ def train_model(
     with preempted_by_sigterm(), requeueing_at_time_limit(checkpoints):
         torch.set_num_threads(hardware.threads)
         planned = complete_experiment(Experiment.read(experiment))
+        _import_unchanged(planned.settings, expected_digests or {})
         samples = open_shards(shards)
         add_features(samples, features)
         split_table = read_table(splits, "splits")
@@ -173,6 +185,18 @@ def train_model(
             store.forget_latest()
     if result.checkpoint_folder:
         remove_folder(result.checkpoint_folder)
+
+
+def _import_unchanged(settings: TrainingConfig, expected_digests: dict[str, str]) -> None:
+    """Check the code, and import the user's classes at once, so that a later edit has no effect."""
+    if changed := find_changed(expected_digests, settings.watched_digests(__name__)):
+        raise InputError(
+            f"{', '.join(changed)} changed while the workflow was running",
+            "the same code for all folds and seeds",
+            "run again; to keep the finished models, undo the edit first",
+        )
+    for user_class in settings.user_classes():
+        user_class.load_class()
 
 
 def _model_key(
