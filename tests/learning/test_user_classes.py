@@ -266,7 +266,7 @@ def test_a_file_that_init_args_names_counts_by_its_content(job):
 
 def test_a_model_of_version_2_0_is_kept_and_its_files_are_watched_from_then_on(job):
     record = job().to_dict()
-    del record["digests"]["named_files"]
+    del record["digests"]["named_files"], record["study_digest"]
     record["digests"]["code"] = "2.0"
     (OUT / "record.json").write_text(json.dumps(record))
     shutil.rmtree("results/saved_models")
@@ -311,6 +311,13 @@ def test_an_edit_during_a_workflow_stops_its_later_trainings(name, job, monkeypa
     # A cluster's job reads the Snakefile again.
     monkeypatch.setattr("quorum.core.saved_listings.IN_JOB.is_set", lambda: True)
     assert start_workflow().expected_digests_flag(UNET) == flag
+
+
+@pytest.mark.parametrize(("name", "reason"), [("my_loss.py", "code"), ("encoder.pt", "init_args")])
+def test_runs_from_before_and_after_an_edit_form_no_ensemble(name, reason, job):
+    first = job()
+    edit(name)
+    assert reason in job(seed=1).describe_mismatch(first)
 
 
 def test_other_files_of_the_working_directory_stay_out_of_reach():

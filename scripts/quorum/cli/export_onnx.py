@@ -89,7 +89,7 @@ def _export(models: list[Path], folder: Path) -> Iterator[tuple[Path, str]]:
                 LOG.info("skipped %s for %s.onnx, which has a model", path, role)
             elif is_applicable and not _may_lack_role(model):
                 members.append((path, model))
-    for ensemble in group_runs(sorted(members, key=lambda member: member[0])):
+    for ensemble in group_runs(sorted(members, key=lambda member: member[0]), named=models):
         if len(ensemble.models) > 1 or _may_lack_role(ensemble.models[0]):
             folds = ", ".join(str(model.run.fold) for model in ensemble.models)
             is_final = ensemble.run.fold == ensemble.run.num_folds

@@ -30,7 +30,7 @@ from quorum.learning.training.saved_models import (
     list_saved,
     save_outputs,
 )
-from quorum.results.prediction.ensembles import is_same_experiment
+from quorum.results.prediction.ensembles import group_runs, is_same_experiment
 
 pytestmark = pytest.mark.integration
 
@@ -102,6 +102,28 @@ def test_another_split_or_postprocessing_trains_anew(job, cubes):
     assert job(splits=Path("splits.csv"), keep_models=True)
 
 
+def test_runs_of_other_samples_form_no_ensemble_until_they_are_restored(job, cubes):
+    job()
+    # A held-out patient changes the study, but not this fold's models.
+    splits = Path("splits.csv")
+    splits.write_text(cubes.splits.read_text().replace("fold0", "test", 1))
+    job(seed=1, splits=splits)
+    files = find_model_files(RESULTS)
+    models = [(path, load_model(path)) for path in files]
+    with pytest.raises(InputError, match="samples or their split have changed"):
+        group_runs(models)
+    assert group_runs(models, named=files)[0].files == files
+
+    assert not job(splits=splits)
+    assert group_runs(models)[0].files == files
+    save_outputs(RESULTS)
+    assert (len(list_saved(SAVED)), list_earlier(SAVED)) == (2, [])
+
+    load_record(OUT / "record.json").replace(study_digest=None).save(OUT / "record.json")
+    with pytest.raises(InputError, match="earlier version"):
+        group_runs(models)
+
+
 def test_starting_weights_count_by_their_content(job, caplog):
     job()
     torch.save(weights_of(OUT), "a.pt")
@@ -169,7 +191,7 @@ def test_a_model_of_version_1_4_is_saved_and_can_be_kept(job):
     del record["digests"], record["run"]["experiment"]["settings"]["repetition"]
     # That version didn't record this, so a difference says nothing.
     record["run"]["legend"]["is_stated_organ"] = True
-    (OUT / "record.json").write_text(json.dumps(record))
+    (OUT / "record.json").write_text(json.dumps(record, indent=1) + "\n")
     old = outputs()
     save_outputs(RESULTS)
     save_outputs(RESULTS)

@@ -7,6 +7,7 @@ docs/explanations/shards.md explains the format, and shows how to read it with p
 """
 
 import functools
+import hashlib
 import itertools
 import math
 import os
@@ -81,6 +82,19 @@ def open_shards(paths: str | Path | Iterable[str | Path]) -> "SampleSet":
             mix simulated and real images.
     """
     return SampleSet([paths] if isinstance(paths, str | Path) else paths)
+
+
+def digest_study(samples: "SampleSet", splits: Path) -> str:
+    """Return a SHA-256 of a study's samples, their labels and the table `splits`."""
+    digest = hashlib.sha256(splits.read_bytes())
+    contents = {**samples.attributes, **samples.columns}
+    del contents["made_by"]
+    for name in sorted(contents):
+        values = np.asarray(contents[name])
+        digest.update(f"{name} {values.shape}".encode())
+        is_text = values.dtype.hasobject
+        digest.update(repr(values.tolist()).encode() if is_text else values.tobytes())
+    return digest.hexdigest()
 
 
 def padding_value(dtype: DTypeLike | None) -> float:

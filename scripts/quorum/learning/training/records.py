@@ -222,6 +222,11 @@ class RunRecord(Settings):
     """The step's `quorum.core.provenance.Provenance`."""
     digests: RunDigests | None = None
     """Empty for a baseline, a linear probe, or a model of version 1.4."""
+    study_digest: str | None = None
+    """Of all the study's samples and its split, when the run was last trained or restored.
+
+    It isn't in the key, since held-out samples don't change a model. Version 2.0 didn't record it.
+    """
 
     @property
     def key(self) -> ModelKey:
@@ -242,6 +247,15 @@ class RunRecord(Settings):
     def total_duration_s(self) -> float:
         """Time of all jobs of the run [s], the interrupted ones up to their last checkpoints."""
         return self.duration_s + self.training.earlier_sessions_s
+
+    def describe_mismatch(self, other: "RunRecord") -> str:
+        """Return what changed between this run and another of its experiment; "" if nothing did."""
+        if (self.study_digest is None) != (other.study_digest is None):
+            return "one is left over from an earlier version, and its samples may have changed"
+        if self.study_digest != other.study_digest:
+            return _DIGEST_CHANGES["data"]
+        names = {"own_code", "named_files"}.intersection(self.key.differences(other.key))
+        return "; ".join(_DIGEST_CHANGES[name] for name in sorted(names))
 
     def save(self, path: Path) -> None:
         """Write the record as JSON."""

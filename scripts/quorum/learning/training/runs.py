@@ -126,6 +126,7 @@ def write_run(
     duration_s: float,
     outputs: RunFiles,
     digests: RunDigests | None = None,
+    study_digest: str | None = None,
 ) -> None:
     """Write a run's history, record and model.
 
@@ -136,6 +137,7 @@ def write_run(
         duration_s: Time of the job so far [s].
         outputs: The files to write.
         digests: Those of a network's key.
+        study_digest: From `digest_study`.
     """
     run = result.model.run.replace(experiment=experiment)
     write_table(_history_table(result, run), outputs.history, "history")
@@ -155,6 +157,7 @@ def write_run(
         user_code=user_code.sources,
         made_by=cast(dict[str, JsonValue], current_provenance()),
         digests=digests,
+        study_digest=study_digest,
     )
     record.save(outputs.record)
     model = replace(result.model, run=run, patients=patients, module_digests=user_code.digests)

@@ -7,7 +7,6 @@ The Snakefile imports this module, so it imports no torch.
 """
 
 import contextlib
-import filecmp
 import itertools
 import json
 import shutil
@@ -61,6 +60,10 @@ class RunFiles(NamedTuple):
             with atomic_file(targets[source]) as temporary:
                 shutil.copyfile(source, temporary)
 
+    def renew_study_digest(self, study_digest: str) -> None:
+        """Record that a restored model suits the study's present samples and split."""
+        write_text(self.record, _record_text(self.record, study_digest))
+
 
 @dataclass(frozen=True)
 class SavedModel:
@@ -104,11 +107,11 @@ class SavedModel:
         write_text(self.folder / _KEPT_FOR / f"{sha256_text(text)[:16]}.yaml", text)
 
     def is_copy_of(self, files: RunFiles) -> bool:
-        """Return whether some files are of the same training."""
+        """Return whether some files are of the same training, whatever their study digests."""
         try:
             has_same_size = self.files.model.stat().st_size == files.model.stat().st_size
-            return has_same_size and filecmp.cmp(self.files.record, files.record, shallow=False)
-        except FileNotFoundError:
+            return has_same_size and _record_text(self.files.record) == _record_text(files.record)
+        except (FileNotFoundError, InputError, TypeError, ValueError):
             return False
 
     def is_intact(self) -> bool:
@@ -179,6 +182,7 @@ class ModelStore:
         record = json.loads(read_text(files.record, _MAX_RECORD_MB))
         inputs = record["made_by"]["input_sha256"]
         shared = [inputs[name] for name in sorted(inputs) if not name.startswith("start:")]
+        shared.append(record.get("study_digest"))
         digests = record.get("digests") or {}
         shared += [digests.get("code"), digests.get("own_code"), digests.get("named_files")]
         # Only another experiment's weights differ from run to run.
@@ -216,3 +220,9 @@ def find_model_files(folder: Path) -> list[Path]:
     """Return each `model.pt` below a folder, without the copies that its studies have saved."""
     paths = sorted(folder.rglob("model.pt"))
     return [path for path in paths if SAVED_MODELS not in path.relative_to(folder).parts[-4:-3]]
+
+
+def _record_text(path: Path, study_digest: str | None = None) -> str:
+    """Return a record with another study digest. Validating it would add this version's fields."""
+    record = json.loads(read_text(path, _MAX_RECORD_MB)) | {"study_digest": study_digest}
+    return json.dumps(record, indent=1, sort_keys=True) + "\n"

@@ -1,5 +1,6 @@
 """Find the runs of an experiment, to apply them together."""
 
+import itertools
 import json
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
@@ -15,6 +16,7 @@ from quorum.inference.point_postprocessing import steps_of
 from quorum.learning.tasks.classification.calibration import ClassificationCalibration
 from quorum.learning.tasks.segmentation.calibration import NoduleCalibration
 from quorum.learning.training.model_files import TrainedModel, load_model
+from quorum.learning.training.records import record_beside
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.saved_models import find_model_files
 from quorum.results.prediction.prediction_files import Predictions
@@ -91,7 +93,7 @@ def load_ensembles(locations: Sequence[Path]) -> list[Ensemble]:
     for remark in sorted(skipped):
         LOG.warning("skipped: %s", remark)
 
-    ensembles = group_runs(models)
+    ensembles = group_runs(models, named=locations)
     is_mixed = len({(is_for_nodules(model), is_for_own_cubes(model)) for _, model in models}) > 1
     if is_mixed or len({ensemble.kind for ensemble in ensembles}) < len(ensembles):
         names = [ensemble.name for ensemble in ensembles]
@@ -103,10 +105,16 @@ def load_ensembles(locations: Sequence[Path]) -> list[Ensemble]:
     return ensembles
 
 
-def group_runs(models: Iterable[tuple[Path, TrainedModel]]) -> list[Ensemble]:
+def group_runs(
+    models: Iterable[tuple[Path, TrainedModel]], named: Sequence[Path] = ()
+) -> list[Ensemble]:
     """Return the ensemble of each experiment, given models with their files.
 
     A linear probe that has learned from all folds stands for its experiment alone.
+
+    Args:
+        models: Each with its file.
+        named: The user's paths. A file among them may be from an earlier state of its study.
 
     Raises:
         InputError: If a run comes twice, or runs of one name have other settings or data.
@@ -129,7 +137,10 @@ def group_runs(models: Iterable[tuple[Path, TrainedModel]]) -> list[Ensemble]:
                 )
         ensemble.models.append(_as_scored(model, path))
         ensemble.files.append(path)
-    return list(map(_final_probe_alone, ensembles.values()))
+    chosen = list(map(_final_probe_alone, ensembles.values()))
+    for ensemble in chosen:
+        _refuse_mixed_runs([path for path in ensemble.files if path not in named])
+    return chosen
 
 
 def without_flips(model: TrainedModel) -> TrainedModel:
@@ -146,6 +157,17 @@ def _as_scored(model: TrainedModel, path: Path) -> TrainedModel:
         return model
     flags = json.loads(Predictions(scored).attributes["made_by"]).get("flags", {})
     return model if flags.get("flips", True) else without_flips(model)
+
+
+def _refuse_mixed_runs(model_files: Sequence[Path]) -> None:
+    records = {path.parent: record for path in model_files if (record := record_beside(path))}
+    for first, second in itertools.combinations(records, 2):
+        if difference := records[first].describe_mismatch(records[second]):
+            raise InputError(
+                f"{first} and {second} don't form an ensemble: {difference}",
+                "folds and seeds that are all up to date",
+                "run the study again with both runs, or give --models the model.pt files to use",
+            )
 
 
 def _final_probe_alone(ensemble: Ensemble) -> Ensemble:

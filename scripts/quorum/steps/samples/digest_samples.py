@@ -1,14 +1,11 @@
 """The step of the rule digest_samples."""
 
 import contextlib
-import hashlib
 from pathlib import Path
-
-import numpy as np
 
 from quorum.core.files import write_text
 from quorum.core.provenance import step
-from quorum.data.samples.shards import open_shards
+from quorum.data.samples.shards import digest_study, open_shards
 
 
 @step
@@ -26,13 +23,5 @@ def digest_samples(*, shards: list[Path], splits: Path, out_digest: Path) -> Non
     Raises:
         InputError: If a shard can't be read.
     """
-    digest = hashlib.sha256(splits.read_bytes())
     with contextlib.closing(open_shards(shards)) as samples:
-        contents = {**samples.attributes, **samples.columns}
-    del contents["made_by"]
-    for name in sorted(contents):
-        values = np.asarray(contents[name])
-        digest.update(f"{name} {values.shape}".encode())
-        is_text = values.dtype.hasobject
-        digest.update(repr(values.tolist()).encode() if is_text else values.tobytes())
-    write_text(out_digest, f"{digest.hexdigest()}\n")
+        write_text(out_digest, f"{digest_study(samples, splits)}\n")

@@ -18,7 +18,7 @@ from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import read_table
 from quorum.core.user_code import find_changed
-from quorum.data.samples.shards import open_shards
+from quorum.data.samples.shards import digest_study, open_shards
 from quorum.jobs.allocations import is_first_process, requeueing_at_time_limit
 from quorum.learning.baselines.rules import fit_baseline, load_cases
 from quorum.learning.tasks.classification.feature_files import add_features
@@ -129,6 +129,7 @@ def train_model(
         planned = complete_experiment(Experiment.read(experiment))
         _import_unchanged(planned.settings, expected_digests or {})
         samples = open_shards(shards)
+        study_digest = digest_study(samples, splits)
         add_features(samples, features)
         split_table = read_table(splits, "splits")
         task, data = prepare_run(
@@ -158,6 +159,7 @@ def train_model(
             announce_replacement(store, key, saved)
             if saved and key:
                 restore(saved, store, key, outputs)
+                outputs.renew_study_digest(study_digest)
         if saved:
             return
 
@@ -178,6 +180,7 @@ def train_model(
             duration_s=time.monotonic() - started_s,
             outputs=outputs,
             digests=key.digests if key else None,
+            study_digest=study_digest,
         )
         if store and key:
             store.save(outputs)
