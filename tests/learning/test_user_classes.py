@@ -264,7 +264,7 @@ def test_a_file_that_init_args_names_counts_by_its_content(job):
     assert job() == first
 
 
-def test_a_model_of_version_2_0_is_kept_and_its_files_are_watched_from_then_on(job):
+def test_a_model_of_version_2_0_is_kept_and_its_files_are_watched_from_then_on(job, caplog):
     record = job().to_dict()
     del record["digests"]["named_files"], record["study_digest"]
     record["digests"]["code"] = "2.0"
@@ -274,6 +274,7 @@ def test_a_model_of_version_2_0_is_kept_and_its_files_are_watched_from_then_on(j
     assert job(keep_models=True).digests.code == "2.0"
     write("encoder.pt", "second")
     assert job(keep_models=True).digests.code != "2.0"
+    assert "a file that init_args names has changed" in caplog.text
 
 
 @pytest.mark.parametrize("is_of_2_0", [False, True])

@@ -98,7 +98,9 @@ def announce_replacement(
     if key is None:
         reason = "it is now a baseline or a linear probe"
     elif old_keys and not _has_key(old, key):
-        reason = min((each.describe_changes(key) for each in old_keys), key=len)
+        # In a tie, a key that it was kept for knows more than an earlier version's record.
+        closest = min(reversed(old_keys), key=lambda each: len(each.differences(key)))
+        reason = closest.describe_changes(key)
     else:
         reason = "its files can't be used"
     line = f"{REPLACING} of {store.experiment}: {reason}. The old one is in {old.folder.parent}"
