@@ -5,13 +5,14 @@
 #   2. download   download_images, check_images
 #                 The CT series that have a selected nodule, in batches.
 #   3. samples    make_samples, check_samples
-#                 Resamples each nodule and its readers' masks to 1 mm, adds their consensus, cuts a
-#                 cube, and writes it to an HDF5 shard. The batch's CTs can then be deleted.
+#                 Resamples each nodule and its readers' masks to 1 mm, adds their STAPLE
+#                 consensus, cuts a cube, and writes it to an HDF5 shard. Training and scoring compute
+#                 the majority from these masks.
 #   4. train      split_patients, plan_experiment, train_model
 #   5. evaluate   predict_samples, score_segmentations, compare_experiments, judge_fifth_reader
 #   6. report     write_report
 #
-# Each stage has its rules and scripts, as in workflow/rules/train.smk and scripts/train. By default,
+# Each stage has its rules and scripts, as in workflow/rules/samples.smk and scripts/samples. By default,
 # they run on simulated scans; for the real ones, add `--configfile config/studies/lidc.yaml`. Other
 # images, such as your own, go through the same rules from make_samples on. This file has the targets;
 # workflow/rules/common.smk defines their constants.

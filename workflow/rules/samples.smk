@@ -1,4 +1,4 @@
-# Build consensus masks, resample them with their images, and write and check HDF5 shards.
+# Resample the images and the readers' masks, add their consensus, and write and check HDF5 shards.
 
 
 # Frozen: another command, param or input would download deleted scans again. See CONTRIBUTING.md.

@@ -257,7 +257,7 @@ class ModelMasks:
             yield fact._replace(topic=f"{topic}, {fact.topic}")
         for warning in conflict_warnings({}, self.files):
             yield Fact("warning", warning, f"the masks of {self.name}")
-        background = set(self.legend.background)
+        background = {self.legend.background[0]}
         if self.files and all(set(file.labels) <= background for file in self.files.values()):
             yield Fact("warning", f"all masks of {self.name} are empty", str(self.folder))
         if kind == "instances":
@@ -344,7 +344,9 @@ class ModelMasks:
     def _labels(self, source: MaskSource) -> set[int]:
         if not self._is_label_map(source):
             return set()
-        return set(self.files[source.path].labels) - set(self.legend.background)
+        is_thresholded = source.cut and not source.cut.takes_argmax
+        background = (0,) if is_thresholded else self.legend.background
+        return set(self.files[source.path].labels).difference(background)
 
     def _occurs(self, key: MaskKey, sources: Sequence[MaskSource]) -> bool:
         """Return whether a key occurs, unlike most in the table of a program with many labels."""

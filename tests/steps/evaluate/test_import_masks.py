@@ -16,6 +16,7 @@ from labelled_folders import (
     SLICE,
     ct,
     declare,
+    made,
     photo,
     save,
     save_pairs,
@@ -149,7 +150,7 @@ def test_a_model_whose_masks_are_all_empty_gets_a_warning(study, masks, tmp_path
         ("structures: {liver: 7, tumour: 3}", np.uint8(3 * ORGAN + 7 * LESION), True),
         ("structures: {tumour: 3}\nbackground: [0, 7]", np.uint8(7 * LESION), True),
         ("structures: {tumour: 3}\nbackground: [0, 7]", SWAPPED_LABELS, False),
-        ("structures: {tumour: 3}\nbackground: [0, 7]", 0.1 + 0.7 * LESION, False),
+        ("structures: {tumour: 3}\nbackground: [0, 1, 7]", 0.1 + 0.7 * LESION, False),
     ],
     ids=["swapped", "the readers' background", "the readers' labels", "probabilities"],
 )
@@ -165,6 +166,26 @@ def test_a_perfect_model_stays_perfect_with_any_labels(tmp_path, settings, predi
         answer = re.search("`(structures_of.*?)`", str(question.value))[1]
         (tmp_path / "data/quorum.yaml").write_text(f"{settings}\n{answer}")
     assert np.array_equal(imported(tmp_path, folder).masks("c0"), samples.readers(0))
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        "structures: {a: 3}\nbackground: [0, 1, 7]",
+        "structures: {a: 0}\nbackground: [7, 3]",
+        "structures: {a: [3, 0], b: [3, 7]}\nbackground: [9]",
+    ],
+)
+def test_the_readers_labels_dont_apply_to_a_file_per_structure(tmp_path, settings):
+    save_pairs(tmp_path / "data", [SWAPPED_LABELS] * 2)
+    (tmp_path / "data/quorum.yaml").write_text(settings)
+    samples = make_single_shard(tmp_path, kind="folder", root=tmp_path / "data")
+    truth = samples.readers(0)
+    if len(truth) > 1:
+        write_mask(tmp_path, samples, 0, truth > 0, samples.geometry(0))
+    else:
+        write_volume(made(tmp_path / "c0/a.nii.gz"), truth[0], samples.geometry(0))
+    assert np.array_equal(read_external(tmp_path / "c0", samples, 0).to_readers(), truth)
 
 
 def test_masks_of_the_test_set_need_the_frozen_plan(study, masks, tmp_path):

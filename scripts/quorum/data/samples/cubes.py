@@ -57,13 +57,13 @@ def cut_cube(listed: ListedSample, lesion: AnnotatedLesion, config: SamplesConfi
     """
     scan = lesion.scan
     shape, spacing_mm = cube_grid(config)
-    grid = cube_geometry(scan.geometry, lesion.center_lps_mm, shape=shape, spacing_mm=spacing_mm)
+    cube = cube_geometry(scan.geometry, lesion.center_lps_mm, shape=shape, spacing_mm=spacing_mm)
 
     # Resample the image and each reader's mask.
-    image_hu, coverage = read_cube(scan, grid)
+    image_hu, coverage = read_cube(scan, cube)
     if not coverage.any():
         raise Dropped("outside the images", "the series has no data in the cube")
-    whole_masks, start = resample_readers(lesion.masks, grid)
+    whole_masks, start = resample_readers(lesion.masks, cube)
 
     # Add STAPLE. It sees the whole lesion, even where that extends beyond the cube.
     whole_masks, start = crop_with_margin(whole_masks, start, config.staple_padding_vox)
@@ -80,10 +80,10 @@ def cut_cube(listed: ListedSample, lesion: AnnotatedLesion, config: SamplesConfi
         masks=LabelMap.from_readers(readers[None]),
         num_readers=lesion.masks.num_readers,
         coverage=coverage,
-        ignored=_ignored_in_cube(lesion, readers, grid),
-        geometry=grid,
+        ignored=_ignored_in_cube(lesion, readers, cube),
+        geometry=cube,
         data_kind=scan.data_kind,
-        labels={**_lesion_labels(lesion, grid), "staple": staple, "is_truncated": is_truncated},
+        labels={**_lesion_labels(lesion, cube), "staple": staple, "is_truncated": is_truncated},
         repairs=lesion.repairs,
     )
 

@@ -149,7 +149,9 @@ class ExternalMasks(ModelMasks):
             InputError: If one is missing, or lies elsewhere than its image.
         """
         structures = self._samples.structures
-        return self._placed(index, {name: self.matches.get(name) for name in structures})
+        # If the user has given a structure's label to another one, the model has missed it.
+        unmatched = () if self.user_rules else None
+        return self._placed(index, {name: self.matches.get(name, unmatched) for name in structures})
 
     def _read_for_comparison(self, case: Case) -> tuple[dict[str, Mask], dict[MaskKey, Mask]]:
         samples = self._samples
@@ -174,7 +176,7 @@ class ExternalMasks(ModelMasks):
         legend = Legend(
             structures=tuple(map(Structure, matches)),
             readers=(self.name,),
-            background=self.legend.background,
+            background=(0,) if file.path.is_dir() else self.legend.background,
         )
         read = read_masks(replace(case, masks=sources, legend=legend), self.root)
         masks = read.structures_of(self.name)
@@ -188,6 +190,9 @@ def _write(
 ) -> None:
     name = str(samples.sample_id[index])
     legend = mask_legend(samples)
+    if len(masks) > 1 and not legend.has_disjoint_labels:
+        # One label map can't hold every overlap, so each structure gets a file.
+        legend = Legend(structures=tuple(map(Structure, samples.structures)))
     new_masks = map(NewMask.of, legend.structures, masks)
     with temporary_next_to(folder / name) as written:
         MaskWriter(name, legend, geometry, ".nii.gz").write_masks(written, new_masks, "predicted")

@@ -69,7 +69,7 @@ class ListedSample:
     patient_id: str
     """All samples of a patient are in the same shard, and in the same part of the split."""
     recipe: object = None
-    """What else `read_sample` needs, such as a path: a dataclass of plain values.
+    """What else is needed to read it, such as a path: a dataclass of plain values.
 
     Another machine may make the sample, so this is stored as JSON. Read it with `recipe_as`.
     """

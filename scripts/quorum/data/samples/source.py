@@ -260,14 +260,16 @@ class SourceConfig(Settings):
     def read_lesion(self, listed: "ListedSample", context: "ReadContext") -> "AnnotatedLesion":
         """Return the scan, the readers' masks and the centre of a lesion to cut a cube around.
 
+        LIDC-IDRI's implementation is in `quorum.data.datasets.lidc.source`.
+
         Raises:
             Dropped: To leave this sample out.
             InputError: If the data set has only whole images.
         """
         raise InputError(
-            f"make_samples.shape_vox is set, but the data set {self.kind} has whole images",
-            "a size only for cubes around lesions",
-            "remove it: --config 'make_samples={shape_vox: null}'",
+            f"make_samples.shape_vox is set, but the data set {self.kind} lists no lesions",
+            "a size only for a data set of cubes, which implements read_lesion",
+            "for whole images, remove it: --config 'make_samples={shape_vox: null}'",
         )
 
     def editable_files(self, listed: "ListedSample") -> list[Path]:

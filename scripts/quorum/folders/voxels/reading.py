@@ -367,7 +367,9 @@ def _read_label_file(
     used_labels = {label for source in sources for label in source.values or ()}
     file = read_labels(first, known_labels(legend) | used_labels, grid.geometry.shape)
     layers, _ = labels_on_grid(file, first.path, grid, legend.background[0])
-    by_label = [split_labels(layer, set(legend.background) - used_labels) for layer in layers]
+    # A further background label of the readers may be the foreground of a model's binary mask.
+    background = legend.background[:1] if first.is_model else legend.background
+    by_label = [split_labels(layer, set(background) - used_labels) for layer in layers]
     ignored = () if first.is_model else (*legend.ignored, *file.ignored)
     has_listed_labels = all(source.values is not None for source in sources)
     if has_listed_labels and not (file.segments or first.is_model):

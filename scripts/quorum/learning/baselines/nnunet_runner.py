@@ -94,7 +94,7 @@ class Output(NamedTuple):
     """nnU-Net's prediction of one image."""
 
     probabilities: FloatArray
-    """float32 (structure, z, y, x)."""
+    """float16 (structure, z, y, x)."""
     geometry: Geometry
     rule: MaskRule
     """How nnU-Net turns them into masks."""
@@ -111,7 +111,7 @@ class JobResult:
     def outputs(self) -> Iterator[Output]:
         """Yield the prediction of each image."""
         for number, geometry in enumerate(self.geometries):
-            probabilities = np.load(self.folder / f"{number}.npy").astype(np.float32)
+            probabilities = np.load(self.folder / f"{number}.npy")
             rule = MaskRule(thresholds=None, is_exclusive=True)
             if self.plan["has_regions"]:
                 rule = MaskRule(np.full(len(probabilities), THRESHOLD), is_exclusive=False)

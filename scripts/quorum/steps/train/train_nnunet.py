@@ -280,7 +280,7 @@ class _WholeImages:
         stored = samples.geometry(index)
         grid = samples.prediction_grid(index)
         start = samples.coverage_box[index, :3]
-        probabilities = np.stack([paste(each, start, stored.shape) for each in in_box])
+        probabilities = paste(in_box, [0, *start], [len(in_box), *stored.shape]).astype(np.float32)
         builder = LabelMapBuilder(grid.shape, len(probabilities))
         for number, mask in rule.apply(probabilities, ArrayBackend(), grid_weights(stored, grid)):
             builder.add(Mask.of(mask), number)
