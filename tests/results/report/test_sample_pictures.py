@@ -8,7 +8,7 @@ import pytest
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend
-from quorum.results.report.sample_pictures import _choose_view
+from quorum.results.report.sample_pictures import _choose_painter
 
 
 @pytest.mark.parametrize("fault", ["missed", "false positive"])
@@ -35,6 +35,6 @@ def test_the_planes_cut_a_small_wrong_lesion_and_not_the_large_one_that_was_foun
         shown_experiment="unet",
         shown_run=lambda *_: run,
     )
-    view = _choose_view(inputs, 0)
+    view = _choose_painter(inputs).view(0)
     assert list(view.slices_zyx) == [30, 30, 30]
     assert min(view.start_zyx) + view.side_px >= 34
