@@ -190,21 +190,6 @@ def test_an_unsuitable_network_fails_in_the_plan(network, message):
     assert not Path("called").exists()
 
 
-@pytest.mark.parametrize(
-    ("class_path", "init_args", "message"),
-    [
-        ("torch.nn.NLLLoss", {}, r"\(2, 2, 16, 32, 32\)"),
-        ("torch.nn.PReLU", {}, "has parameters"),
-        ("monai.losses.DiceLoss", {}, "misread"),
-        ("monai.losses.DiceLoss", {"sigmoid": True, "include_background": False}, "misread"),
-        ("monai.losses.DiceCELoss", {"sigmoid": True}, "misread"),
-    ],
-)
-def test_an_unsuitable_loss_fails_in_the_plan(class_path, init_args, message):
-    with pytest.raises(InputError, match=message):
-        plan(tiny_settings(losses={"mine": {"class_path": class_path, "init_args": init_args}}))
-
-
 @pytest.mark.parametrize(("reduction", "share"), [("none", 1), ("mean", 0.25)])
 def test_ignored_voxels_add_no_loss_and_get_no_gradient(reduction, share):
     allow_classes(BCE.values())

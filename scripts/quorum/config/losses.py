@@ -2,7 +2,7 @@
 
 from abc import ABC, abstractmethod
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, ClassVar
+from typing import TYPE_CHECKING, ClassVar, Protocol
 
 from pydantic import NonNegativeFloat
 
@@ -15,6 +15,17 @@ if TYPE_CHECKING:
     from torch import Tensor
 
 
+class LossTerm(Protocol):
+    """What a training calls: a `Loss` itself, or the `nn.Module` that it builds."""
+
+    @property
+    def weight(self) -> float:
+        """The term's factor in the sum."""
+
+    def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":
+        """Return the loss of a batch, as `Loss` does."""
+
+
 class Loss(Settings, ABC):
     """A term of the segmentation loss, with its settings. It imports torch only inside methods."""
 
@@ -23,6 +34,10 @@ class Loss(Settings, ABC):
 
     weight: NonNegativeFloat = 1.0
     """The term's factor in the sum."""
+
+    def build(self) -> LossTerm:
+        """Return the term for one training. If it is an `nn.Module`, its parameters are trained."""
+        return self
 
     @abstractmethod
     def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":

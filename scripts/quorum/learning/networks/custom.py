@@ -1,15 +1,17 @@
 """A user's own network."""
 
-import contextlib
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Annotated, Literal
+
+from pydantic import Field
 
 from quorum.config.network import NETWORKS, Dimensions, NetworkConfig
 from quorum.config.user_class import UserClass
-from quorum.core.errors import InputError
 
 if TYPE_CHECKING:
-    from torch import Tensor, nn
+    from torch import nn
+
+    from quorum.learning.networks.blocks.adapter import NetworkAdapter
 
 # ASSUME: a user's network halves the image at most four times, as most U-Nets do (choice).
 _PLANNED_STRIDE = 16
@@ -19,18 +21,52 @@ _PLANNED_STRIDE = 16
 class CustomNetworkConfig(UserClass, NetworkConfig):
     """Your own `nn.Module` that segments. The key `class_path` selects it, without a `name`.
 
-    It gets `spatial_dims`, `in_channels` and `out_channels` if its constructor names them.
+    It gets `spatial_dims`, `in_channels` and `out_channels` if its constructor names them. It
+    returns a channel for each structure, and may put one for the background before them.
     """
 
     source = "supplied by the authors of the study"
 
+    outputs: Literal["logits", "probabilities", "probabilities_in_eval"] | None = None
+    """What it returns; if empty, logits, which is checked before the training.
+
+    `probabilities_in_eval` is for a class that skips its last activation in training mode.
+    """
+    final_output: Annotated[str, Field(coerce_numbers_to_str=True)] | None = None
+    """The index, from 0, or the key of the output that predicts, if several have the full size."""
+    has_deep_supervision: bool = True
+    """Whether the loss also gets its other segmentations, if it returns several."""
+
     def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
-        """Return an instance of the class."""
-        network = self.instantiate(
-            spatial_dims=self.dimensions, in_channels=num_inputs, out_channels=num_outputs
-        )
-        network.register_forward_hook(_select_levels)
+        """Return an instance of the class, adapted to return Quorum's logits."""
+        network = self.build_module(**self.offered_arguments(num_inputs, num_outputs))
+        network.register_forward_hook(self.adapter(num_outputs))
         return network
+
+    def offered_arguments(self, num_inputs: int, num_outputs: int) -> dict[str, int]:
+        """Return the arguments that the class gets if it names them, and `init_args` doesn't."""
+        return {
+            "spatial_dims": self.dimensions,
+            "in_channels": num_inputs,
+            "out_channels": num_outputs,
+        }
+
+    def adapter(self, num_outputs: int) -> "NetworkAdapter":
+        """Return the forward hook that turns the class's outputs into Quorum's logits."""
+        from quorum.learning.networks.blocks.adapter import NetworkAdapter
+
+        return NetworkAdapter(
+            num_outputs,
+            self.final_output,
+            self.has_deep_supervision,
+            has_probabilities_in_training=self.outputs == "probabilities",
+            has_probabilities_in_eval=self.returns_probabilities,
+        )
+
+    @property
+    def returns_probabilities(self) -> bool:
+        """Whether its predictions have passed through its own sigmoid or softmax."""
+        return self.outputs in ("probabilities", "probabilities_in_eval")
 
     def display_name(self, dimensions: Dimensions | None = None) -> str:
         """Return what reports call the network, such as `3D BasicUNet`."""
@@ -41,54 +77,4 @@ class CustomNetworkConfig(UserClass, NetworkConfig):
         return _PLANNED_STRIDE
 
     def check_crop(self, crop_vox: Sequence[int]) -> None:
-        """Accept any crop: only `try_batch` can tell whether the class takes it."""
-
-    def try_batch(self, shape: Sequence[int], num_outputs: int, *, is_training: bool = True) -> str:
-        """Check the logits of a batch (batch, channel, z, y, x), and return the device used.
-
-        That is `meta`, which needs neither time nor memory, or `cpu` if the class needs values.
-
-        Raises:
-            InputError: With the shapes, if the class fails or returns anything else.
-        """
-        # Tensors that its module creates while it is imported must have values.
-        self.load_class()
-        with contextlib.suppress(InputError):
-            self._try_on("meta", shape, num_outputs, is_training)
-            return "meta"
-        self._try_on("cpu", shape, num_outputs, is_training)
-        return "cpu"
-
-    def _try_on(
-        self, device: str, shape: Sequence[int], num_outputs: int, is_training: bool
-    ) -> None:
-        import torch
-
-        batch_size, num_inputs, *sides = shape
-        if self.dimensions == 2 and sides[0] == 1:
-            sides = sides[1:]
-        given = (batch_size, num_inputs, *sides)
-        wanted = (batch_size, num_outputs, *sides)
-        expected = f"logits of the shape {wanted}, without a channel for the background"
-        fix = "correct the class or its init_args, or set crop_vox and training_crop_vox"
-        with torch.device(device):
-            network = self.make_module(num_inputs, num_outputs).train(is_training)
-        what = f"can't take a batch of the shape {given}"
-        with self.explaining(what, expected, fix), torch.no_grad():
-            output = network(torch.randn(given, device=device))
-        levels = output if isinstance(output, list) else [output]
-        for depth, logits in enumerate(levels):
-            got = tuple(logits.shape) if torch.is_tensor(logits) else f"a {type(logits).__name__}"
-            is_deeper_level = depth > 0 and len(got) == len(wanted) and got[:2] == wanted[:2]
-            if got != wanted and not is_deeper_level:
-                what = f"{self.class_path} returns {got} for a batch of the shape {given}"
-                raise InputError(what, expected, fix)
-
-
-def _select_levels(
-    network: "nn.Module", inputs: object, output: "Tensor | Sequence[Tensor]"
-) -> "Tensor | list[Tensor]":
-    """Return the levels of deep supervision as a list in training, and else only the first."""
-    if not isinstance(output, Sequence):
-        return output
-    return list(output) if network.training else output[0]
+        """Accept any crop: only a `NetworkTrial` can tell whether the class takes it."""

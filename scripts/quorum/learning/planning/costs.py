@@ -142,16 +142,20 @@ def count_cost(
     import torch
     from torch.utils.flop_counter import FlopCounterMode
 
+    from quorum.learning.planning.network_trial import NetworkTrial
+
     # Batch normalisation needs more than one value per channel.
     batch_size = 2
     shape = (batch_size, num_inputs, *crop_vox)
     network = network.for_crop(crop_vox)
     device = "meta"
     if isinstance(network, CustomNetworkConfig):
-        device = network.try_batch(shape, num_outputs)
-    with torch.device(device):
-        module = network.build(num_inputs, num_outputs)
-        inputs = torch.zeros(shape)
+        device = NetworkTrial(network, num_inputs, num_outputs).find_device(crop_vox)
+        module = network.build(num_inputs, num_outputs).to(device)
+    else:
+        with torch.device(device):
+            module = network.build(num_inputs, num_outputs)
+    inputs = torch.zeros(shape, device=device)
     # By storage, since views and operations in place share their memory.
     saved: dict[torch.UntypedStorage, int] = {}
 

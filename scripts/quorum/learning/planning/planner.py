@@ -6,6 +6,7 @@ from typing import NamedTuple, TypeAlias
 
 from quorum.config.experiment import Plan
 from quorum.config.training import FULL_BUDGET, GPU_BUDGET, TrainingConfig
+from quorum.core.errors import InputError
 from quorum.learning.planning.architecture import (
     MIN_BATCH_SIZE,
     choose_architecture,
@@ -146,7 +147,14 @@ def _count_cost(draft: Draft) -> NetworkCost:
     network = draft.settings.network.for_crop(crop_vox)
     network.check_inputs(draft.settings.inputs)
     network.check_crop(draft.settings.task.input_vox(crop_vox))
-    return draft.cost_of(network, crop_vox)
+    try:
+        return draft.cost_of(network, crop_vox)
+    except InputError:
+        # This imports torch. Its error names a crop that works, and all else that has to be stated.
+        from quorum.learning.planning.user_classes import check_user_classes
+
+        check_user_classes(draft.settings, draft.data)
+        raise
 
 
 def _choose_batch_size(draft: Draft, cost: NetworkCost | None) -> None:

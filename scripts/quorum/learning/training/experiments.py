@@ -2,6 +2,7 @@
 
 from quorum.config.experiment import Experiment
 from quorum.core.errors import InputError
+from quorum.learning.networks.custom import CustomNetworkConfig
 from quorum.learning.planning.fingerprint import Fingerprint
 from quorum.learning.planning.planner import make_plan
 from quorum.learning.training.strategy import strategy_of
@@ -34,5 +35,9 @@ def complete_experiment(
         experiment = experiment.replace(plan=plan.replace(auto=experiment.settings.auto))
     network = settings.network.for_crop(settings.crop_vox)
     settings = settings.replace(network=network)
+    has_activation = isinstance(network, CustomNetworkConfig) and network.returns_probabilities
+    if has_activation and settings.speed.precision == "auto":
+        # In bf16, a sigmoid is exactly 1 from a logit of about 6 on, and then has no gradient.
+        settings = settings.replace(speed=settings.speed.replace(precision="fp32"))
     settings.check()
     return experiment.replace(settings=settings)

@@ -101,6 +101,10 @@ class Trainer:
         self.speed.guard_long_kernels(self.network)
         self.predict = self.speed.predictor(self.speed.compile(self.network))
         self.optimizers = task.build_optimizers(self.network)
+        self.losses = {name: loss.build() for name, loss in self.settings.losses.items()}
+        modules = [loss for loss in self.losses.values() if isinstance(loss, nn.Module)]
+        self._loss_modules = nn.ModuleList(modules).to(self.device)
+        self._optimize_loss_parameters()
         self.average = AveragedModel(self.network, multi_avg_fn=self._move_average)
         # Count the initial weights as averaged, or torch's first update would overwrite them.
         self.average.n_averaged.fill_(1)
@@ -110,7 +114,7 @@ class Trainer:
             self.load_state_dict(checkpoint)
         # DDP must know all weights that will ever be trained. Each step freezes what it has to.
         freeze_layers(self.network, self.settings, self.settings.start_from.frozen_steps)
-        self._replica = Replica(self.network, group)
+        self._replica = Replica(nn.ModuleList([self.network, self._loss_modules]), group)
         self.compile_trial: CompileTrial | None = None
         self.got_sigterm = False
         self.must_stop = False
@@ -277,6 +281,7 @@ class Trainer:
             "state": self.state.state_dict(),
             "network": self.network.state_dict(),
             "average": self.average.state_dict(),
+            "losses": self._loss_modules.state_dict(),
             "optimizers": [optimizer.state_dict() for optimizer in self.optimizers],
             "scaler": self._scaler.state_dict(),
         }
@@ -286,11 +291,32 @@ class Trainer:
         self.state = TrainerState.from_state_dict(checkpoint["state"])
         self.network.load_state_dict(checkpoint["network"])
         self.average.load_state_dict(checkpoint["average"])
+        self._load_losses(checkpoint.get("losses", {}))
         for optimizer, state_dict in zip(self.optimizers, checkpoint["optimizers"], strict=True):
             optimizer.load_state_dict(state_dict)
         # A run may resume on another kind of GPU, with another precision.
         if checkpoint["scaler"]:
             self._scaler.load_state_dict(checkpoint["scaler"])
+
+    def _optimize_loss_parameters(self) -> None:
+        weights = [weight for weight in self._loss_modules.parameters() if weight.requires_grad]
+        if not weights:
+            return
+        if self.settings.strategy:
+            raise InputError(
+                f"the strategy {self.settings.strategy.name} can't train a loss's own parameters",
+                "a loss without trainable parameters",
+                "freeze them with requires_grad_(False)",
+            )
+        # Decay would bias what they estimate, such as a term's variance.
+        self.optimizers[0].add_param_group({"params": weights, "weight_decay": 0.0})
+
+    def _load_losses(self, saved: dict[str, Tensor]) -> None:
+        # MONAI's losses expand a single class weight when they are first called.
+        for name, buffer in self._loss_modules.named_buffers():
+            if name in saved and saved[name].shape != buffer.shape:
+                buffer.resize_(saved[name].shape)
+        self._loss_modules.load_state_dict(saved)
 
     def _backpropagate(self, loss: Tensor) -> float:
         """Backpropagate one batch's share of the step's loss, and return the batch's loss."""

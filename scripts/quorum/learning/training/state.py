@@ -37,6 +37,8 @@ class Checkpoint(TypedDict):
     network: dict[str, Tensor]
     average: dict[str, Tensor]
     """The moving average of the network's weights."""
+    losses: dict[str, Tensor]
+    """The parameters and buffers of the user's losses."""
     optimizers: list[StateDict]
     scaler: StateDict
     """The scale of the loss in fp16; empty in other precisions."""

@@ -21,6 +21,7 @@ from pydantic import ConfigDict
 from torch import Tensor, nn
 from torch.optim import Optimizer
 
+from quorum.config.losses import LossTerm
 from quorum.config.training import TrainingConfig
 from quorum.core.settings import Settings
 from quorum.data.samples.shards import SampleSet
@@ -86,6 +87,7 @@ class TrainingContext(Protocol):
         predict: Runs `network` in the run's precision and memory layout.
         speed: That precision and layout, for a task that calls parts of the network itself.
         device: Where the network and the batches are.
+        losses: The terms of `settings.losses`, on that device.
         optimizers: Those of `Task.build_optimizers`.
         stores: The samples.
     """
@@ -94,6 +96,7 @@ class TrainingContext(Protocol):
     predict: Predict
     speed: Speed
     device: torch.device
+    losses: dict[str, LossTerm]
     optimizers: list[Optimizer]
     stores: Stores
 

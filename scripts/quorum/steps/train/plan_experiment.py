@@ -9,17 +9,13 @@ from typing import Annotated
 import yaml
 
 from quorum.config.experiment import Experiment
-from quorum.config.training import TrainingConfig
 from quorum.core.command_line import json_flag
 from quorum.core.files import write_text
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
-from quorum.learning.networks import count_inputs
-from quorum.learning.networks.custom import CustomNetworkConfig
 from quorum.learning.networks.dinov2_probe import Dinov2ProbeConfig
 from quorum.learning.planning.fingerprint import Fingerprint
 from quorum.learning.tasks.classification import ClassificationConfig
-from quorum.learning.tasks.segmentation.losses.custom import CustomLoss
 from quorum.learning.training.experiments import complete_experiment
 
 # ASSUME: a crop that only loses a thin border needs no warning (choice).
@@ -56,7 +52,10 @@ def plan_experiment(
     samples = Fingerprint.read(fingerprint) if fingerprint else None
     complete = complete_experiment(experiment, samples)
     if samples and complete.settings.class_paths():
-        _try_user_classes(complete.settings, samples)
+        # This imports torch, which most plans don't need.
+        from quorum.learning.planning.user_classes import check_user_classes
+
+        check_user_classes(complete.settings, samples)
     is_classifier = isinstance(complete.settings.task, ClassificationConfig)
     if samples and is_classifier and "crop_vox" in experiment.settings.auto:
         _warn_of_central_crop(complete, samples)
@@ -72,21 +71,6 @@ def plan_experiment(
     for choice in complete.plan.choices if complete.plan else ():
         LOG.info("%s: %s", json.dumps(choice.values), choice.reason)
     write_text(out_experiment, yaml.safe_dump(complete.to_dict(), sort_keys=True))
-
-
-def _try_user_classes(settings: TrainingConfig, samples: Fingerprint) -> None:
-    # This imports torch, which most plans don't need.
-    from quorum.learning.tasks.segmentation.targets import num_heads
-
-    num_inputs = count_inputs(settings.inputs, samples.num_channels)
-    num_outputs = samples.num_labels * num_heads(settings.target)
-    network = settings.network
-    if isinstance(network, CustomNetworkConfig):
-        network.try_batch((settings.batch_size, num_inputs, *settings.train_crop_vox), num_outputs)
-        network.try_batch((1, num_inputs, *settings.crop_vox), num_outputs, is_training=False)
-    for loss in settings.losses.values():
-        if isinstance(loss, CustomLoss):
-            loss.try_batch((settings.batch_size, num_outputs, *settings.train_crop_vox))
 
 
 def _warn_of_slabs(experiment: Experiment, slices_per_slab: int) -> None:

@@ -7,7 +7,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional
 
-from quorum.config.losses import Loss
+from quorum.config.losses import LossTerm
 from quorum.learning.tasks.segmentation.softmax import ClassLabels, SoftmaxOutput
 
 # MONAI's losses take no mask of voxels. This logit, with a target of 0, adds exactly nothing to the
@@ -33,7 +33,10 @@ class BatchLoss(NamedTuple):
 
 
 def supervised_loss(
-    losses: Mapping[str, Loss], outputs: Tensor | Sequence[Tensor], target: Tensor, counted: Tensor
+    losses: Mapping[str, LossTerm],
+    outputs: Tensor | Sequence[Tensor],
+    target: Tensor,
+    counted: Tensor,
 ) -> BatchLoss:
     """Return the loss of one output or, for deep supervision, its weighted mean over several.
 
@@ -52,7 +55,7 @@ def supervised_loss(
 
 
 def categorical_loss(
-    losses: Mapping[str, Loss],
+    losses: Mapping[str, LossTerm],
     outputs: Tensor | Sequence[Tensor],
     labels: ClassLabels,
     progress: float,
@@ -84,7 +87,7 @@ def _combine(levels: Sequence[Mapping[str, Tensor]]) -> BatchLoss:
     return BatchLoss(torch.stack(list(terms.values())).sum(), terms)
 
 
-def _term(loss: Loss, output: SoftmaxOutput) -> Tensor:
+def _term(loss: LossTerm, output: SoftmaxOutput) -> Tensor:
     if isinstance(loss, HasCategoricalForm):
         return loss.categorical(output)
     return loss(*output.one_versus_rest())

@@ -108,15 +108,22 @@ class SoftmaxOutput:
 
     def one_versus_rest(self) -> tuple[Tensor, Tensor, Tensor]:
         """Return log-odds, targets and counted voxels, each (batch, structure, z, y, x)."""
+        return self._beside_targets(self.probabilities[:, 1:].logit(_MIN_PROBABILITY))
+
+    def versus_background(self) -> tuple[Tensor, Tensor, Tensor]:
+        """Return the same as `one_versus_rest`, but with the log-odds against the background."""
+        logits = _class_logits(self._logits, self.labels)
+        return self._beside_targets(logits[:, 1:] - logits[:, :1])
+
+    def _beside_targets(self, log_odds: Tensor) -> tuple[Tensor, Tensor, Tensor]:
         classes, shares, is_labelled = self.labels
-        target = torch.zeros_like(self.probabilities).scatter_add(1, classes, shares)[:, 1:]
+        batch_size, num_structures, *sides = log_odds.shape
+        by_class = log_odds.new_zeros(batch_size, 1 + num_structures, *sides)
+        target = by_class.scatter_add(1, classes, shares)[:, 1:]
         is_counted = (
             shares.any(1, keepdim=True) & is_labelled.to(shares.device)[..., None, None, None]
         )
-        log_odds = torch.where(
-            is_counted, self.probabilities[:, 1:].logit(_MIN_PROBABILITY), _MIN_LOG_SHARE
-        )
-        return log_odds, target, is_counted.float()
+        return torch.where(is_counted, log_odds, _MIN_LOG_SHARE), target, is_counted.float()
 
     @functools.cached_property
     def _summary(self) -> "_Summary":
@@ -173,6 +180,10 @@ def _summarize(probabilities: Tensor, labels: ClassLabels) -> _Summary:
 
 
 def _softmax(logits: Tensor, labels: ClassLabels) -> Tensor:
+    return _class_logits(logits, labels).softmax(1)
+
+
+def _class_logits(logits: Tensor, labels: ClassLabels) -> Tensor:
     num_structures = labels.is_labelled.shape[1]
     logits = logits.unflatten(1, (num_structures, -1)).transpose(1, 2).flatten(0, 1)
     background = torch.zeros_like(logits[:, :1])
@@ -182,4 +193,4 @@ def _softmax(logits: Tensor, labels: ClassLabels) -> Tensor:
         background = functional.softplus(unlabelled.logsumexp(1, keepdim=True))
         logits = torch.where(is_labelled, logits, -_CERTAIN_LOGIT)
     background = torch.where(labels.shares[:, :1] > 0, background, _CERTAIN_LOGIT)
-    return torch.cat([background, logits], 1).softmax(1)
+    return torch.cat([background, logits], 1)

@@ -8,7 +8,7 @@ from torch import Tensor, nn
 
 from quorum.agreement.consensus import reader_indices
 from quorum.chest.rating_scales import RATINGS, TEXTURES
-from quorum.config.losses import Loss
+from quorum.config.losses import LossTerm
 from quorum.core.errors import InputError, check_name
 from quorum.data.samples.shards import SampleSet
 from quorum.learning.networks import HasSegmentationLoss
@@ -63,7 +63,7 @@ class SegmentationBatch(NamedTuple):
     """As the target: 1 where a voxel is covered and its output has a reader, else 0."""
 
     def loss(
-        self, losses: Mapping[str, Loss], outputs: Sequence[Tensor], progress: float
+        self, losses: Mapping[str, LossTerm], outputs: Sequence[Tensor], progress: float
     ) -> BatchLoss:
         """Return the `supervised_loss` of a network's `output_levels`."""
         return supervised_loss(losses, outputs, self.target, self.counted)
@@ -86,7 +86,7 @@ class CategoricalBatch(NamedTuple):
     labels: ClassLabels
 
     def loss(
-        self, losses: Mapping[str, Loss], outputs: Sequence[Tensor], progress: float
+        self, losses: Mapping[str, LossTerm], outputs: Sequence[Tensor], progress: float
     ) -> BatchLoss:
         """Return the `categorical_loss` of a network's `output_levels`."""
         return categorical_loss(losses, outputs, self.labels, progress)
@@ -220,7 +220,7 @@ class SegmentationTask(Task[AnySegmentationBatch, CalibrationT]):
             outputs = output_levels(trainer.predict(batch.inputs))
             if self._training_dice.is_due(step):
                 self._training_dice.add(step, batch.dice_counts(outputs[0].detach()))
-            loss = batch.loss(self.settings.losses, outputs, step / self.settings.max_steps)
+            loss = batch.loss(trainer.losses, outputs, step / self.settings.max_steps)
             return _log_terms(trainer, loss)
         if isinstance(batch, CategoricalBatch):
             raise InputError(
@@ -230,7 +230,7 @@ class SegmentationTask(Task[AnySegmentationBatch, CalibrationT]):
             )
 
         def criterion(logits: Tensor, target: Tensor, counted: Tensor) -> Tensor:
-            loss = supervised_loss(self.settings.losses, logits, target, counted)
+            loss = supervised_loss(trainer.losses, logits, target, counted)
             return _log_terms(trainer, loss)
 
         # This bypasses `trainer.predict`, which otherwise sets the precision and memory format.

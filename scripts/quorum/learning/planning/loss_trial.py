@@ -1,0 +1,169 @@
+"""Check that a user's loss penalises mistakes, and otherwise find the convention that it needs."""
+
+import inspect
+import math
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+
+import torch
+from torch import Tensor
+from torch.nn import functional
+
+from quorum.config.types import Shape
+from quorum.core.errors import InputError, errors_of
+from quorum.core.yaml_files import Block
+from quorum.learning.planning.question import Question
+from quorum.learning.planning.topology import as_shape
+from quorum.learning.tasks.segmentation.loss_adapter import LossAdapter
+from quorum.learning.tasks.segmentation.losses.custom import CustomLoss
+from quorum.learning.tasks.segmentation.softmax import ClassLabels, SoftmaxOutput
+
+# Mistakes are less confident than the rest. A loss that takes logits for probabilities prefers such
+# small numbers, and so gives itself away.
+_RIGHT_LOGIT = 4.0
+_WRONG_LOGIT = 1.0
+# A smaller relative rise may be a rounding error.
+_MIN_RISE = 1e-6
+_SMALL_SIDE_VOX = {2: 64, 3: 16}
+_MIN_CELLS = 64
+_TARGETS = ("masks", "class_indices", "one_hot", "label_map")
+
+
+@dataclass(frozen=True)
+class LossTrial:
+    """A sparse target in a crop (z, y, x), in which each structure is a small box."""
+
+    crop_vox: Shape
+    num_structures: int
+    has_softmax: bool
+    may_overlap: bool
+
+    def check(self, name: str, loss: CustomLoss, question: Question) -> None:
+        """Add the convention that the term `name` needs to a question, unless it has that one.
+
+        Raises:
+            InputError: If it works under no convention that the structures allow.
+        """
+        max_side = _SMALL_SIDE_VOX[2 if self.crop_vox[0] == 1 else 3]
+        small = replace(self, crop_vox=as_shape([min(side, max_side) for side in self.crop_vox]))
+        # Few losses need the whole crop, which takes much longer.
+        changes = small._find_changes(name, loss, question)
+        if changes is None:
+            changes = self._find_changes(name, loss, question)
+        if changes is None:
+            self._try(loss, is_trusted=True)
+            # It runs, so it may be meant to complement another term.
+            changes = {"inputs": "logits"}
+            reason = f"{self._find_fault(loss)}, and no other convention helps"
+            question.add(reason, {"losses": {name: changes}})
+        if loss.replace(**changes).takes_label_map and self.num_structures > 1:
+            self._require_softmax(loss, question)
+
+    def _require_softmax(self, loss: CustomLoss, question: Question) -> None:
+        reason = f"{loss.class_path} takes a label map, which has one structure in each voxel"
+        if self.may_overlap:
+            raise InputError(
+                reason,
+                "structures that don't overlap",
+                "use a loss of masks, such as monai.losses.DiceFocalLoss with sigmoid: true",
+            )
+        if not self.has_softmax:
+            question.add(reason, {"activation": "softmax"})
+
+    def _find_changes(self, name: str, loss: CustomLoss, question: Question) -> Block | None:
+        """Ask for the changes with which a loss passes, and return them; None if it never does."""
+        fault = self._find_fault(loss, is_trusted=loss.inputs is not None)
+        if not fault:
+            return {}
+        for changes in _candidates(loss):
+            if not self._find_fault(loss.replace(**changes)):
+                question.add(fault, {"losses": {name: changes}})
+                return changes
+        return None
+
+    def _find_fault(self, loss: CustomLoss, *, is_trusted: bool = False) -> str | None:
+        errors = errors_of(lambda: self._try(loss, is_trusted=is_trusted))
+        return errors[0].what if errors else None
+
+    def _try(self, loss: CustomLoss, *, is_trusted: bool = False) -> None:
+        """Raise an `InputError` if a loss fails or, unless it is trusted, overlooks a mistake."""
+        adapter = LossAdapter(loss)
+        cells = self._number_cells()
+        masks = torch.cat([cells == 1 + index for index in range(self.num_structures)], 1)
+        right = torch.where(masks, _RIGHT_LOGIT, -_RIGHT_LOGIT - math.log(self.num_structures))
+        lowest, _ = self._evaluate(adapter, right, masks)
+        if is_trusted:
+            return
+        for mistake, is_wrong in _mistakes(masks, is_empty=cells == 0):
+            logits = torch.where(is_wrong, -_WRONG_LOGIT * right.sign(), right)
+            value, gradient = self._evaluate(adapter, logits, masks)
+            if value - lowest <= _MIN_RISE * abs(lowest) or not gradient[is_wrong].any():
+                what = (
+                    f"the loss {loss.class_path} doesn't penalise {mistake} "
+                    "(if that is intended, just state inputs: logits)"
+                )
+                raise InputError(what, "a loss that rises, with a gradient", "correct it")
+
+    def _number_cells(self) -> Tensor:
+        """Return a coarse grid whose cells are numbered at random: (batch, 1, z, y, x)."""
+        num_axes = 2 if self.crop_vox[0] == 1 else 3
+        cells_per_axis = math.ceil(max(_MIN_CELLS, 4 * self.num_structures) ** (1 / num_axes))
+        grid = [min(side, cells_per_axis) for side in self.crop_vox]
+        # With as many samples as classes, a target of the wrong shape would be broadcast.
+        batch_size = 3 if self.num_structures == 1 else 2
+        torch.manual_seed(0)
+        cells = torch.rand(batch_size, math.prod(grid)).argsort().view(batch_size, 1, *grid)
+        numbers: Tensor = functional.interpolate(cells.float(), self.crop_vox)
+        return numbers
+
+    def _evaluate(self, term: LossAdapter, logits: Tensor, masks: Tensor) -> tuple[float, Tensor]:
+        """Return the loss, and its gradient in the shape of the logits."""
+        loss = term.config
+        logits = logits.clone().requires_grad_()
+        what = f"fails with the target {loss.target}, for masks of {tuple(masks.squeeze(2).shape)}"
+        with loss.explaining(what, "a loss with a gradient", "correct it or its init_args"):
+            if loss.takes_label_map or (loss.has_background and self.has_softmax):
+                is_foreground, structures = masks.max(1, keepdim=True)
+                classes = (structures + 1) * is_foreground
+                labels = ClassLabels(classes, torch.ones(classes.shape), masks.flatten(2).any(2))
+                value = term.categorical(SoftmaxOutput(logits, labels, progress=1))
+            else:
+                value = term(logits, masks.float(), torch.ones_like(logits))
+            if not value.isfinite():
+                raise ValueError(f"the loss is {value.item()}")
+            (gradient,) = torch.autograd.grad(value, logits)
+        return value.item(), gradient
+
+
+def _mistakes(masks: Tensor, is_empty: Tensor) -> Iterator[tuple[str, Tensor]]:
+    """Yield each mistake's name and voxels, in the masks' shape (batch, structure, z, y, x)."""
+    channels = torch.eye(masks.shape[1], dtype=torch.bool)[..., None, None, None]
+    for number, channel in enumerate(channels, start=1):
+        yield f"missing structure {number}", channel & masks
+        yield f"a false positive of structure {number}", channel & is_empty
+    # A softmax without the background can't see this one.
+    yield "a false positive of all structures", is_empty.expand_as(masks)
+
+
+def _candidates(loss: CustomLoss) -> Iterator[Block]:
+    """Yield changes to try: other conventions, and then the same with tensors in place of lists."""
+    yield from _conventions(loss)
+    lists = {name: value for name, value in loss.init_args.items() if isinstance(value, list)}
+    for name, values in lists.items():
+        with_tensor = {"init_args": loss.init_args | {name: {"tensor": values}}}
+        yield from (with_tensor | each for each in _conventions(loss.replace(**with_tensor)))
+
+
+def _conventions(loss: CustomLoss) -> Iterator[Block]:
+    """Logits come first, because a loss of logits would also pass with probabilities."""
+    unset = inspect.signature(loss.load_class()).parameters.keys() - loss.init_args.keys()
+    for target in _TARGETS:
+        changes: Block = {"inputs": "logits", "target": target}
+        yield changes
+        # MONAI's losses have these switches.
+        for switch in ("include_background", "sigmoid") if target == "masks" else ("softmax",):
+            if switch in unset:
+                yield changes | {"init_args": loss.init_args | {switch: True}}
+    for inputs in ("log_probabilities", "probabilities"):
+        for target in _TARGETS:
+            yield {"inputs": inputs, "target": target}

@@ -1,0 +1,45 @@
+"""One question about all of an experiment's own classes, with the lines that answer it."""
+
+import math
+from dataclasses import dataclass, field
+
+import yaml
+
+from quorum.config.training import TrainingConfig
+from quorum.core.errors import InputError
+from quorum.core.yaml_files import Block, merge
+
+
+@dataclass
+class Question:
+    """What was observed, and the changes of settings that would settle it."""
+
+    reasons: list[str] = field(default_factory=list)
+    changes: Block = field(default_factory=dict)
+
+    def add(self, reason: str, changes: Block) -> None:
+        """Note an observation, with the nested settings that it calls for."""
+        self.reasons.append(reason)
+        self.changes = merge(self.changes, changes)
+
+    def ask(self, settings: TrainingConfig) -> None:
+        """Raise an `InputError` with whole lines for the experiment's file, if any are needed."""
+        if not self.reasons:
+            return
+        network = settings.network.non_defaults()
+        # It follows from `class_path`.
+        network.pop("name", None)
+        losses = {name: loss.non_defaults() or 1 for name, loss in settings.losses.items()}
+        answer = merge({"network": network, "losses": losses}, self.changes)
+        lines = " and ".join(f"`{_yaml_line(key, answer[key])}`" for key in self.changes)
+        raise InputError(
+            "; ".join(self.reasons),
+            "settings that say what each class takes and returns",
+            "check these lines, and put them into the experiment's file in place of any with the "
+            f"same key: {lines}",
+        )
+
+
+def _yaml_line(key: str, value: object) -> str:
+    mapping = yaml.safe_dump({key: value}, default_flow_style=True, sort_keys=False, width=math.inf)
+    return mapping.strip()[1:-1]
