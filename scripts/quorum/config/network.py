@@ -50,7 +50,7 @@ class NetworkConfig(Settings):
         context_vox: The margin around a part of an image that gives a detector all it sees of
             the rest, if that is known. A multiple of `total_stride`.
         unused_parameters: Glob patterns of a library's parameters that never get a gradient.
-        extension_packages: The packages of envs/requirements-extensions.txt that it needs.
+        extension_packages: The packages that it needs besides torch and MONAI.
         segmentation_recipe: The settings of `train_model` that it was tuned with, if any. They are
             its defaults for segmentation.
     """
