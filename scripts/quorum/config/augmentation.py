@@ -15,6 +15,7 @@ from typing import Annotated, ClassVar, Literal, TypeAlias, get_args
 from pydantic import AfterValidator, Field, NonNegativeFloat, NonNegativeInt, PositiveFloat
 
 from quorum.config.types import Axis, Shift
+from quorum.config.user_class import UserClass
 from quorum.core.settings import Settings, unique
 
 AugmentationKind: TypeAlias = Literal[
@@ -197,6 +198,16 @@ class ChannelDropoutConfig(RandomTransformConfig):
 
     missing_share: _Share = 0.75
     """The probability that each of the other channels is replaced."""
+
+
+class UserTransform(UserClass):
+    """A dictionary transform of MONAI's, or your own subclass of its `MapTransform`."""
+
+    def base_class(self) -> type:
+        """Return what the class must inherit from."""
+        from monai.transforms import MapTransform
+
+        return MapTransform
 
 
 class AugmentationSettings(Settings):

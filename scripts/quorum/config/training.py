@@ -18,7 +18,7 @@ from pydantic import (
     model_validator,
 )
 
-from quorum.config.augmentation import PROBABILITY_KEYS, AugmentationSettings
+from quorum.config.augmentation import PROBABILITY_KEYS, AugmentationSettings, UserTransform
 from quorum.config.losses import LOSSES, Loss, parse_losses
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.config.strategy import STRATEGIES, StrategyConfig
@@ -309,6 +309,11 @@ class TrainingConfig(AugmentationSettings):
 
     Source: LUNA16's usual lung window.
     """
+    transforms: tuple[UserTransform, ...] = ()
+    """MONAI's dictionary transforms for a segmentation's training crops, by their `class_path`.
+
+    They follow all other augmentations, get the image from -1 to 1, and must keep its shape.
+    """
 
     batch_size: PositiveInt = 4
     """Crops per batch, or `auto`."""
@@ -440,6 +445,7 @@ class TrainingConfig(AugmentationSettings):
                 ),
                 self._check_training_crop,
                 self._check_network,
+                self._check_transforms,
             )
         )
 
@@ -469,8 +475,10 @@ class TrainingConfig(AugmentationSettings):
         ]
 
     def user_classes(self) -> list[UserClass]:
-        """Return the user's classes: the network's, and the losses'."""
-        plugins = [self.network, *self.losses.values()] if self.method == "network" else []
+        """Return the user's classes: the network's, the losses' and the transforms'."""
+        if self.method != "network":
+            return []
+        plugins = [self.network, *self.losses.values(), *self.transforms]
         return [plugin for plugin in plugins if isinstance(plugin, UserClass)]
 
     def class_paths(self) -> list[str]:
@@ -543,6 +551,14 @@ class TrainingConfig(AugmentationSettings):
                 f"larger than crop_vox, {list(self.crop_vox)}",
                 "a training crop inside crop_vox",
                 "reduce train_model.training_crop_vox, or set it to null",
+            )
+
+    def _check_transforms(self) -> None:
+        if self.transforms and not self.task.predicts_masks:
+            raise InputError(
+                f"the task {self.task.name} can't use transforms",
+                "a segmentation",
+                "set `transforms: []` in this experiment",
             )
 
     def _check_network(self) -> None:

@@ -11,6 +11,7 @@ from quorum.learning.planning.network_trial import NetworkTrial
 from quorum.learning.planning.question import Question
 from quorum.learning.tasks.segmentation.losses.custom import CustomLoss
 from quorum.learning.tasks.segmentation.targets import num_heads
+from quorum.learning.training.user_transforms import try_transforms
 
 
 def check_user_classes(settings: TrainingConfig, data: Fingerprint) -> None:
@@ -41,3 +42,5 @@ def check_user_classes(settings: TrainingConfig, data: Fingerprint) -> None:
             with warnings.catch_warnings(action="ignore"):
                 trial.check(name, loss, question)
     question.ask(settings)
+    if settings.transforms:
+        try_transforms(settings.transforms, (data.num_channels, *crop_vox))

@@ -47,6 +47,7 @@ class Stream(IntEnum):
     NODULES = 6
     """For a detector, which moves crops to nodules."""
     TRANSLATION = 12
+    USER_TRANSFORMS = 99
     TASK = 100
     """For a task's own `training_step`."""
 
@@ -112,6 +113,8 @@ class BatchSpec:
     """Rotation and scaling, the argument of `affine_sources`; empty for neither."""
     image_changes: list[tuple[int, ImageChange]] = field(default_factory=list)
     """Blur and the like, in the order in which they apply, each with its row in the batch."""
+    transforms_seed: int | None = None
+    """The seed of `settings.transforms`; None to apply none."""
 
     @property
     def is_warped(self) -> bool:
@@ -211,6 +214,7 @@ def random_spec(
         displacement=sample_displacement(settings.elastic, grid, key.rng(Stream.ELASTIC)),
         affine=affine,
         image_changes=image_changes,
+        transforms_seed=key.torch_seed(Stream.USER_TRANSFORMS) if settings.transforms else None,
     )
 
 

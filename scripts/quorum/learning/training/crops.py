@@ -123,23 +123,33 @@ def crop_batch(
     else:
         hu = cropper.gather(images, cropper.flat_index(coordinates, cropper.visible)).float()
 
+    window = settings.intensity_window
+    inputs = normalize(_change_intensity(hu, spec, lowest_hu=window[0]), window)
+    for row, change in spec.image_changes:
+        inputs[row] = change(inputs[row])
+
     index = cropper.flat_index(coordinates, cropper.whole)
+    is_visible = cropper.visible.contains(coordinates)
+    if spec.transforms_seed is not None:
+        # Importing MONAI takes seconds.
+        from quorum.learning.training.user_transforms import apply_transforms
+
+        transformed = apply_transforms(settings.transforms, inputs, spec.transforms_seed)
+        inputs = transformed.images
+        index = transformed.follow(index)
+        is_visible = transformed.follow(is_visible) & (transformed.sources >= 0)
+
     masks = {
         name: cropper.gather(array, index)
         for name, array in store.arrays.items()
         if name != "image"
     }
-    is_valid = cropper.visible.contains(coordinates) & masks.pop("coverage").bool()
+    is_valid = is_visible & masks.pop("coverage").bool()
     if "label_map" in masks:
         masks["label_table"] = store.columns["label_table"][spec.sample]
 
     if settings.inputs == "coverage":
         inputs = is_valid[:, None].float() * 2 - 1
-    else:
-        window = settings.intensity_window
-        inputs = normalize(_change_intensity(hu, spec, lowest_hu=window[0]), window)
-        for row, change in spec.image_changes:
-            inputs[row] = change(inputs[row])
     return Crops(append_channels(inputs, store, spec, crop_vox), masks, is_valid)
 
 

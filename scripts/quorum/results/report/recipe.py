@@ -131,6 +131,7 @@ def describe_regularization(settings: TrainingConfig, unit: str) -> str:
         return "frozen features, an L2 penalty, no augmentation"
     kinds = settings.task.augmentation_kinds()
     phrases = settings.describe_augmentations(kinds, unit or "grey levels")
+    phrases += [transform.class_path for transform in settings.transforms]
     patience = settings.patience_validations if settings.has_validation_fold else None
     # Each phrase with its amount. It applies unless that is zero or empty.
     amounts: dict[str, object] = {
