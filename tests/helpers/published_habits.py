@@ -43,6 +43,19 @@ class SmallLogits(nn.Conv3d):
         nn.init.constant_(self.bias, 0.1)
 
 
+class Flattening(nn.Conv3d):
+    def forward(self, image):
+        logits = super().forward(image)
+        return logits.view(-1).view_as(logits)
+
+
+class SquaredDice(nn.Module):
+    def forward(self, probabilities, label_map):
+        one_hot = torch.zeros_like(probabilities).scatter(1, label_map, 1)
+        axes = (0, 2, 3, 4)
+        return -2 * (probabilities * one_hot).sum(axes) / (probabilities**2 + one_hot).sum(axes)
+
+
 class LearnedWeight(nn.BCEWithLogitsLoss):
     def __init__(self):
         super().__init__()

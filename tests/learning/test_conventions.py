@@ -110,6 +110,11 @@ def test_a_2d_network_is_offered_slices():
     assert plan_with_answer({"network": network}).crop_vox == (1, 16, 16)
 
 
+def test_a_network_that_calls_view_keeps_the_default_memory_layout():
+    network = named("published_habits.Flattening", kernel_size=3, padding=1)
+    assert not plan_with_answer({"network": network}).speed.is_channels_last
+
+
 def test_stated_conventions_and_small_logits_raise_no_question():
     plan({"network": net(habit="sigmoid") | {"outputs": "logits"}})
     plan({"losses": {"mine": named("torch.nn.MSELoss") | {"inputs": "logits"}}})
@@ -127,6 +132,8 @@ def test_stated_conventions_and_small_logits_raise_no_question():
         ("torch.nn.MSELoss", {}, "foreground", "masks"),
         ("monai.losses.DiceCELoss", {"softmax": True, "to_onehot_y": True}, "logits", "map"),
         ("monai.losses.DiceLoss", {"softmax": True}, "logits", "one_hot"),
+        ("monai.losses.DiceFocalLoss", {"softmax": True}, "logits", "one_hot"),
+        ("published_habits.SquaredDice", {}, "softmax", "map"),
     ],
 )
 def test_a_loss_equals_a_direct_call(class_path, init_args, inputs, target, num_structures):
@@ -137,6 +144,7 @@ def test_a_loss_equals_a_direct_call(class_path, init_args, inputs, target, num_
     one_hot = torch.zeros_like(logits).scatter(1, classes, 1)
     forms = {
         "logits": logits,
+        "softmax": logits.softmax(1),
         "log_softmax": logits.log_softmax(1),
         "foreground": logits.softmax(1)[:, 1:],
         "map": classes,

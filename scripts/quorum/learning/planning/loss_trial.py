@@ -1,5 +1,6 @@
 """Check that a user's loss penalises mistakes, and otherwise find the convention that it needs."""
 
+import functools
 import inspect
 import math
 from collections.abc import Iterator
@@ -10,7 +11,7 @@ from torch import Tensor
 from torch.nn import functional
 
 from quorum.config.types import Shape
-from quorum.core.errors import InputError, errors_of
+from quorum.core.errors import InputError
 from quorum.core.yaml_files import Block
 from quorum.learning.planning.question import Question
 from quorum.learning.planning.topology import as_shape
@@ -22,6 +23,7 @@ from quorum.learning.tasks.segmentation.softmax import ClassLabels, SoftmaxOutpu
 # small numbers, and so gives itself away.
 _RIGHT_LOGIT = 4.0
 _WRONG_LOGIT = 1.0
+_SATURATED_LOGIT = -40.0
 # A smaller relative rise may be a rounding error.
 _MIN_RISE = 1e-6
 _SMALL_SIDE_VOX = {2: 64, 3: 16}
@@ -51,7 +53,7 @@ class LossTrial:
         if changes is None:
             changes = self._find_changes(name, loss, question)
         if changes is None:
-            self._try(loss, is_trusted=True)
+            self._evaluate(loss.build(), self._right_logits)
             # It runs, so it may be meant to complement another term.
             changes = {"inputs": "logits"}
             reason = f"{self._find_fault(loss)}, and no other convention helps"
@@ -82,30 +84,62 @@ class LossTrial:
         return None
 
     def _find_fault(self, loss: CustomLoss, *, is_trusted: bool = False) -> str | None:
-        errors = errors_of(lambda: self._try(loss, is_trusted=is_trusted))
-        return errors[0].what if errors else None
+        """Return why a loss fails or, unless it is trusted, how it misbehaves."""
+        try:
+            term = loss.build()
+            self._evaluate(term, self._right_logits)
+            fault = None if is_trusted else self._find_misbehaviour(term)
+        except InputError as error:
+            return error.what
+        return fault and f"{loss.class_path} {fault} (if that is intended, state inputs: logits)"
 
-    def _try(self, loss: CustomLoss, *, is_trusted: bool = False) -> None:
-        """Raise an `InputError` if a loss fails or, unless it is trusted, overlooks a mistake."""
-        adapter = LossAdapter(loss)
-        cells = self._number_cells()
-        masks = torch.cat([cells == 1 + index for index in range(self.num_structures)], 1)
-        right = torch.where(masks, _RIGHT_LOGIT, -_RIGHT_LOGIT - math.log(self.num_structures))
-        lowest, _ = self._evaluate(adapter, right, masks)
-        if is_trusted:
-            return
-        for mistake, is_wrong in _mistakes(masks, is_empty=cells == 0):
+    def _find_misbehaviour(self, term: LossAdapter) -> str | None:
+        right = self._right_logits
+        lowest, _ = self._evaluate(term, right)
+        for mistake, is_wrong in _mistakes(self._masks, is_empty=self._cells == 0):
             logits = torch.where(is_wrong, -_WRONG_LOGIT * right.sign(), right)
-            value, gradient = self._evaluate(adapter, logits, masks)
+            value, gradient = self._evaluate(term, logits)
             if value - lowest <= _MIN_RISE * abs(lowest) or not gradient[is_wrong].any():
-                what = (
-                    f"the loss {loss.class_path} doesn't penalise {mistake} "
-                    "(if that is intended, just state inputs: logits)"
-                )
-                raise InputError(what, "a loss that rises, with a gradient", "correct it")
+                return f"doesn't penalise {mistake}"
+        if not term.config.has_background and self._compares_absent_structures(term):
+            return "takes a softmax without the background"
+        if term.config.inputs == "log_probabilities" and not self._is_likelihood(term):
+            return "isn't a log-likelihood"
+        return None
 
-    def _number_cells(self) -> Tensor:
-        """Return a coarse grid whose cells are numbered at random: (batch, 1, z, y, x)."""
+    def _compares_absent_structures(self, term: LossAdapter) -> bool:
+        """After a sigmoid, a loss is constant in such low logits, or linear if it smooths."""
+        is_background = ~self._masks.any(1, keepdim=True)
+        values = []
+        for shift in (-10, 0, 10):
+            absent = torch.full((self.num_structures, 1, 1, 1), _SATURATED_LOGIT)
+            absent[0] += shift
+            value, _ = self._evaluate(term, torch.where(is_background, absent, self._right_logits))
+            values.append(value)
+        lower, middle, upper = values
+        return not math.isclose(middle, (lower + upper) / 2, rel_tol=0.01, abs_tol=0.001)
+
+    def _is_likelihood(self, term: LossAdapter) -> bool:
+        """Where a probability falls by 1, the trial's log-probabilities fall by several units."""
+        rises = []
+        for variant in (term, term.config.replace(inputs="probabilities").build()):
+            right, _ = self._evaluate(variant, self._right_logits)
+            wrong, _ = self._evaluate(variant, -self._right_logits)
+            rises.append(wrong - right)
+        with_logarithm, without = rises
+        return 3 * without < with_logarithm < 30 * without
+
+    @functools.cached_property
+    def _masks(self) -> Tensor:
+        return torch.cat([self._cells == 1 + index for index in range(self.num_structures)], 1)
+
+    @property
+    def _right_logits(self) -> Tensor:
+        return torch.where(self._masks, _RIGHT_LOGIT, -_RIGHT_LOGIT - math.log(self.num_structures))
+
+    @functools.cached_property
+    def _cells(self) -> Tensor:
+        """A coarse grid whose cells are numbered at random: (batch, 1, z, y, x)."""
         num_axes = 2 if self.crop_vox[0] == 1 else 3
         cells_per_axis = math.ceil(max(_MIN_CELLS, 4 * self.num_structures) ** (1 / num_axes))
         grid = [min(side, cells_per_axis) for side in self.crop_vox]
@@ -116,9 +150,11 @@ class LossTrial:
         numbers: Tensor = functional.interpolate(cells.float(), self.crop_vox)
         return numbers
 
-    def _evaluate(self, term: LossAdapter, logits: Tensor, masks: Tensor) -> tuple[float, Tensor]:
+    def _evaluate(self, term: LossAdapter, logits: Tensor) -> tuple[float, Tensor]:
         """Return the loss, and its gradient in the shape of the logits."""
         loss = term.config
+        masks = self._masks
+        torch.default_generator.manual_seed(0)
         logits = logits.clone().requires_grad_()
         what = f"fails with the target {loss.target}, for masks of {tuple(masks.squeeze(2).shape)}"
         with loss.explaining(what, "a loss with a gradient", "correct it or its init_args"):
@@ -141,8 +177,6 @@ def _mistakes(masks: Tensor, is_empty: Tensor) -> Iterator[tuple[str, Tensor]]:
     for number, channel in enumerate(channels, start=1):
         yield f"missing structure {number}", channel & masks
         yield f"a false positive of structure {number}", channel & is_empty
-    # A softmax without the background can't see this one.
-    yield "a false positive of all structures", is_empty.expand_as(masks)
 
 
 def _candidates(loss: CustomLoss) -> Iterator[Block]:

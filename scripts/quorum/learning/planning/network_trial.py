@@ -12,7 +12,7 @@ from torch import Tensor, nn
 
 from quorum.config.training import TrainingConfig
 from quorum.config.types import Shape
-from quorum.core.errors import InputError
+from quorum.core.errors import InputError, errors_of
 from quorum.core.logs import LOG
 from quorum.core.yaml_files import Block
 from quorum.learning.networks.blocks.adapter import named_tensors
@@ -67,7 +67,10 @@ class NetworkTrial:
                 raise
             trial, crop_vox = working
             question.add(error.what, {"crop_vox": list(crop_vox), "training_crop_vox": None})
+        crop_vox = trial._smallest_crop(crop_vox)
         trial._check_heads(crop_vox, question)
+        if settings.speed.is_channels_last:
+            trial._check_channels_last(crop_vox, question)
         if self._config.outputs != "logits":
             trial._check_values(crop_vox, question)
 
@@ -169,10 +172,11 @@ class NetworkTrial:
                 return
 
     def _deepest_head(self, names: list[str], crop_vox: Shape, is_training: bool) -> str:
-        sides = self._smallest_crop(crop_vox)[-self._config.dimensions :]
+        sides = crop_vox[-self._config.dimensions :]
         inputs = torch.randn(_BATCH_SIZE, self._num_inputs, *sides)
-        heads = named_tensors(self._on_cpu.train(is_training)(inputs))
-        weights = [weight for weight in self._on_cpu.parameters() if weight.requires_grad]
+        network = copy.deepcopy(self._on_cpu).train(is_training)
+        heads = named_tensors(network(inputs))
+        weights = [weight for weight in network.parameters() if weight.requires_grad]
 
         def count_weights(name: str) -> int:
             if not heads[name].requires_grad:
@@ -188,9 +192,20 @@ class NetworkTrial:
         smaller = (crop for crop in crops if math.prod(crop) < math.prod(working_vox))
         return next(filter(self._takes, smaller), working_vox)
 
+    def _check_channels_last(self, crop_vox: Shape, question: Question) -> None:
+        """A class that calls `view` may only work in the default memory layout."""
+        layout = torch.channels_last_3d if self._config.dimensions == 3 else torch.channels_last
+        network = copy.deepcopy(self._on_cpu).train()
+        for weight in network.parameters():
+            if weight.ndim == 2 + self._config.dimensions:
+                weight.data = weight.data.to(memory_format=layout)
+        if errors_of(lambda: self._run(network, "cpu", crop_vox, _BATCH_SIZE)):
+            self._run(self._on_cpu.train(), "cpu", crop_vox, _BATCH_SIZE)
+            reason = f"{self._config.class_path} fails in the channels-last memory layout"
+            question.add(reason, {"speed": {"is_channels_last": False}})
+
     def _check_values(self, crop_vox: Shape, question: Question) -> None:
         name = self._config.class_path
-        crop_vox = self._smallest_crop(crop_vox)
         final = question.changes.get("network", {}).get("final_output")
         trial = self._variant(final_output=final) if final else self
         in_training = trial._sample_values(crop_vox, is_training=True)

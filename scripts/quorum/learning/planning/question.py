@@ -30,7 +30,8 @@ class Question:
         # It follows from `class_path`.
         network.pop("name", None)
         losses = {name: loss.non_defaults() or 1 for name, loss in settings.losses.items()}
-        answer = merge({"network": network, "losses": losses}, self.changes)
+        current = {"network": network, "losses": losses, "speed": settings.speed.non_defaults()}
+        answer = merge(current, self.changes)
         lines = " and ".join(f"`{_yaml_line(key, answer[key])}`" for key in self.changes)
         raise InputError(
             "; ".join(self.reasons),
