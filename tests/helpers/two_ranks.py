@@ -6,6 +6,7 @@ import torch
 from model_factory import tiny_task
 from task_runs import TaskWithStore, make_runs
 
+from quorum.core.user_code import allow_classes
 from quorum.learning.training.loop import Trainer
 from quorum.learning.training.processes import ProcessGroup, launch
 from quorum.learning.training.step_sequence import Steps
@@ -16,9 +17,11 @@ def weights_by_step(run: TaskWithStore, group: ProcessGroup) -> list[torch.Tenso
     """Return all weights as one vector: at the start, and after each step."""
     trainer = Trainer(run.task, Stores(run.store, run.store), group)
     steps = Steps(run.task, run.store, seed=0, rank=group.rank, world_size=group.world_size)
+    losses = [loss for loss in trainer.losses.values() if isinstance(loss, torch.nn.Module)]
+    trained = torch.nn.ModuleList([trainer.network, *losses])
 
     def weights() -> torch.Tensor:
-        return torch.cat([weight.detach().flatten() for weight in trainer.network.parameters()])
+        return torch.cat([weight.detach().flatten() for weight in trained.parameters()])
 
     vectors = [weights()]
     for number in range(2):
@@ -36,6 +39,10 @@ def main() -> None:
     torch.save({"weights": tiny_task().build_network(seed=1).state_dict()}, start)
     thawing = tiny_task(start_from={"weights": str(start), "frozen_steps": 1}, accumulate_batches=2)
     runs["thawing"] = TaskWithStore(thawing, runs["segmentation"].store)
+
+    learned = tiny_task(losses={"mine": {"class_path": "published_habits.LearnedWeight"}})
+    allow_classes(learned.settings.class_paths())
+    runs["learned_loss"] = TaskWithStore(learned, runs["segmentation"].store)
 
     weights = {name: weights_by_step(run, group) for name, run in runs.items()}
     torch.save(weights, folder / "weights.pt")
