@@ -49,6 +49,7 @@ luna16/luna16_detection:
     probability: 0.0
     exponent: [0.7, 1.5]
     inverted_share: 0.25
+  transforms: []
   batch_size: 4
   accumulate_batches: 1
   max_steps: 60000
@@ -123,6 +124,7 @@ recipe2021/recipe2021:
     probability: 0.0
     exponent: [0.7, 1.5]
     inverted_share: 0.25
+  transforms: []
   batch_size: 8
   accumulate_batches: 1
   max_steps: 20000

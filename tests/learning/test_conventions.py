@@ -1,7 +1,9 @@
 """Published networks, losses and transforms run unchanged, at once or after one pasted answer."""
 
+import json
 import re
 import sys
+from pathlib import Path
 
 import pytest
 import torch
@@ -15,20 +17,19 @@ from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError
 from quorum.core.user_code import CLASSES_VARIABLE, allow_classes
-from quorum.learning.planning.fingerprint import Fingerprint
-from quorum.learning.planning.user_classes import check_user_classes
 from quorum.learning.tasks.segmentation.softmax import ClassLabels
 from quorum.learning.training.batches import BatchKey
-from quorum.learning.training.experiments import complete_experiment
 from quorum.learning.training.loop import Trainer
 from quorum.learning.training.processes import launch
 from quorum.learning.training.store import Stores
+from quorum.steps.train.plan_experiment import plan_experiment
 
 CROP = [8, 16, 16]
 
 
 @pytest.fixture(autouse=True)
-def no_allowed_classes(monkeypatch):
+def working_directory(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
     monkeypatch.setenv(CLASSES_VARIABLE, "")
     monkeypatch.setattr(sys, "meta_path", list(sys.meta_path))
 
@@ -45,12 +46,11 @@ def net(**init_args) -> dict:
 def plan(changes: dict, **facts) -> TrainingConfig:
     sizes = dict.fromkeys(("median_vox", "large_vox", "largest_vox"), (16, 16, 16))
     facts = {"num_cases": 9, "spacing_mm": [1, 1, 1], "window": [0, 1], "num_structures": 2} | facts
-    data = Fingerprint(**sizes, **facts)
+    Path("data.json").write_text(json.dumps(sizes | facts))
     settings = TrainingConfig(budget=1, network=net(), batch_size=2).with_changes(changes, "test")
     experiment = Experiment(name="mine", consensus="majority", settings=settings)
-    settings = complete_experiment(experiment, data).settings
-    check_user_classes(settings, data)
-    return settings
+    plan_experiment(experiment=experiment, fingerprint=Path("data.json"), out_experiment=Path("p"))
+    return Experiment.read("p").settings
 
 
 def plan_with_answer(changes: dict, **facts) -> TrainingConfig:
@@ -132,7 +132,6 @@ def test_stated_conventions_and_small_logits_raise_no_question():
         ("torch.nn.MSELoss", {}, "foreground", "masks"),
         ("monai.losses.DiceCELoss", {"softmax": True, "to_onehot_y": True}, "logits", "map"),
         ("monai.losses.DiceLoss", {"softmax": True}, "logits", "one_hot"),
-        ("monai.losses.DiceFocalLoss", {"softmax": True}, "logits", "one_hot"),
         ("published_habits.SquaredDice", {}, "softmax", "map"),
     ],
 )
@@ -168,6 +167,11 @@ def test_a_loss_whose_activation_is_off_gets_a_question(name, num_structures):
     changes = {"losses": {"mine": named(f"monai.losses.{name}")}}
     loss = plan_with_answer(changes, num_structures=num_structures).losses["mine"]
     assert loss.init_args == {"sigmoid": True}
+
+
+def test_a_softmax_in_one_part_of_a_loss_gets_the_background():
+    losses = {"mine": named("monai.losses.DiceFocalLoss", softmax=True)}
+    assert plan_with_answer({"losses": losses}).losses["mine"].target == "one_hot"
 
 
 def test_a_loss_that_overlooks_one_structure_gets_a_question():

@@ -10,7 +10,7 @@ probabilities.
 """
 
 from collections.abc import Collection
-from typing import Annotated, ClassVar, Literal, TypeAlias, get_args
+from typing import Annotated, ClassVar, Literal, TypeAlias, cast, get_args
 
 from pydantic import AfterValidator, Field, NonNegativeFloat, NonNegativeInt, PositiveFloat
 
@@ -207,7 +207,7 @@ class UserTransform(UserClass):
         """Return what the class must inherit from."""
         from monai.transforms import MapTransform
 
-        return MapTransform
+        return cast(type, MapTransform)
 
 
 class AugmentationSettings(Settings):

@@ -41,7 +41,7 @@ def spec_of(store, settings, number, *, seed=0, rank=0, world_size=1):
 
 def is_same_spec(first, second) -> bool:
     pairs = zip(astuple(first), astuple(second), strict=True)
-    return all(torch.equal(torch.as_tensor(a), torch.as_tensor(b)) for a, b in pairs)
+    return all(a is b or torch.equal(torch.as_tensor(a), torch.as_tensor(b)) for a, b in pairs)
 
 
 def masks_of(crops) -> list[torch.Tensor]:

@@ -154,10 +154,12 @@ class NetworkTrial:
         config = self._config
         for is_training in (False, True):
             output = self._output(crop_vox, is_training=is_training)
-            if isinstance(output, Tensor):
+            # Of stacked heads, the first is the final one, unless the user says otherwise.
+            if isinstance(output, Tensor) and config.final_output is None:
                 continue
             heads = self._adapter.find_heads(output, 2 + config.dimensions)
-            if is_training and (unused := sorted(named_tensors(output).keys() - heads.keys())):
+            unused = [name for name in named_tensors(output) if name and name not in heads]
+            if is_training and unused:
                 message = "warning: no loss gets the output %s of %s, which isn't a segmentation"
                 LOG.warning(message, ", ".join(unused), config.class_path)
             full_size = crop_vox[-config.dimensions :]
@@ -175,7 +177,7 @@ class NetworkTrial:
         sides = crop_vox[-self._config.dimensions :]
         inputs = torch.randn(_BATCH_SIZE, self._num_inputs, *sides)
         network = copy.deepcopy(self._on_cpu).train(is_training)
-        heads = named_tensors(network(inputs))
+        heads = self._adapter.find_heads(network(inputs), inputs.ndim)
         weights = [weight for weight in network.parameters() if weight.requires_grad]
 
         def count_weights(name: str) -> int:

@@ -62,6 +62,14 @@ _MIN_CASES_TO_RECOGNISE_ORGANS = 3
 _Rule: TypeAlias = Callable[[Draft], None]
 
 
+class RefusedDraft(InputError):
+    """A user's network fails with the `settings` that were planned so far."""
+
+    def __init__(self, error: InputError, settings: TrainingConfig) -> None:
+        super().__init__(error.what, error.expected, error.fix)
+        self.settings = settings
+
+
 def make_plan(settings: TrainingConfig, data: Fingerprint) -> tuple[TrainingConfig, Plan]:
     """Return the settings with a value for each that was `auto`, and the reasons for these.
 
@@ -149,12 +157,8 @@ def _count_cost(draft: Draft) -> NetworkCost:
     network.check_crop(draft.settings.task.input_vox(crop_vox))
     try:
         return draft.cost_of(network, crop_vox)
-    except InputError:
-        # This imports torch. Its error names a crop that works, and all else that has to be stated.
-        from quorum.learning.planning.user_classes import check_user_classes
-
-        check_user_classes(draft.settings, draft.data)
-        raise
+    except InputError as error:
+        raise RefusedDraft(error, draft.settings) from error
 
 
 def _choose_batch_size(draft: Draft, cost: NetworkCost | None) -> None:

@@ -9,12 +9,14 @@ from typing import Annotated
 import yaml
 
 from quorum.config.experiment import Experiment
+from quorum.config.training import TrainingConfig
 from quorum.core.command_line import json_flag
 from quorum.core.files import write_text
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.learning.networks.dinov2_probe import Dinov2ProbeConfig
 from quorum.learning.planning.fingerprint import Fingerprint
+from quorum.learning.planning.planner import RefusedDraft
 from quorum.learning.tasks.classification import ClassificationConfig
 from quorum.learning.training.experiments import complete_experiment
 
@@ -50,12 +52,13 @@ def plan_experiment(
             halve often enough.
     """
     samples = Fingerprint.read(fingerprint) if fingerprint else None
-    complete = complete_experiment(experiment, samples)
-    if samples and complete.settings.class_paths():
-        # This imports torch, which most plans don't need.
-        from quorum.learning.planning.user_classes import check_user_classes
-
-        check_user_classes(complete.settings, samples)
+    try:
+        complete = complete_experiment(experiment, samples)
+    except RefusedDraft as refusal:
+        # This error names a crop that works, and all else that has to be stated.
+        _check_user_classes(refusal.settings, samples)
+        raise
+    _check_user_classes(complete.settings, samples)
     is_classifier = isinstance(complete.settings.task, ClassificationConfig)
     if samples and is_classifier and "crop_vox" in experiment.settings.auto:
         _warn_of_central_crop(complete, samples)
@@ -71,6 +74,14 @@ def plan_experiment(
     for choice in complete.plan.choices if complete.plan else ():
         LOG.info("%s: %s", json.dumps(choice.values), choice.reason)
     write_text(out_experiment, yaml.safe_dump(complete.to_dict(), sort_keys=True))
+
+
+def _check_user_classes(settings: TrainingConfig, samples: Fingerprint | None) -> None:
+    if samples and settings.class_paths():
+        # This imports torch, which most plans don't need.
+        from quorum.learning.tasks.segmentation.user_classes import check_user_classes
+
+        check_user_classes(settings, samples)
 
 
 def _warn_of_slabs(experiment: Experiment, slices_per_slab: int) -> None:

@@ -6,12 +6,11 @@ from quorum.config.training import TrainingConfig
 from quorum.learning.networks import count_inputs
 from quorum.learning.networks.custom import CustomNetworkConfig
 from quorum.learning.planning.fingerprint import Fingerprint
-from quorum.learning.planning.loss_trial import LossTrial
 from quorum.learning.planning.network_trial import NetworkTrial
 from quorum.learning.planning.question import Question
 from quorum.learning.tasks.segmentation.losses.custom import CustomLoss
+from quorum.learning.tasks.segmentation.losses.custom.trial import LossTrial
 from quorum.learning.tasks.segmentation.targets import num_heads
-from quorum.learning.training.user_transforms import try_transforms
 
 
 def check_user_classes(settings: TrainingConfig, data: Fingerprint) -> None:
@@ -43,4 +42,7 @@ def check_user_classes(settings: TrainingConfig, data: Fingerprint) -> None:
                 trial.check(name, loss, question)
     question.ask(settings)
     if settings.transforms:
+        # Importing MONAI takes seconds.
+        from quorum.learning.training.user_transforms import try_transforms
+
         try_transforms(settings.transforms, (data.num_channels, *crop_vox))

@@ -8,7 +8,7 @@ from quorum.config.user_class import UserClass
 if TYPE_CHECKING:
     from torch import Tensor
 
-    from quorum.learning.tasks.segmentation.loss_adapter import LossAdapter
+    from quorum.learning.tasks.segmentation.losses.custom.adapter import LossAdapter
     from quorum.learning.tasks.segmentation.softmax import SoftmaxOutput
 
 
@@ -44,7 +44,7 @@ class CustomLoss(UserClass, Loss):
 
     def build(self) -> "LossAdapter":
         """Return a new instance of the class in its adapter, on the CPU."""
-        from quorum.learning.tasks.segmentation.loss_adapter import LossAdapter
+        from quorum.learning.tasks.segmentation.losses.custom.adapter import LossAdapter
 
         return LossAdapter(self)
 

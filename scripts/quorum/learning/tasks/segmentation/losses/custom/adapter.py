@@ -1,16 +1,12 @@
 """Call a user's loss with the predictions and targets that it expects."""
 
-from typing import TYPE_CHECKING
-
 import torch
 from torch import Tensor, nn
 from torch.nn import functional
 
 from quorum.learning.tasks.segmentation.losses._reduction import mean_over_voxels
+from quorum.learning.tasks.segmentation.losses.custom import CustomLoss
 from quorum.learning.tasks.segmentation.softmax import SoftmaxOutput
-
-if TYPE_CHECKING:
-    from quorum.learning.tasks.segmentation.losses.custom import CustomLoss
 
 # Half of the readers are a majority, whatever the rounding of their shares.
 _MAJORITY = 0.5 - 1e-6
@@ -19,7 +15,7 @@ _MAJORITY = 0.5 - 1e-6
 class LossAdapter(nn.Module):
     """A term of the loss that holds an instance of a user's class, and so its parameters."""
 
-    def __init__(self, config: "CustomLoss") -> None:
+    def __init__(self, config: CustomLoss) -> None:
         super().__init__()
         self.config = config
         self.weight = config.weight

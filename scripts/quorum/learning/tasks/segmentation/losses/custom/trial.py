@@ -15,8 +15,8 @@ from quorum.core.errors import InputError
 from quorum.core.yaml_files import Block
 from quorum.learning.planning.question import Question
 from quorum.learning.planning.topology import as_shape
-from quorum.learning.tasks.segmentation.loss_adapter import LossAdapter
 from quorum.learning.tasks.segmentation.losses.custom import CustomLoss
+from quorum.learning.tasks.segmentation.losses.custom.adapter import LossAdapter
 from quorum.learning.tasks.segmentation.softmax import ClassLabels, SoftmaxOutput
 
 # Mistakes are less confident than the rest. A loss that takes logits for probabilities prefers such
@@ -49,9 +49,9 @@ class LossTrial:
         max_side = _SMALL_SIDE_VOX[2 if self.crop_vox[0] == 1 else 3]
         small = replace(self, crop_vox=as_shape([min(side, max_side) for side in self.crop_vox]))
         # Few losses need the whole crop, which takes much longer.
-        changes = small._find_changes(name, loss, question)
+        changes = small._propose_changes(name, loss, question)
         if changes is None:
-            changes = self._find_changes(name, loss, question)
+            changes = self._propose_changes(name, loss, question)
         if changes is None:
             self._evaluate(loss.build(), self._right_logits)
             # It runs, so it may be meant to complement another term.
@@ -72,7 +72,7 @@ class LossTrial:
         if not self.has_softmax:
             question.add(reason, {"activation": "softmax"})
 
-    def _find_changes(self, name: str, loss: CustomLoss, question: Question) -> Block | None:
+    def _propose_changes(self, name: str, loss: CustomLoss, question: Question) -> Block | None:
         """Ask for the changes with which a loss passes, and return them; None if it never does."""
         fault = self._find_fault(loss, is_trusted=loss.inputs is not None)
         if not fault:
