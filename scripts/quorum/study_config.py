@@ -32,6 +32,7 @@ from quorum.config.evaluation import (
 from quorum.config.experiment import Experiment, ExperimentFile, Seeds
 from quorum.config.nnunet import NnUNetConfig
 from quorum.config.papers import PaperFilesConfig, PaperSelection
+from quorum.config.recipe_of import inherit_recipe
 from quorum.config.samples import SamplesConfig, ShardsConfig
 from quorum.config.sweeps import SWEEP_SEPARATOR
 from quorum.config.task import ImageLevelTaskConfig
@@ -202,21 +203,31 @@ class StudyConfig(Settings):
         Raises:
             InputError: If it doesn't exist, or one of its settings is wrong.
         """
+        experiment = self._read_experiment(name)
+        if strategy := experiment.settings.strategy:
+            strategy.check_samples(self.make_samples)
+        return experiment
+
+    def seeds_of(self, experiment: str) -> tuple[int, ...]:
+        """Return an experiment's own seeds, or else the study's."""
+        return ExperimentFile.find(experiment).seeds or self.seeds
+
+    def _read_experiment(self, name: str, inheriting: tuple[str, ...] = ()) -> Experiment:
+        if name in inheriting:
+            what = f"recipe_of forms a cycle: {' -> '.join([*inheriting, name])}"
+            raise InputError(what, "an experiment with a recipe of its own", "remove one recipe_of")
         file = ExperimentFile.find(name)
         changes = file.changes_of(name)
+        if file.recipe_of:
+            base = self._read_experiment(file.recipe_of, (*inheriting, name))
+            return inherit_recipe(base, name, changes, f"{file.name}.yaml")
         settings = self.train_model.with_changes(changes, f"{file.name}.yaml")
         is_classifier = isinstance(settings.task, ImageLevelTaskConfig)
         has_default_flips = "flip_axes" not in settings.as_written()
         if self.source.kind == "folder" and is_classifier and has_default_flips:
             # A user's class may depend on the side.
             settings = settings.with_changes({"flip_axes": []}, f"{file.name}.yaml")
-        if settings.strategy:
-            settings.strategy.check_samples(self.make_samples)
         return Experiment(name=name, consensus=self.consensus, settings=settings, changes=changes)
-
-    def seeds_of(self, experiment: str) -> tuple[int, ...]:
-        """Return an experiment's own seeds, or else the study's."""
-        return ExperimentFile.find(experiment).seeds or self.seeds
 
     @field_validator(
         "run_folds",

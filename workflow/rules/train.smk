@@ -46,6 +46,7 @@ rule plan_experiment:
     input:
         branch(RUNS.fingerprint, DATA.samples_digest),
         fingerprint=RUNS.fingerprint,
+        recipe=RUNS.plan_of_recipe,
     output:
         experiment="<results>/plan_experiment/{experiment}.yaml",
     log:
@@ -59,7 +60,7 @@ rule plan_experiment:
         script=script("plan_experiment"),
         code=step_code("plan_experiment"),
         user_code=RUNS.user_code,
-        optional=optional_inputs("fingerprint"),
+        optional=optional_inputs("fingerprint", "recipe"),
         flags=RUNS.experiment_flag,
     shell:
         "python {params.script:q}"

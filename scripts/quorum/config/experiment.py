@@ -49,6 +49,15 @@ class Plan(Settings):
         return any(f"{key}.".startswith(f"{name}.") for name in (*self.auto, *chosen))
 
 
+class Recipe(Settings):
+    """What an experiment takes from another one's plan."""
+
+    experiment: str
+    """The one that its `recipe_of` names."""
+    keys: tuple[str, ...]
+    """Those of `AUTO_KEYS` that neither are its own, nor depend on its own."""
+
+
 class Experiment(Settings):
     """One way to train. The rule plan_experiment writes it to YAML with all its defaults."""
 
@@ -62,6 +71,8 @@ class Experiment(Settings):
     """The study's block `train_model` with the experiment's changes."""
     changes: dict[str, JsonValue] = Field(default_factory=dict)
     """Only these changes, for the record."""
+    recipe: Recipe | None = None
+    """What it inherits, if its file has `recipe_of`."""
     plan: Plan | None = None
     """The planner's choices, if any setting was `auto`."""
 
@@ -131,6 +142,8 @@ class ExperimentFile(Settings):
     """Settings with several values; see `quorum.config.sweeps`."""
     seeds: Seeds | None = None
     """Seeds that replace the study's, one run each."""
+    recipe_of: str | None = None
+    """The experiment whose planned settings it changes, instead of the block `train_model`."""
 
     @classmethod
     def find(cls, experiment: str) -> "ExperimentFile":
@@ -150,9 +163,8 @@ class ExperimentFile(Settings):
             changes = load_yaml(paths[name]) or {}
         if not isinstance(changes, dict):
             raise InputError(f"{origin} holds {changes!r}", expected, "correct it")
-        sweep = changes.pop("sweep", None)
-        seeds = changes.pop("seeds", None)
-        return cls.parse({"name": name, "changes": changes, "sweep": sweep, "seeds": seeds}, origin)
+        fields = {key: changes.pop(key, None) for key in ("sweep", "seeds", "recipe_of")}
+        return cls.parse({"name": name, "changes": changes, **fields}, origin)
 
     def experiment_names(self) -> list[str]:
         """Return the names of the sweep's points; without a sweep, the file's own name."""

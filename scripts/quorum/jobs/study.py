@@ -188,9 +188,17 @@ class Study:
             name = pending.pop()
             if name not in seen and name.partition(SWEEP_SEPARATOR)[0] in trusted:
                 seen.add(name)
-                settings = self.config.experiment(name).settings
-                classes.update(settings.class_paths())
-                pending.update(_needed_experiments(settings))
+                experiment = self.config.experiment(name)
+                own_classes = set(experiment.settings.class_paths())
+                needed = set(_needed_experiments(experiment.settings))
+                if experiment.recipe:
+                    # What is inherited only counts if the file that names it does.
+                    base = self.config.experiment(experiment.recipe.experiment)
+                    own_classes -= set(base.settings.class_paths())
+                    needed -= set(_needed_experiments(base.settings))
+                    needed.add(base.name)
+                classes |= own_classes
+                pending |= needed
         return classes
 
     def final_models(self) -> list[str]:

@@ -194,10 +194,15 @@ class RunInputs:
             return format_flags(expected_digests=self._digests_at_start(wildcards.experiment))
 
     def fingerprint(self, wildcards: Wildcards) -> Paths:
-        """Return the samples' fingerprint, if a setting is `auto` or a user's class is tried."""
+        """Return the samples' fingerprint, if settings are planned or a user's class is tried."""
         settings = self.settings_of(wildcards.experiment)
-        is_needed = settings.auto or settings.class_paths()
+        is_needed = settings.auto or settings.class_paths() or self.plan_of_recipe(wildcards)
         return "<results>/check_samples/fingerprint.yaml" if is_needed else []
+
+    def plan_of_recipe(self, wildcards: Wildcards) -> Paths:
+        """Return the plan of the experiment that `recipe_of` names, if any."""
+        recipe = self._study.experiment(wildcards.experiment).recipe
+        return f"<results>/plan_experiment/{recipe.experiment}.yaml" if recipe else []
 
     def plan_of_weights(self, wildcards: Wildcards) -> Paths:
         """Return an experiment's plan, if that chooses the weights to start from."""

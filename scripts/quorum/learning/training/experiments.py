@@ -2,19 +2,22 @@
 
 from quorum.config.experiment import Experiment
 from quorum.core.errors import InputError
+from quorum.learning.planning.draft import Draft
 from quorum.learning.planning.fingerprint import Fingerprint
+from quorum.learning.planning.inheriting import inherit_plan
 from quorum.learning.planning.planner import make_plan
 from quorum.learning.training.strategy import strategy_of
 
 
 def complete_experiment(
-    experiment: Experiment, fingerprint: Fingerprint | None = None
+    experiment: Experiment, fingerprint: Fingerprint | None = None, base: Experiment | None = None
 ) -> Experiment:
     """Return an experiment without `auto`, whose network fits its crops.
 
     Args:
         experiment: As a study defines it.
         fingerprint: What is known of the samples; only needed if a setting is `auto`.
+        base: The complete experiment that its `recipe_of` names, if any.
 
     Raises:
         InputError: If the settings contradict each other, or need a fingerprint and have none.
@@ -23,15 +26,22 @@ def complete_experiment(
     if strategy := strategy_of(experiment.settings):
         strategy.check(experiment.settings)
     settings = experiment.settings
-    if settings.auto:
+    if settings.auto or base:
         if fingerprint is None:
             raise InputError(
                 f"the experiment has auto for {', '.join(settings.auto)}, but no fingerprint",
                 "check_samples/fingerprint.yaml",
                 "add --fingerprint, or set them in the experiment's file",
             )
-        settings, plan = make_plan(settings, fingerprint)
-        experiment = experiment.replace(plan=plan.replace(auto=experiment.settings.auto))
+        draft = Draft(settings, fingerprint)
+        if recipe := experiment.recipe:
+            if base is None:
+                what = f"the experiment has the recipe of {recipe.experiment}, but not its plan"
+                raise InputError(what, f"plan_experiment/{recipe.experiment}.yaml", "add --recipe")
+            inherit_plan(draft, recipe, base.settings)
+        settings, plan = make_plan(draft.settings, fingerprint)
+        plan = plan.replace(choices=(*draft.choices, *plan.choices), auto=experiment.settings.auto)
+        experiment = experiment.replace(plan=plan)
     network = settings.network.for_crop(settings.crop_vox)
     settings = settings.replace(network=network)
     settings.check()

@@ -33,6 +33,7 @@ def plan_experiment(
     *,
     experiment: Annotated[Experiment, json_flag(_parse_experiment)],
     fingerprint: Path | None = None,
+    recipe: Path | None = None,
     out_experiment: Path,
 ) -> None:
     """Write an experiment's full settings, checked before any training.
@@ -47,6 +48,7 @@ def plan_experiment(
         experiment: Its name, consensus, settings and changes.
         fingerprint: That of check_samples; needed if a setting is `auto`, and to try a
             user's classes on the planned batch.
+        recipe: This step's file for the experiment that `recipe_of` names, if any.
         out_experiment: YAML file to write, with every default filled in.
 
     Raises:
@@ -54,7 +56,8 @@ def plan_experiment(
             halve often enough.
     """
     samples = Fingerprint.read(fingerprint) if fingerprint else None
-    complete = complete_experiment(experiment, samples)
+    base = Experiment.read(recipe) if recipe else None
+    complete = complete_experiment(experiment, samples, base)
     if samples and complete.settings.class_paths():
         _try_user_classes(complete.settings, samples)
     is_classifier = isinstance(complete.settings.task, ClassificationConfig)
