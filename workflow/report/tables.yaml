@@ -360,6 +360,7 @@ pretraining:
     without:
     value low high: difference (95 % CI)
     is_better:
+    has_seed_variance: includes seeds
     minutes: [minutes of training, 1]
     minutes_before: [minutes of pretraining, 1]
 

@@ -138,14 +138,14 @@ def test_which_measures_are_quotable_depends_on_the_data_kind_and_on_truncation(
 def test_one_experiment_has_no_pair_and_the_first_rank():
     values = values_with_lifts({"a": 0.1})
     assert compare_pairs(values, data_kind="scan", plan=PLAN, bootstrap=BOOTSTRAP).empty
-    (row,) = rank_rows(values, DICE, BOOTSTRAP)
+    (row,) = rank_rows(values, DICE, PLAN, BOOTSTRAP)
     assert (row["rank"], row["share_first"]) == (1, 1)
     assert np.isnan(row["kendall_tau"])
 
 
 def test_the_highest_dice_ranks_first_and_ties_share_their_rank():
     values = values_with_lifts({"worse": 0.0, "better": 0.1, "equal": 0.1})
-    rows = {row["experiment"]: row for row in rank_rows(values, DICE, BOOTSTRAP)}
+    rows = {row["experiment"]: row for row in rank_rows(values, DICE, PLAN, BOOTSTRAP)}
     assert [rows[name]["rank"] for name in ("worse", "better", "equal")] == [3, 1.5, 1.5]
     assert rows["better"]["share_first"] == pytest.approx(0.5)
     assert (rows["worse"]["rank_low"], rows["worse"]["rank_high"]) == (3, 3)
@@ -157,7 +157,7 @@ def test_the_lowest_brier_score_ranks_first():
     values = values_with_lifts({"worse": 0.0, "better": 0.1, "equal": 0.1})
     for name, brier in (("worse", 0.05), ("better", 0.01), ("equal", 0.02)):
         values[name]["brier_band", "readers"]["value"] = brier
-    rows = rank_rows(values, MeasureKey("brier_band", "readers"), BOOTSTRAP)
+    rows = rank_rows(values, MeasureKey("brier_band", "readers"), PLAN, BOOTSTRAP)
     assert [row["experiment"] for row in rows] == ["better", "equal", "worse"]
 
 
@@ -225,3 +225,27 @@ def test_each_experiment_is_tested_against_one_reference(network, reference, dif
     dice = table.query("measure == 'dice' and reference == 'others'").set_index("experiment_a")
     assert dice["difference"].to_dict() == pytest.approx(differences)
     assert table["p_adjusted"].min() == pytest.approx(2 * len(COMPARED) * table["p_value"].min())
+
+
+def values_of_seeds(*lifts):
+    """Return the Dice of an experiment that has a seed for each of these lifts."""
+    runs = values_with_lift(0.0, "scan")[DICE]
+    seeds = (runs.assign(seed=seed, value=runs["value"] + lift) for seed, lift in enumerate(lifts))
+    return {DICE: pd.concat(seeds)}
+
+
+def test_a_lucky_seed_is_no_difference_between_methods():
+    lifts = {"unet": (0, 0.02, -0.02), "lucky": (0.06, 0, -0.03), "single": (0.01,)}
+    values = {name: values_of_seeds(*seeds) for name, seeds in lifts.items()}
+    before, now = (
+        compare_pairs(values, data_kind="scan", plan=plan, bootstrap=BOOTSTRAP)
+        for plan in (PLAN.replace(version=3), PLAN)
+    )
+    assert before["is_different"].tolist() == [True, True]
+    assert now["is_different"].tolist() == [False, True]
+    assert now["test"].tolist() == ["patients_and_seeds", "patient_sign_flip"]
+    welch = stats.ttest_ind(lifts["lucky"], lifts["unet"], equal_var=False)
+    expected = [*welch.confidence_interval(), welch.pvalue]
+    assert now.loc[0, ["low", "high", "p_value"]].tolist() == pytest.approx(expected)
+    assert rank_rows(values, DICE, PLAN.replace(version=3), BOOTSTRAP)[-1]["rank_low"] == 3
+    assert rank_rows(values, DICE, PLAN, BOOTSTRAP)[-1]["rank_low"] == 1

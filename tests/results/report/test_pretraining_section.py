@@ -5,6 +5,8 @@ import json
 import numpy as np
 import pandas as pd
 import pytest
+from scipy import stats
+from score_factory import make_scores
 
 from quorum.metrics.bootstrap import Bootstrap, Difference, significant_signs
 from quorum.results.report.inputs import ReportInputs
@@ -65,3 +67,17 @@ def test_the_verdict_is_on_the_fewest_patients_be_they_a_share_or_a_number(num_i
     }
     (verdict,) = Pretraining(ReportInputs(tables=tables)).build().values["verdicts"]
     assert verdict.condition == condition
+
+
+def test_the_gain_of_pretraining_is_tested_against_the_variance_between_seeds():
+    dice = {"scratch": [0.7, 0.8, 0.75], "pretrained": [0.72, 0.84, 0.75]}
+    run = make_scores(nodules=24)
+    scores = pd.concat(
+        run.assign(experiment=name, seed=seed, dice=value)
+        for name, values in dice.items()
+        for seed, value in enumerate(values)
+    )
+    samples = scores.groupby(["experiment", "sample_id", "patient_id", "part"], as_index=False)
+    tables = {"scores": scores, "sample_results": samples.agg(consensus_dice=("dice", "mean"))}
+    welch = stats.ttest_ind(*dice.values(), equal_var=False)
+    assert compare(tables, "scratch", "pretrained").gain.p_value == pytest.approx(welch.pvalue)

@@ -144,6 +144,11 @@ class AnalysisPlan(Settings):
         return self.version > 2
 
     @property
+    def has_seed_variance(self) -> bool:
+        """Whether comparisons of experiments include the variance between training seeds."""
+        return self.version > 3
+
+    @property
     def bootstrap(self) -> Bootstrap:
         """The resampling that it prescribes."""
         return Bootstrap(self.resamples, self.seed, is_studentised=self.version > 1)

@@ -1,4 +1,4 @@
-"""Compare experiments with each other: paired tests and ranks, always resampled by patient."""
+"""Compare experiments with each other: paired tests and ranks, over patients and seeds."""
 
 import itertools
 from collections.abc import Mapping
@@ -19,6 +19,7 @@ from quorum.metrics.bootstrap import (
 )
 from quorum.metrics.permutation import sign_flip_test
 from quorum.metrics.ranks import mean_kendall_tau
+from quorum.metrics.seed_variance import Variance, difference_of_methods
 from quorum.results.evaluation.analysis_plan import AnalysisPlan
 from quorum.results.evaluation.comparison import NO_CLAIM, untruncated
 
@@ -30,6 +31,9 @@ COMPARED = (
     MeasureKey("ged_squared", "readers"),
 )
 """The measures by which experiments are compared."""
+
+SEED_TEST = "patients_and_seeds"
+"""In the table `pairs`, the test that includes the variance between seeds."""
 
 # With this many flips, the smallest p is 0.01 after correcting for all tests in the table.
 _FLIPS_PER_TEST = 100
@@ -43,7 +47,8 @@ def compare_pairs(
     """Return the table `pairs`: each experiment against the reference, by every `COMPARED` measure.
 
     The reference is the plan's `network`, or else the first experiment. Before version 3 of the
-    plan, all pairs are tested.
+    plan, all pairs are tested. From version 4 on, a test and its interval include the variance
+    between seeds, if both experiments have several.
 
     Args:
         values: Each experiment's, by its name.
@@ -76,18 +81,18 @@ def compare_pairs(
         is_different=is_different.mask(allows_no_claim),  # missing there: neither true nor false
         is_b_reference=plan.has_reference,
         num_tests=int(is_tested.sum()),
-        test="patient_sign_flip",
         correction=plan.experiments_correction,
         data_kind=data_kind,
     )
 
 
 def rank_rows(
-    values: Mapping[str, SampleValues], key: MeasureKey, bootstrap: Bootstrap
+    values: Mapping[str, SampleValues], key: MeasureKey, plan: AnalysisPlan, bootstrap: Bootstrap
 ) -> list[Row]:
     """Rank the experiments by one measure, and say how stable that is under resampling.
 
-    Only the untruncated samples that have a value in every experiment count.
+    Only the untruncated samples that have a value in every experiment count. If the plan says so,
+    each resample also varies an experiment's mean by its uncertainty over seeds.
 
     Returns:
         Rows of the table `ranks`, the best first, without the columns on the kind of data.
@@ -100,7 +105,13 @@ def rank_rows(
     num_patients = patients.nunique()
     means = table.mean().to_numpy()
     ranks = _rank(means, key.measure)
-    resampled_ranks = _rank(_resampled_means(table, patients, bootstrap), key.measure)
+    resampled = _resampled_means(table, patients, bootstrap)
+    generator = np.random.default_rng(bootstrap.seed)
+    for column, name in enumerate(table.columns if plan.has_seed_variance else ()):
+        if seeds := _seed_variance(values[name][key], table.index):
+            t_values = generator.standard_t(seeds.degrees_of_freedom, len(resampled))
+            resampled[:, column] += t_values * np.sqrt(seeds.value)
+    resampled_ranks = _rank(resampled, key.measure)
     # (resamples, experiments). In `share_first`, experiments that tie split a resample equally.
     is_first = resampled_ranks == resampled_ranks.min(axis=1, keepdims=True)
     ranking = pd.DataFrame(
@@ -155,7 +166,7 @@ def _tested_pairs(names: list[str], plan: AnalysisPlan) -> list[tuple[str, str]]
 def _pair_rows(
     values: Mapping[str, SampleValues], key: MeasureKey, plan: AnalysisPlan, bootstrap: Bootstrap
 ) -> list[Row]:
-    """Return one row of the table `pairs` per tested pair, with its sign-flip test."""
+    """Return one row of the table `pairs` per tested pair, with its test."""
     table, patients = _side_by_side(values, key)
     pairs = [pair for pair in _tested_pairs(list(values), plan) if set(pair) <= set(table)]
     if not pairs or table.empty:
@@ -168,20 +179,33 @@ def _pair_rows(
     for (first, second), differences, p_value in zip(pairs, columns, test.p_values, strict=True):
         has_both = np.isfinite(differences)
         difference = bootstrap.mean(differences, patients)
-        rows.append(
-            {
-                **key._asdict(),
-                **difference.as_row(),
-                "experiment_a": first,
-                "experiment_b": second,
-                "mean_a": table[first][has_both].mean(),
-                "mean_b": table[second][has_both].mean(),
-                "difference": difference.value,
-                "num_resamples": test.num_flips,
-                "p_value": p_value if difference.num_patients >= MIN_PATIENTS else np.nan,
-            }
-        )
+        is_testable = difference.num_patients >= MIN_PATIENTS
+        row: Row = {
+            **key._asdict(),
+            **difference.as_row(),
+            "experiment_a": first,
+            "experiment_b": second,
+            "mean_a": table[first][has_both].mean(),
+            "mean_b": table[second][has_both].mean(),
+            "difference": difference.value,
+            "test": "patient_sign_flip",
+            "num_resamples": test.num_flips,
+            "p_value": p_value if is_testable else np.nan,
+        }
+        seeds_a = _seed_variance(values[first][key], table.index[has_both])
+        seeds_b = _seed_variance(values[second][key], table.index[has_both])
+        if plan.has_seed_variance and is_testable and seeds_a and seeds_b:
+            variance = Variance.between_patients(differences[has_both], patients[has_both])
+            row |= difference_of_methods(difference.value, variance, [seeds_a, seeds_b]).as_row()
+            row |= {"test": SEED_TEST, "num_resamples": 0}
+        rows.append(row)
     return rows
+
+
+def _seed_variance(runs: pd.DataFrame, sample_ids: pd.Index) -> Variance | None:
+    # A seed's folds share their initial weights, so together they count as one training.
+    runs = runs[runs["sample_id"].isin(sample_ids)]
+    return Variance.between_seeds(runs.groupby("seed")["value"].mean().dropna())
 
 
 def _rank(means: FloatArray, measure: str) -> FloatArray:

@@ -58,9 +58,9 @@ def compare_experiments(
     are compared with the same reference on the same nodules, so every difference is paired. The
     95 % confidence intervals are from a studentised bootstrap over patients, with the same seed for
     every row; differences to a reader have the interval of the fifth-reader test. Truncated
-    nodules are reported separately, and so are samples in which a structure is absent. Tests flip
-    the sign of each patient's differences. Simulated and cut-out images get numbers, but no
-    conclusions.
+    nodules are reported separately, and so are samples in which a structure is absent. Tests
+    between experiments include the variance between seeds; with a single seed, they flip the sign
+    of each patient's differences. Simulated and cut-out images get numbers, but no conclusions.
 
     Of instances and boxes, the summary has the measures by object, and the other tables stay empty.
 
@@ -131,7 +131,9 @@ def compare_experiments(
     pairs = compare_pairs(
         values_by_experiment, data_kind=data_kind, plan=in_force, bootstrap=bootstrap
     )
-    ranks = [row for key in COMPARED for row in rank_rows(values_by_experiment, key, bootstrap)]
+    ranks = [
+        row for key in COMPARED for row in rank_rows(values_by_experiment, key, in_force, bootstrap)
+    ]
     ranks = _with_columns(ranks, {"data_kind": data_kind, "is_claim": data_kind not in NO_CLAIM})
     write_table(summary, out_summary, "summary")
     write_table(offsets, out_offsets, "offsets")

@@ -6,14 +6,19 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import NamedTuple
 
+import numpy as np
 import pandas as pd
 
+from quorum.agreement.summarizing import model_against
+from quorum.data.splits.split import TEST_PART
 from quorum.metrics.bootstrap import Difference, significant_signs
+from quorum.metrics.seed_variance import Variance, difference_of_methods
 from quorum.pages.formatting import Record
+from quorum.results.evaluation.comparison import central_clicks
 from quorum.results.report import SECTIONS
 from quorum.results.report.labels import IS_BETTER
 from quorum.results.report.section import Content, Section
-from quorum.results.report.task_measures import TASK_MEASURES
+from quorum.results.report.task_measures import DICE, TASK_MEASURES, TaskMeasure
 
 _ALL_PATIENTS = "all"
 
@@ -26,6 +31,7 @@ class Comparison:
     pretrained: float
     from_scratch: float
     gain: Difference
+    has_seed_variance: bool = False
 
 
 class _Pair(NamedTuple):
@@ -79,6 +85,7 @@ class Pretraining(Section):
             "minutes_before": self.inputs.training_minutes(
                 pair.weights.removeprefix("experiment:")
             ),
+            "has_seed_variance": comparison.has_seed_variance,
             **comparison.gain.as_row(),
         }
 
@@ -129,12 +136,30 @@ def compare(
         # On the same samples, both get the same resamples of patients.
         scratch_values = measure.resample(scores[scores["experiment"] == from_scratch])
         pretrained_values = measure.resample(scores[scores["experiment"] == pretrained])
-        gain = Difference.from_resamples(pretrained_values - scratch_values)
+        gains = pretrained_values - scratch_values
+        gain = Difference.from_resamples(gains)
         # Entry 0 is the measure on the data as they are; the others are the resamples.
-        return Comparison(
-            measure.label, float(pretrained_values[0]), float(scratch_values[0]), gain
-        )
+        means = float(pretrained_values[0]), float(scratch_values[0])
+        first = _seed_variance(tables, measure, scores, from_scratch)
+        second = _seed_variance(tables, measure, scores, pretrained)
+        if not (first and second and math.isfinite(gain.p_value)):
+            return Comparison(measure.label, *means, gain)
+        patients = Variance(float(np.nanvar(gains[1:])), scores["patient_id"].nunique() - 1)
+        gain = difference_of_methods(gain.value, patients, [first, second])
+        return Comparison(measure.label, *means, gain, has_seed_variance=True)
     return None
+
+
+def _seed_variance(
+    tables: Mapping[str, pd.DataFrame], measure: TaskMeasure, scores: pd.DataFrame, experiment: str
+) -> Variance | None:
+    if measure is DICE and "scores" in tables:
+        # The measure's own table has only the means over seeds.
+        runs = model_against(central_clicks(tables["scores"]))
+        runs = runs[(runs["experiment"] == experiment) & (runs["part"] != TEST_PART)]
+        return Variance.between_seeds(runs.groupby("seed")["dice"].mean())
+    seeds = scores[scores["experiment"] == experiment].groupby("seed")
+    return Variance.between_seeds([measure.resample(rows)[0] for _, rows in seeds])
 
 
 def _find_pairs(runs: pd.DataFrame) -> list[_Pair]:
