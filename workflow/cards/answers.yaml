@@ -240,8 +240,13 @@ statistics:
     {{ 'The default margins were chosen for lung nodules.' if not facts.is_lidc }}
     {% endif %}
     {% if facts.correction %}
-    Segmentations were compared with paired permutation tests, clustered by {{ terms.patient }} and
-    corrected for multiple tests ({{ facts.correction|sentence }}).
+    Segmentations were compared with paired tests, clustered by {{ terms.patient }} and
+    corrected for multiple tests ({{ facts.correction|sentence }}). {{ facts.test_scope }}
+    {% if 'patients_and_seeds' in facts.paired_tests %}
+    Student's interval over {{ terms.patients }} and Welch's over seeds were combined by the method of
+    variance estimates recovery.
+    {% endif %}
+    {{ 'Trained models were compared by permutation tests.' if 'patient_sign_flip' in facts.paired_tests }}
     {% endif %}
 
 robustness:

@@ -66,6 +66,7 @@ def summarize_cases(
         row = key._asdict() | estimate(cases["value"], cases["patient_id"]).as_row()
         if measure in MEASURES and MEASURES[measure].is_distance:
             row["num_penalized"] = _count_cases(against(penalized, key.reference), side)
+        row["standard_deviation"] = cases["value"].std()
         rows.append(row | {"median": cases["value"].median()})
     return rows
 

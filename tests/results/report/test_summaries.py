@@ -202,8 +202,8 @@ def test_the_summary_is_about_the_last_network_that_is_neither_a_control_nor_in_
     inputs = ReportInputs(StudyConfig(experiments=names), {"runs": runs, "rating_summary": summary})
     (answer,) = MainResults(inputs).answers()
     assert answer.result.experiment == "main"
-    # The table shows four of six rows: "main", two baselines, and three other experiments.
-    assert answer.num_omitted == 2
+    # The table has six rows: "main", two baselines, and three other experiments.
+    assert len(answer.table.rows) == 6
 
 
 def test_a_run_ends_with_a_sentence_and_a_table_that_name_the_model_by_its_title():
@@ -282,7 +282,8 @@ def test_the_reference_leads_and_the_latex_table_has_every_model():
     )
     inputs = ReportInputs(tables={"summary": summary, "pairs": pairs})
     (answer,) = MainResults(inputs).answers()
-    assert [row["name"] for row in answer.table.rows] == names[:4]
+    assert [row["name"] for row in answer.table.rows] == names
     last = r"my\_net\textasciitilde{}rate=1 & 0.600 (0.100 to 0.900) & 0.200 ($-$0.100 to 0.500) \\"
-    assert last in answer.latex.splitlines()
-    assert r"(95~\%~CI)" in answer.latex
+    latex = answer.latex(answer.table, tag="")
+    assert last in latex.splitlines()
+    assert r"(95~\%~CI)" in latex

@@ -18,7 +18,6 @@ from quorum.core.paths import CONFIG
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
 from quorum.results.report import CARD_FILES, CARD_TEMPLATES, CARDS, CHECKLISTS, SECTIONS
-from quorum.results.report.cards import MAX_RECIPES
 from quorum.results.report.recipe import describe_training
 from quorum.steps.report.write_cards import write_cards
 from quorum.study_config import StudyConfig
@@ -182,17 +181,13 @@ def test_every_sentence_about_training_is_true_in_each_ready_made_study(
     records = [write_record(tmp_path, experiment, "cut_out") for experiment in experiments]
     cards = write(tmp_path, cohort_inputs | {"study": study, "records": records})
     networks = network_settings(experiments)
-    # Of many different ways to train, the methods describe only the last.
-    is_sweep = len(set(map(describe_training, networks))) > MAX_RECIPES
     is_lidc = study.source.is_lidc_nodules and segments
     # Phrases of the methods, each with whether it is true of this study.
     study_claims = {
         "with pylidc's definitions": is_lidc and not study.read_annotations.xml,
         "Baselines without a network": len(networks) < len(experiments),
-        "experiments differ in the settings": is_sweep,
     }
-    described = networks[-1:] if is_sweep else networks
-    assert_only_true_phrases((cards / "methods.md").read_text(), claims(described) | study_claims)
+    assert_only_true_phrases((cards / "methods.md").read_text(), claims(networks) | study_claims)
 
 
 def network_settings(experiments: list[Experiment]) -> list[TrainingConfig]:

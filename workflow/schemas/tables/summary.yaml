@@ -12,6 +12,7 @@ columns:
   - {name: num_penalized, dtype: integer, unit: null, nullable: true, meaning: "nodules whose distance is the penalty in some run, because one mask is empty; missing for measures without a penalty"}
   - {name: value, dtype: number, unit: "the measure's", nullable: true, meaning: mean over nodules}
   - {name: median, dtype: number, unit: "the measure's", nullable: true, meaning: "median over nodules, which is robust to penalties"}
+  - {name: standard_deviation, dtype: number, unit: "the measure's", nullable: true, meaning: standard deviation over nodules}
   - {name: low, unit: "the measure's", meaning: lower end of the mean's 95 % interval}
   - {name: high, unit: "the measure's"}
   - {name: is_quotable, dtype: boolean, unit: null, nullable: false, meaning: "may be used as a main result: never for simulated images, surface distances of cut-out volumes, or truncated nodules"}

@@ -22,7 +22,7 @@ class CustomNetworkConfig(UserClass, NetworkConfig):
     It gets `spatial_dims`, `in_channels` and `out_channels` if its constructor names them.
     """
 
-    source = "supplied by the authors of the study"
+    source = "see the documentation of the class"
 
     def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
         """Return an instance of the class."""

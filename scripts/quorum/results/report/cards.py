@@ -16,11 +16,8 @@ from quorum.pages.formatting import MISSING, Record, capitalize, format_count, f
 from quorum.pages.templating import open_templates
 from quorum.results.report import CARD_TEMPLATES, CARDS, recipe, references
 from quorum.results.report.answers import REPORTED, Answer, answer_items, mark_gap
-from quorum.results.report.facts import StudyFacts
+from quorum.results.report.facts import ExperimentFacts, StudyFacts
 from quorum.results.report.labels import LIDC_TERMS
-
-MAX_RECIPES = 3
-"""Of more ways to train, as in a sweep, the methods describe only the last."""
 
 # A citation that follows an answer belongs before its full stop.
 _CITATION_AFTER_STOP = re.compile(r"\. (\[[a-z0-9_; ]+\])(?!\()")
@@ -132,11 +129,7 @@ def _describe_networks(facts: StudyFacts) -> str:
     """Return the methods' sentences on the architectures and their training."""
     if not facts.networks:
         return ""
-    architectures = dict.fromkeys(
-        f"{network.model_label} ({network.num_parameters:,} parameters) "
-        f"[network_{network.settings.network.name}]"
-        for network in facts.networks
-    )
+    architectures = dict.fromkeys(map(_describe_architecture, facts.networks))
     verb = "was" if len(architectures) == 1 else "were"
     citations = references.cite(references.training_keywords(facts))
     libraries = "PyTorch [torch], MONAI [monai] and Lightning [lightning]"
@@ -145,24 +138,21 @@ def _describe_networks(facts: StudyFacts) -> str:
     return " ".join([opening, *_describe_recipes(facts), *methods])
 
 
-def _describe_recipes(facts: StudyFacts) -> list[str]:
-    """Return a sentence for each distinct way to train, with the experiments that share it.
+def _describe_architecture(network: ExperimentFacts) -> str:
+    name = f"{network.name}, " if network.title == network.name else ""
+    key = references.network_name(network.settings.network)
+    return f"{network.model_label} ({name}{network.num_parameters:,} parameters) [network_{key}]"
 
-    If there are more than `MAX_RECIPES` ways, only the last is described. A second sentence then
-    counts the experiments that were trained in the other ways.
-    """
+
+def _describe_recipes(facts: StudyFacts) -> list[str]:
+    """Return a sentence for each distinct way to train, with the experiments that share it."""
     names_by_recipe: dict[str, list[str]] = {}
     for network in facts.networks:
         text = recipe.describe_training(network.settings)
         names_by_recipe.setdefault(text, []).append(network.title)
     if len(names_by_recipe) == 1:
         return [f"Training: {text}" for text in names_by_recipe]
-    sentences = [f"{', '.join(names)}: {text}" for text, names in names_by_recipe.items()]
-    if len(sentences) <= MAX_RECIPES:
-        return sentences
-    *omitted, _ = names_by_recipe.values()
-    others = f"The other {sum(map(len, omitted))} experiments"
-    return [sentences[-1], f"{others} differ in the settings that the report lists for every run."]
+    return [f"{', '.join(names)}: {text}" for text, names in names_by_recipe.items()]
 
 
 def _format_mean(row: Record | None) -> str:

@@ -19,6 +19,7 @@ from quorum.pages.formatting import Record, format_number, python_rows
 from quorum.results.evaluation.fifth_reader import averaging_gain
 from quorum.results.report.inputs import LIDC_COLLECTION, ReportInputs
 from quorum.results.report.labels import LIDC_TERMS
+from quorum.results.report.method_table import describe_test_scope
 from quorum.results.report.sections.answer import Answer, MainResults
 
 _OBJECT_TASKS: dict[str | None, str] = {"instances": "instance segmentation", "boxes": "detection"}
@@ -339,6 +340,16 @@ class StudyFacts:
     def correction(self) -> str | None:
         """The correction for multiple tests; None if no experiments were compared."""
         return next((row["correction"] for row in self._rows("pairs")), None)
+
+    @property
+    def paired_tests(self) -> set[str]:
+        """The kinds of test in the table `pairs`."""
+        return {pair["test"] for pair in self.inputs.pairs}
+
+    @property
+    def test_scope(self) -> str:
+        """Whether these tests are about methods or trained models, in a sentence or two."""
+        return describe_test_scope(self.inputs)
 
     @property
     def subgroups(self) -> list[Record]:

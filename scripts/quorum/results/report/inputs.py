@@ -29,7 +29,7 @@ from quorum.images.legend import UNNAMED_STRUCTURE
 from quorum.images.resampling import resample_all
 from quorum.learning.networks.dinov2_probe import Dinov2ProbeConfig
 from quorum.metrics.overlap import dice_of_counts
-from quorum.pages.formatting import python_rows
+from quorum.pages.formatting import Record, python_rows
 from quorum.results.evaluation.object_scores import object_summary_rows
 from quorum.results.prediction.explanations.files import Explanations
 from quorum.results.prediction.prediction_files import ENSEMBLE, Predictions
@@ -219,10 +219,22 @@ class ReportInputs:
         return names[-1] if names else ""
 
     @functools.cached_property
+    def compared_methods(self) -> list[str]:
+        """The experiments that have a Dice, with the baselines last; none if only one has."""
+        if "summary" not in self.tables:
+            return []
+        names = self.ordered("summary").query("measure == 'dice'")["experiment"].unique()
+        return list(names) if len(names) > 1 else []
+
+    @functools.cached_property
+    def pairs(self) -> list[Record]:
+        """The tests between experiments: the rows of the table `pairs`, if there is one."""
+        return python_rows(self.tables.get("pairs", pd.DataFrame()))
+
+    @functools.cached_property
     def reference_experiment(self) -> str:
         """The experiment that all others were tested against; "" if there is none."""
-        pairs = python_rows(self.tables.get("pairs", pd.DataFrame()).head(1))
-        return pairs[0]["experiment_b"] if pairs and pairs[0]["is_b_reference"] else ""
+        return next((pair["experiment_b"] for pair in self.pairs if pair["is_b_reference"]), "")
 
     @functools.cached_property
     def shown_experiment(self) -> str:
@@ -391,11 +403,17 @@ class ReportInputs:
         return data_kinds - {"empty"}  # the kind of shards without any sample
 
     def _model_titles(self) -> dict[str, str]:
-        """Return each trained model's title. A shared title is followed by the experiment."""
+        """Return each trained model's title. A shared title is followed by the experiment.
+
+        Networks whose masks are compared with each other have none, and keep the user's names.
+        """
+        compared = [name for name in self.compared_methods if name in self._image_networks]
         runs = self.tables.get("runs", pd.DataFrame())
         titles = {}
         for run in python_rows(runs):
             method = run.get("method", "network")
+            if len(compared) > 1 and run["experiment"] in compared:
+                continue
             if method != "network":
                 titles[run["experiment"]] = f"{method.replace('_', ' ')} baseline"
             elif architecture := run.get("architecture"):

@@ -3,8 +3,9 @@
 from collections.abc import Iterable
 
 from quorum.pages.formatting import NO_BREAK_SPACE
-from quorum.results.report.tables import Table
+from quorum.results.report.tables import Cell, Table
 
+_MAX_UPRIGHT_COLUMNS = 9
 # What has a meaning in LaTeX, or is missing from the default font of pdfLaTeX.
 _ESCAPES = str.maketrans(
     {
@@ -15,6 +16,7 @@ _ESCAPES = str.maketrans(
         "^": r"\textasciicircum{}",
         "[": "{[}",
         "−": "$-$",
+        "±": r"$\pm$",
         "≤": r"$\leq$",
         "≥": r"$\geq$",
         "–": "--",
@@ -25,25 +27,36 @@ _ESCAPES = str.maketrans(
 
 
 def latex_table(table: Table, caption: str) -> str:
-    """Return a floating table with the cells as the page shows them. It needs booktabs."""
+    """Return a floating table with the cells as the page shows them. A wide one shrinks to fit."""
     columns = table.shown_columns
     alignment = "".join("r" if column.is_number else "l" for column in columns)
+    headings = [column.label.translate(_ESCAPES) for column in columns]
+    if len(columns) > _MAX_UPRIGHT_COLUMNS:
+        headings[1:] = [rf"\rotatebox{{90}}{{{heading}}}" for heading in headings[1:]]
+    caption = f"{caption} {table.note}".strip()
     lines = [
-        r"% Needs \usepackage{booktabs}.",
-        r"\begin{table}",
+        r"% Needs \usepackage{booktabs, graphicx}.",
+        r"\begin{table*}",
         r"\centering",
         rf"\caption{{{caption.translate(_ESCAPES)}}}",
+        r"\setlength{\tabcolsep}{4pt}",
+        r"\resizebox{\ifdim\width>\linewidth\linewidth\else\width\fi}{!}{%",
         rf"\begin{{tabular}}{{{alignment}}}",
         r"\toprule",
-        _line(column.label for column in columns),
+        _line(headings),
         r"\midrule",
-        *(_line(cell.text for cell in table.cells(row)) for row in table.rows),
+        *(_line(map(_cell_text, table.cells(row))) for row in table.rows),
         r"\bottomrule",
-        r"\end{tabular}",
-        r"\end{table}",
+        r"\end{tabular}}",
+        r"\end{table*}",
     ]
     return "\n".join(lines) + "\n"
 
 
+def _cell_text(cell: Cell) -> str:
+    text = cell.text.translate(_ESCAPES)
+    return rf"\textbf{{{text}}}" if cell.is_bold else text
+
+
 def _line(cells: Iterable[str]) -> str:
-    return " & ".join(cell.translate(_ESCAPES) for cell in cells) + r" \\"
+    return " & ".join(cells) + r" \\"

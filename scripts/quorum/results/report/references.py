@@ -3,6 +3,9 @@
 import functools
 from typing import NamedTuple
 
+from quorum.config.network import NetworkConfig
+from quorum.learning.networks.custom import CustomNetworkConfig
+from quorum.pages.formatting import slug
 from quorum.results.report import CARD_TEMPLATES
 from quorum.results.report.facts import StudyFacts
 
@@ -40,6 +43,7 @@ def used_keywords(facts: StudyFacts) -> set[str]:
         **dict.fromkeys([kind] if kind else ["masks", "distributions"], facts.segmentations),
         "staple": study.consensus == "staple",
         "paired tests": facts.correction,
+        **dict.fromkeys(facts.paired_tests, True),
         "holm": facts.correction == "holm",
         "ensemble": facts.is_test_set_open and facts.segmentations,
         "nnunet": study.train_nnunet.schedules,
@@ -72,10 +76,27 @@ def bibliography(facts: StudyFacts) -> str:
         fields = f"title = {{{facts.source_title}}}, note = {{{facts.citation}}}"
         entries.append(f"@misc{{data_set, {fields}}}")
     networks = [experiment.settings.network for experiment in facts.networks]
-    sources = {network.name: network.source for network in networks}
+    sources = {network_name(network): network_source(network) for network in networks}
     for name, source in sorted(sources.items()):
-        entries.append(f"@misc{{network_{name}, title = {{Network {name}}}, note = {{{source}}}}}")
+        title = f"Network {name.replace('_', ' ')}"
+        entries.append(f"@misc{{network_{name}, title = {{{title}}}, note = {{{source}}}}}")
     return "\n\n".join(entries) + "\n"
+
+
+def network_name(network: NetworkConfig) -> str:
+    """Return what follows `network_` in a network's key in the bibliography."""
+    if isinstance(network, CustomNetworkConfig):
+        return slug(network.class_path)
+    return network.name
+
+
+def network_source(network: NetworkConfig) -> str:
+    """Return a network's publication; for a class, which package it is from."""
+    if not isinstance(network, CustomNetworkConfig):
+        return network.source
+    package = network.class_path.partition(".")[0]
+    origin = "MONAI" if package == "monai" else f"the module {package}"
+    return f"{network.display_name()}, as implemented in {origin}".replace("_", r"\_")
 
 
 @functools.cache

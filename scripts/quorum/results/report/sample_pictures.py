@@ -26,6 +26,7 @@ from quorum.pages.pictures import (
     View,
     choose_view,
     contour_path,
+    cut_planes,
     join_planes,
     label_contours,
     object_path,
@@ -80,6 +81,31 @@ def draw_sample(inputs: ReportInputs, index: int) -> Picture:
         view=view,
         note="" if _are_lung_nodules(samples) else display.label,
     )
+
+
+def compared_slices(
+    inputs: ReportInputs, sample_id: str, experiments: Sequence[str]
+) -> tuple[Array, list[list[Array]]]:
+    """Return the slice that shows most of a sample's reference, in a window around all its masks.
+
+    Returns:
+        Its pixels, uint8 (side, side, 1 or 3); and for the reference and then each experiment, a
+        mask (side, side) per structure.
+    """
+    samples = inputs.require_samples()
+    index = samples.index_of[sample_id]
+    reference = inputs.consensus_masks(index)
+    shown = np.zeros(reference.values.shape, bool)
+    view = replace(sample_view(samples, index, shown, reference.masks()), is_2d=True)
+    columns = [_LabelSlices(view.read_slices(reference.values.__getitem__), reference.table)]
+    runs = [inputs.shown_run(name, sample_id) for name in experiments]
+    columns += [_predicted_slices(inputs, run, sample_id, view) for run in runs if run]
+    masks = [column.table.T[:, column.values[0]] > 0 for column in columns]
+    shown[view.slices_zyx[0]] = np.any(masks, axis=(0, 1))
+    view = replace(choose_view(shown, view.slices_zyx, samples.spacing_zyx_mm), is_2d=True)
+    _, levels = _displayed_slices(samples, index, columns[0], view)
+    pixels = cut_planes(levels, view)[0].astype(np.uint8)
+    return pixels, [[cut_planes([mask], view)[0] for mask in column] for column in masks]
 
 
 def sample_display(samples: SampleSet, image: Array, references: Sequence[Mask]) -> Display:

@@ -16,7 +16,7 @@ from quorum.metrics.bootstrap import Estimate
 from quorum.pages.figures import Figure
 from quorum.pages.formatting import Record, capitalize, python_value
 from quorum.results.report.inputs import ReportInputs
-from quorum.results.report.tables import Heading
+from quorum.results.report.tables import Heading, Table
 
 
 @dataclass(frozen=True)
@@ -62,6 +62,8 @@ class MainResult:
         other_measures: The experiment's further scores, by what the table calls them.
         caution: Why a good score may mislead, as a phrase.
         lists_other_measures: Whether a page has them in its table, and not in a note below it.
+        methods: The table that compares several methods, as a paper would.
+        is_beside_reader: Whether the rows include a reader, so that `methods` can't replace them.
     """
 
     experiment: str
@@ -79,6 +81,8 @@ class MainResult:
     other_measures: Mapping[str, Estimate] = field(default_factory=dict)
     caution: str = ""
     lists_other_measures: bool = False
+    methods: Table | None = None
+    is_beside_reader: bool = False
 
     @property
     def shortfall(self) -> str:

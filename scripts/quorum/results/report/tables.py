@@ -1,7 +1,7 @@
 """The tables that a report shows."""
 
 import functools
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 
 import pandas as pd
@@ -11,7 +11,14 @@ from quorum.core.settings import Settings
 from quorum.core.table_schemas import load_schema, schema_paths
 from quorum.core.tables import csv_text
 from quorum.core.yaml_files import load_yaml
-from quorum.pages.formatting import MISSING, NO_BREAK_SPACE, Record, format_interval, python_rows
+from quorum.pages.formatting import (
+    MISSING,
+    NO_BREAK_SPACE,
+    Record,
+    format_interval,
+    format_number,
+    python_rows,
+)
 from quorum.results.report.folders import report_template_folders
 from quorum.results.report.labels import LABELS, LIDC_TERMS, Terms
 
@@ -33,12 +40,23 @@ class Heading:
         label: Its heading, with the unit.
         digits: Decimals to show; None for as many as suit the value. The CSV file keeps all.
         interval: The keys of an interval's two ends, which are shown after the value.
+        spread: The key of a standard deviation, which is shown after ±.
+        mark: The key of a flag. Where it is true, the cell ends in an asterisk.
+        best: `max` or `min`, to show the column's best value in bold.
     """
 
     key: str
     label: str
     digits: int | None = None
     interval: tuple[str, ...] = ()
+    spread: str = ""
+    mark: str = ""
+    best: Callable[[Iterable[float]], float] | None = None
+
+    @property
+    def keys(self) -> list[str]:
+        """The keys of all values in its cells."""
+        return [key for key in (self.key, *self.interval, self.spread, self.mark) if key]
 
 
 @dataclass(frozen=True)
@@ -69,6 +87,7 @@ class Cell:
         css_class: How it is aligned and wrapped.
         url: What it links to, if anything.
         is_sample: Whether it names a sample, whose picture opens on a click.
+        is_bold: Whether it is the best of its column.
     """
 
     text: str
@@ -76,6 +95,7 @@ class Cell:
     css_class: str = ""
     url: str | None = None
     is_sample: bool = False
+    is_bold: bool = False
 
 
 @dataclass(frozen=True)
@@ -89,8 +109,10 @@ class Table:
         rows: The values.
         terms: The nouns and the unit in its cells.
         opens_samples: Whether the first column names samples.
-        num_pictures: Number of rows whose samples are shown above the table.
+        num_pictures: Number of samples that are shown above the table.
+        pictured_above: The samples that an earlier table shows, and this one skips.
         without_picture: The samples in the first column that can't be opened.
+        note: How to read it.
     """
 
     name: str
@@ -100,7 +122,9 @@ class Table:
     terms: Terms = LIDC_TERMS
     opens_samples: bool = False
     num_pictures: int = 0
+    pictured_above: Sequence[str] = ()
     without_picture: frozenset[str] = frozenset()
+    note: str = ""
 
     @property
     def shown_rows(self) -> Sequence[Record]:
@@ -137,7 +161,10 @@ class Table:
     @property
     def pictured_samples(self) -> list[str]:
         """The ids of the samples that are shown above the table."""
-        return [row["sample_id"] for row in self.rows[: self.num_pictures]]
+        rows = self.rows if self.num_pictures else ()
+        # A sample has a row for each of its structures, but only one picture.
+        sample_ids = dict.fromkeys(row["sample_id"] for row in rows)
+        return [name for name in sample_ids if name not in self.pictured_above][: self.num_pictures]
 
     def text(self, row: Record, column: Column) -> str:
         """Return a cell for display: a code as its label, a number with its interval, if any."""
@@ -147,7 +174,10 @@ class Table:
         if not column.is_number:
             return self.terms.code_label(column.key, value)
         low, high = [row.get(key) for key in column.interval] or (None, None)
-        return format_interval(value, low, high, column.digits)
+        text = format_interval(value, low, high, column.digits)
+        if (spread := row.get(column.spread)) is not None:
+            text += f" ± {format_number(spread, column.digits)}"
+        return f"{text}*" if row.get(column.mark) else text
 
     def cells(self, row: Record) -> list[Cell]:
         """Return a row as the page shows it."""
@@ -155,7 +185,7 @@ class Table:
 
     def csv_text(self, data_kind: str) -> str:
         """Return the table as CSV: all digits, codes instead of labels, and the kind of images."""
-        keys = [key for column in self.columns for key in (column.key, *column.interval)]
+        keys = [key for column in self.columns for key in column.keys]
         frame = pd.DataFrame(self.rows, columns=keys, dtype=object)
         return csv_text(frame.assign(data_kind=data_kind))
 
@@ -164,7 +194,8 @@ class Table:
         value = row.get(column.key)
         text = self.text(row, column)
         if column.is_number:
-            return Cell(text, raw_value="" if value is None else value, css_class="n")
+            is_bold = self._is_best(value, column)
+            return Cell(text, "" if value is None else value, css_class="n", is_bold=is_bold)
         if self.opens_samples and column is self.columns[0]:
             return Cell(text, css_class="id", is_sample=value not in self.without_picture)
         if column.key == "source" and row.get("url"):
@@ -172,6 +203,13 @@ class Table:
         # A text that is shown under another name is sorted and searched by the stored one.
         is_relabelled = isinstance(value, str) and value != text
         return Cell(text, value if is_relabelled else None, _wrapping_class(text))
+
+    def _is_best(self, value: float | None, column: Column) -> bool:
+        if column.best is None or value is None:
+            return False
+        best = column.best(row[column.key] for row in self.rows if row.get(column.key) is not None)
+        # Values that look the same are treated the same.
+        return format_number(value, column.digits) == format_number(best, column.digits)
 
 
 class TableLabels(Settings):
@@ -217,6 +255,9 @@ def make_table(
             label=label.replace(" % ", f"{NO_BREAK_SPACE}%{NO_BREAK_SPACE}"),
             digits=heading.digits,
             interval=heading.interval,
+            spread=heading.spread,
+            mark=heading.mark,
+            best=heading.best,
             is_number=bool(values) and all(type(value) in (int, float) for value in values),
             meaning=meanings.get(heading.key, ""),
         )

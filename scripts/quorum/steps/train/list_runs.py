@@ -79,6 +79,7 @@ def _difference_rows(records: list[RunRecord]) -> Iterator[Row]:
 def _settings_as_text(runs: list[RunSpec]) -> dict[str, str]:
     settings = runs[0].settings
     values = settings.effective_values()
+    values["training_crop_vox"] = settings.train_crop_vox
     weights = settings.start_from.weights
     # The report is shared, so it names no more of a path than the experiment, the run and the file.
     values["start_from.weights"] = weights and "/".join(Path(weights).parts[-3:])

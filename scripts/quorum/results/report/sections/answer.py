@@ -9,6 +9,7 @@ from dataclasses import dataclass
 import pandas as pd
 
 from quorum.core.data_kinds import label_of
+from quorum.core.terminal import printable
 from quorum.metrics.bootstrap import MIN_PATIENTS, Estimate
 from quorum.metrics.intervals import why_no_interval
 from quorum.pages import charts
@@ -18,10 +19,10 @@ from quorum.pages.result_table import result_lines
 from quorum.results.report import RESULT_LINES, SECTIONS, SUMMARIES
 from quorum.results.report.latex import latex_table
 from quorum.results.report.section import Content, File, Section
+from quorum.results.report.sections.differences import describe_differences
 from quorum.results.report.summary import MainResult, ResultRow
 from quorum.results.report.tables import Heading, Table, make_table
 
-_MAX_ROWS = 4
 _VALUE = "value (95 % CI)"
 # ASSUME: with fewer scored patients, more data is the likeliest remedy (choice).
 _FEW_PATIENTS = 50
@@ -33,23 +34,38 @@ class Answer:
 
     Attributes:
         result: Its sentences.
-        table: Its first rows.
-        latex: The same table with all rows.
+        table: Its rows with their intervals.
         figure: Its chart.
         counts: On how many samples and patients it rests.
-        num_omitted: Number of rows that the table lacks.
+        caveats: Sentences on how the compared networks' training differs.
         note: What to keep in mind.
         warning: That the model doesn't beat its baseline, and what to try; empty if it does.
     """
 
     result: MainResult
     table: Table
-    latex: str
     figure: Figure
     counts: str
-    num_omitted: int
+    caveats: list[str]
     note: str
     warning: str
+
+    @property
+    def shown_tables(self) -> list[Table]:
+        """The tables of the page, the LaTeX files and the cards."""
+        methods = self.result.methods
+        if methods is None:
+            return [self.table]
+        return [self.table, methods] if self.result.is_beside_reader else [methods]
+
+    def latex(self, table: Table, tag: str) -> str:
+        """Return one of the `shown_tables` as LaTeX. `tag` marks images that aren't real."""
+        parts = [tag, table.caption]
+        if self.counts and table is self.shown_tables[0]:
+            parts.append(f"Scored on {self.counts}")
+        if any("gain_value" in row for row in table.rows):
+            parts.append(f"The gain is that of {self.result.rows[0].name} over each other row")
+        return latex_table(table, ". ".join(filter(None, parts)) + ".")
 
     def console_lines(self, tag: str) -> list[str]:
         """Return the result as a sentence and a small table; no score of fewer than ten patients.
@@ -57,7 +73,7 @@ class Answer:
         `tag` marks images that aren't real.
         """
         result = self.result
-        model, *others = result.rows[:_MAX_ROWS]
+        model, *others = result.rows
         prefix = f"{tag}: " if tag else ""
         if math.isnan(model.estimate.low) and 0 < (result.num_patients or 0) < MIN_PATIENTS:
             return [
@@ -75,7 +91,8 @@ class Answer:
         table[_VALUE] = table[_VALUE].map(_format_estimate)
         counts = f" ({self.counts})" if self.counts else ""
         sentence = prefix + result.answer.replace("**", "") + counts
-        return result_lines(sentence, table, lacks_interval=_lacks_interval(result))
+        lines = result_lines(sentence, table, lacks_interval=_lacks_interval(result))
+        return lines + [f"  {printable(caveat)}" for caveat in self.caveats]
 
 
 @SECTIONS.register
@@ -97,11 +114,15 @@ class MainResults(Section):
         ]
         lines += [line for answer in answers for line in answer.console_lines(tag)]
         files = [File(RESULT_LINES, "".join(f"{line}\n" for line in lines))]
-        files += [File(f"tables/{answer.table.name}.tex", answer.latex) for answer in answers]
+        files += [
+            File(f"tables/{table.name}.tex", answer.latex(table, tag))
+            for answer in answers
+            for table in answer.shown_tables
+        ]
         return Content(
             files=files,
             title=answers[0].result.question,
-            tables=[answer.table for answer in answers],
+            tables=[table for answer in answers for table in answer.shown_tables],
             figures=[answer.figure for answer in answers],
             values={"answers": answers},
         )
@@ -128,8 +149,9 @@ class MainResults(Section):
     def _answer(self, name: str, result: MainResult) -> Answer:
         """Return a result with its table and its chart, whose files are called `name`.
 
-        Only the first `_MAX_ROWS` rows are shown, and shares are given in percent.
+        Shares are given in percent.
         """
+        caveats = describe_differences(self.inputs, result.experiment)
         result = dataclasses.replace(result, rows=[self._with_title(row) for row in result.rows])
         rows = [_scaled(row, 100 if result.is_share else 1) for row in result.rows]
         title = capitalize(result.measure)
@@ -156,14 +178,7 @@ class MainResults(Section):
             counts = self.terms.count(
                 self.inputs.data_kind, result.num_samples, result.num_patients
             )
-        figure = result.figure or _draw_intervals(name, title, rows[:_MAX_ROWS])
-        tag = label_of(self.inputs.data_kind).tag
-        caption_parts = [tag, caption, f"Scored on {counts}" if counts else ""]
-        if any(row.gain for row in in_table):
-            caption_parts.append(f"The gain is that of {rows[0].name} over each other row")
-        latex = latex_table(table, ". ".join(filter(None, caption_parts)) + ".")
-        num_omitted = len(rows[_MAX_ROWS:])
-        table = dataclasses.replace(table, rows=table.rows[: len(in_table) - num_omitted])
+        figure = result.figure or _draw_intervals(name, title, rows)
         sentences = [
             f"{capitalize(measure)}: {_format_estimate(score)}."
             for measure, score in in_note.items()
@@ -173,9 +188,7 @@ class MainResults(Section):
             note = f"Warning: {result.caution}. {note}"
         if _lacks_interval(result):
             note += f" {why_no_interval(self.terms.patients)}"
-        return Answer(
-            result, table, latex, figure, counts, num_omitted, note.strip(), self._warning(result)
-        )
+        return Answer(result, table, figure, counts, caveats, note.strip(), self._warning(result))
 
     def _with_title(self, row: ResultRow) -> ResultRow:
         without_article = re.sub(r"^(the|an?) ", "", row.name)

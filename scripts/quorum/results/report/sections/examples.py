@@ -8,6 +8,7 @@ from markupsafe import Markup
 
 from quorum.data.splits.split import TEST_PART
 from quorum.results.report import SECTIONS
+from quorum.results.report.method_figure import draw_methods
 from quorum.results.report.sample_pictures import draw_sample
 from quorum.results.report.section import Content, Section
 
@@ -35,6 +36,8 @@ class Examples(Section):
         samples = self.inputs.samples
         if not samples:
             return None
+        if comparison := self._compare_methods():
+            return comparison
         f1 = self.inputs.object_f1(self.inputs.shown_experiment)
         captions_by_score = self._by_dice() or _captions(f1, "F1")
         # Without a score, as many evenly spaced samples are shown, with empty captions.
@@ -52,6 +55,29 @@ class Examples(Section):
             title=title,
             values={"examples": examples, "is_scored": bool(captions_by_score)},
             linked_samples=list(captions),
+        )
+
+    def _compare_methods(self) -> Content | None:
+        """Return the figure of all methods, for the samples at the quantiles of their mean Dice."""
+        with_masks = {run.experiment for run in self.inputs.predictions}
+        methods = [name for name in self.inputs.compared_methods if name in with_masks]
+        if len(methods) < 2 or "sample_results" not in self.tables:
+            return None
+        results = self.tables["sample_results"]
+        dice = results.pivot_table("consensus_dice", "sample_id", "experiment")
+        mean_dice = dice.reindex(columns=methods).dropna().mean(axis="columns")
+        has_all_masks = [
+            all(self.inputs.shown_run(name, sample_id) for name in methods)
+            for sample_id in mean_dice.index
+        ]
+        cases = _at_quantiles(mean_dice.loc[has_all_masks])
+        if not cases:
+            return None
+        return Content(
+            title="The methods side by side",
+            figures=[draw_methods(self.inputs, methods, cases)],
+            values={"cases": cases},
+            linked_samples=list(cases),
         )
 
     def _by_fit(self) -> dict[str, str]:
@@ -81,10 +107,15 @@ class Examples(Section):
 
 def _captions(scores: pd.Series, measure: str, reference: str = "the reference") -> dict[str, str]:
     """Return a caption by sample id, for the samples at the `_QUANTILES` of their scores."""
-    scores = scores.sort_values(kind="stable")
-    captions = {}
-    for label, quantile in _QUANTILES.items() if len(scores) else ():
-        position = round(quantile * (len(scores) - 1))
-        caption = f"{label}, {measure} {scores.iloc[position]:.2f} with {reference}"
-        captions[scores.index[position]] = caption
-    return captions
+    return {
+        sample_id: f"{label}, {measure} {scores[sample_id]:.2f} with {reference}"
+        for sample_id, label in _at_quantiles(scores).items()
+    }
+
+
+def _at_quantiles(scores: pd.Series) -> dict[str, str]:
+    """Return the label of each of the `_QUANTILES`, by the id of the sample with that score."""
+    if scores.empty:
+        return {}
+    ids = scores.sort_values(kind="stable").index
+    return {ids[round(quantile * (len(ids) - 1))]: label for label, quantile in _QUANTILES.items()}

@@ -75,7 +75,8 @@ class Failures(Section):
         # `pair_dice` is the Dice between readers, so it is missing where there is only one.
         if results["pair_dice"].notna().any():
             disputed = results.sort_values("pair_dice")
-            tables.append(self._pictured_table("disagreed", disputed, experiment))
+            table = self._pictured_table("disagreed", disputed, experiment)
+            tables.append(dataclasses.replace(table, pictured_above=tables[0].pictured_samples))
         tables.append(self.table("failures", _count_failures(all_results)))
         model = self.inputs.display_name(experiment)
         gist = f"{results['is_failure'].sum()} of {len(results)} missed by {model}"

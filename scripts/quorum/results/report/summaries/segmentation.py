@@ -14,6 +14,7 @@ from quorum.pages import charts
 from quorum.pages.figures import Figure
 from quorum.pages.formatting import python_rows
 from quorum.results.report import SUMMARIES
+from quorum.results.report.method_table import method_table
 from quorum.results.report.summary import (
     MainResult,
     ResultRow,
@@ -58,10 +59,11 @@ class SegmentationSummary(Summary):
         if len(against_others) and SPECIFICITY in by_measure.index:
             result = replace(result, note=f"{result.note} {_ABSENT}")
         # Beside a reader, the rows have another reference than the baseline's Dice.
-        if baseline and "reader_dice" not in set(against_others["measure"]):
+        if baseline and not result.is_beside_reader:
             result = replace(result, rows=[result.rows[0], baseline, *result.rows[1:]])
         return replace(
             result,
+            methods=method_table(self.inputs),
             baseline=baseline or self._best_rule(result),
             other_measures=self._lesion_measures(result.experiment)
             | self._presence_measures(all_subsets, result.experiment),
@@ -117,12 +119,13 @@ class SegmentationSummary(Summary):
             f"compared with the majority of the others. {self._verdict(experiment)}".strip(),
             num_samples=model["num_samples"],
             num_patients=model["num_patients"],
+            is_beside_reader=True,
         )
 
     def _other_models(self, dice: pd.DataFrame, experiment: str) -> list[ResultRow]:
         """Return the other experiments, each with the main one's gain from the table `pairs`."""
         gains = {}
-        for pair in python_rows(self.inputs.tables.get("pairs", pd.DataFrame())):
+        for pair in self.inputs.pairs:
             if pair["measure"] != "dice" or pair["reference"] != dice["reference"].iloc[0]:
                 continue
             lead = estimate_in(pair, ("difference", "low", "high"))

@@ -21,7 +21,7 @@ class CustomLoss(UserClass, Loss):
     background. It returns a scalar, or a loss for each voxel.
     """
 
-    source = "supplied by the authors of the study"
+    source = "see the documentation of the class"
 
     def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":
         """Return the class's loss; all tensors are (batch, head, z, y, x)."""

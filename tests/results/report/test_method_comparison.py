@@ -1,0 +1,150 @@
+"""The table and the figure that compare methods, and the differences that stand beside them."""
+
+from types import SimpleNamespace
+
+import numpy as np
+import pandas as pd
+import pytest
+
+from quorum.config.training import TrainingConfig
+from quorum.data.samples.fields import CT_IMAGE
+from quorum.data.samples.sample import Sample
+from quorum.data.samples.shard_writer import ShardWriter
+from quorum.data.samples.shards import open_shards
+from quorum.images.geometry import Geometry
+from quorum.images.label_map import LabelMap
+from quorum.results.report.inputs import ReportInputs
+from quorum.results.report.method_table import method_table
+from quorum.results.report.references import network_name, network_source
+from quorum.results.report.sample_pictures import compared_slices
+from quorum.results.report.sections.answer import MainResults
+from quorum.results.report.sections.examples import Examples
+from quorum.results.report.sections.failures import Failures
+
+METHODS = ["unet", "my_net", "third", "fourth", "fifth"]
+SHARED = {"reference": "consensus", "low": 0.1, "high": 0.9, "num_samples": 20, "num_patients": 20}
+TWO_STRUCTURES = np.eye(3, dtype=np.uint8)[:, 1:]
+
+
+def study_tables(test="patients_and_seeds"):
+    means = {
+        ("dice", "whole"): [0.8, 0.85, 0.7, 0.6, 0.5],
+        ("dice", "liver"): [0.9001, 0.9, 0.7, 0.6, 0.5],
+        ("dice", "left_kidney"): [0.7, 0.8, 0.7, 0.6, 0.5],
+        ("hd95_mm", "whole"): [2.0, 3.0, 4.0, 5.0, 6.0],
+    }
+    summary = pd.concat(
+        pd.DataFrame({"experiment": METHODS, "measure": measure, "subset": subset, "value": values})
+        for (measure, subset), values in means.items()
+    )
+    pairs = pd.DataFrame({"experiment_a": METHODS[1:], "is_different": [True, False, True, True]})
+    pairs = pairs.assign(experiment_b="unet", is_b_reference=True, measure="dice", difference=0.1)
+    runs = pd.DataFrame({"experiment": METHODS, "method": "network", "diff": "{}"})
+    return {
+        "summary": summary.assign(standard_deviation=0.05, **SHARED),
+        "pairs": pairs.assign(test=test, p_value=0.02, num_tests=4, correction="holm", **SHARED),
+        "runs": runs.assign(architecture="3D U-Net", num_parameters=1200),
+    }
+
+
+def test_the_table_has_every_method_with_the_best_in_bold_and_the_corrected_marks():
+    (answer,) = MainResults(ReportInputs(tables=study_tables())).answers()
+    (table,) = answer.shown_tables
+    latex = answer.latex(table, tag="").replace(r" $\pm$ ", "±").splitlines()
+    assert latex[latex.index(r"\midrule") + 1 :][:3] == [
+        r"unet & \textbf{0.900} & 0.700 & 0.800±0.050 & \textbf{2.00±0.05} & 1,200 \\",
+        r"my\_net & \textbf{0.900} & \textbf{0.800} & \textbf{0.850±0.050*} & 3.00±0.05 & 1,200 \\",
+        r"third & 0.700 & 0.700 & 0.700±0.050 & 4.00±0.05 & 1,200 \\",
+    ]
+    assert [row["method"] for row in table.rows] == METHODS
+    assert [line.split()[0] for line in answer.console_lines(tag="")[2:]] == METHODS
+    assert all(f">{name}<" in answer.figure.body for name in METHODS)
+
+
+@pytest.mark.parametrize(
+    ("test", "phrase"),
+    [
+        ("patients_and_seeds", "The tests include the variance"),
+        ("patient_sign_flip", "The tests compare only these trained models"),
+        (["patient_sign_flip", *["patients_and_seeds"] * 3], "The tests of my_net compare only"),
+    ],
+)
+def test_the_table_says_what_its_tests_compare(test, phrase):
+    assert phrase in method_table(ReportInputs(tables=study_tables(test))).note
+
+
+def test_the_console_names_the_differences_in_training():
+    settings = {
+        "max_steps": ["1900", "150", "1900"],
+        "network.name": ["a", "b", "c"],
+        "losses.focal.weight": ["1.0", None, "1.0"],
+        "losses.focal.gamma": ["2", None, "3"],
+        "losses.mine.weight": [None, "1.0", None],
+        "losses.mine.class_path": [None, "monai.losses.DiceCELoss", None],
+        "optimizer.name": ["muon", "muon", "sgd"],
+    }
+    rows = pd.DataFrame(settings | {"experiment": METHODS[:3], "task": "segmentation"})
+    differences = {"differing_settings": rows.melt(["experiment", "task"], var_name="setting")}
+    (answer,) = MainResults(ReportInputs(tables=study_tables() | differences)).answers()
+    assert answer.console_lines(tag="")[-3:] == [
+        "  Steps differ: 1900 (unet, third); 150 (my_net).",
+        "  Losses differ: focal, gamma 2 (unet); DiceCELoss (my_net); focal, gamma 3 (third).",
+        "  Optimisers differ: muon (unet, my_net); sgd (third).",
+    ]
+
+
+def test_the_figure_shows_the_cases_at_the_quantiles_of_all_methods_mean(tmp_path):
+    names = ["a", "b", "c"]
+    reference = np.zeros((4, 60, 60), np.uint8)
+    reference[2, 4:8, 4:8] = 1
+    invented = reference.copy()
+    invented[2:, 50:53, 50:53] = 2
+    grid = Geometry.regular(reference.shape, (1, 1, 1))
+    layout = {"spacing_mm": (1, 1, 1), "structures": ["liver", "left_kidney"], "fields": [CT_IMAGE]}
+    with ShardWriter(tmp_path / "shard.h5", **layout) as writer:
+        for name in names:
+            masks = LabelMap(reference, TWO_STRUCTURES)
+            writer.add(Sample(name, name, reference[None].astype(np.int16), masks, 1, None, grid))
+
+    def run(experiment, seed, labels):
+        return SimpleNamespace(
+            experiment=experiment,
+            method="network",
+            fold=0,
+            seed=seed,
+            sample_id=names,
+            data_kind="scan",
+            label_map=lambda _, box: LabelMap(labels[box], TWO_STRUCTURES),
+        )
+
+    # Neither method alone has the order b, c, a.
+    dice = pd.DataFrame({"sample_id": names, "unet": [0.9, 0.8, 0.3], "my_net": [0.1, 0.8, 0.9]})
+    results = dice.melt("sample_id", var_name="experiment", value_name="consensus_dice")
+    inputs = ReportInputs(
+        tables=study_tables() | {"sample_results": results},
+        samples=open_shards([tmp_path / "shard.h5"]),
+        predictions=[run("unet", 0, 0 * reference), run("my_net", 0, invented)],
+    )
+    (figure,) = Examples(inputs).build().figures
+    assert figure.description == "Rows: b, c, a. Columns: image, reference, unet, my_net."
+    assert figure.body.count("<image") == 3 * 4
+    _, masks = compared_slices(inputs, "a", ["unet", "my_net"])
+    assert np.sum(masks, axis=(2, 3)).tolist() == [[16, 0], [0, 0], [16, 9]]
+
+
+def test_no_failure_is_pictured_twice():
+    results = pd.DataFrame({"sample_id": np.repeat(list("abcdefgh"), 2), "structure": [1, 2] * 8})
+    dice = dict.fromkeys(("consensus_dice", "pair_dice", "difference"), np.linspace(0, 1, 16))
+    results = results.assign(experiment="unet", is_failure=False, is_empty=False, **dice)
+    tables = Failures(ReportInputs(tables={"sample_results": results})).build().tables
+    assert ["".join(table.pictured_samples) for table in tables] == ["abcdef", "gh", ""]
+
+
+def test_each_class_has_its_own_citation():
+    monai, mine = (
+        TrainingConfig(network={"class_path": path}).network
+        for path in ("monai.networks.nets.VNet", "mine.VNet")
+    )
+    assert network_name(monai) != network_name(mine)
+    assert "MONAI" in network_source(monai)
+    assert "MONAI" not in network_source(mine)
