@@ -53,6 +53,7 @@ def make_card_inputs(folder: Path, *, data_kind: str = "phantom") -> dict[str, o
         config=BootstrapConfig(),
     )
     pair = {"experiment_a": "threshold", "experiment_b": "unet", "correction": "holm"}
+    pair["test"] = "patient_sign_flip"
     write_filled(folder / "pairs.csv", "pairs", [pair | {"data_kind": data_kind}])
     tables = [
         *paths.values(),
