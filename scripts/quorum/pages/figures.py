@@ -188,8 +188,9 @@ class Canvas:
         element.tail = None
         if element.tag not in ("text", "title"):
             element.text = None
-        if element.tag == "g":
-            element.attrib.pop("id", None)  # every figure has an `axes_1`
+        if element.tag in ("g", "image"):
+            # Every figure has an `axes_1`, and equal images have equal ids.
+            element.attrib.pop("id", None)
         if style := element.get("style"):
             element.set("style", re.sub("#[0-9a-f]{6}", _themed_color, style))
         url = element.attrib.pop(_XLINK_HREF, None)
