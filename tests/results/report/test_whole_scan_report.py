@@ -180,3 +180,19 @@ def test_of_many_scans_only_the_first_and_the_linked_are_drawn_from_their_planes
     assert re.findall(r'data-nodule="(\w+)"', files["samples.html"]) == drawn
     assert "4 of 16" in files["samples.html"]
     assert "c09" in files["samples.html"]
+
+
+def test_the_first_page_says_only_once_how_to_train_longer(results):
+    names = ["unet", "segresnet"]
+    fits = pd.DataFrame({"experiment": names, "sample_id": "c00", "structure": "rare", "fit": 0.1})
+    dice = {"measure": ["dice", "baseline_dice", "baseline_gain"], "value": [0.1, 0.5, -0.4]}
+    summary = pd.DataFrame(dice).assign(experiment="unet", reference="consensus", subset="whole")
+    tables = {
+        "training_fit": fits.assign(fold=0, seed=0),
+        "summary": summary.assign(low=np.nan, high=np.nan, num_samples=5, num_patients=5),
+    }
+    study = StudyConfig(experiments=names, train_model={"budget": 1})
+    inputs = ReportInputs(study, tables, samples=open_shards([results / "shard.h5"]))
+    page = dict(report_files(inputs))["index.html"]
+    assert page.count("Warning:") >= 3
+    assert page.count("--config ") == 1

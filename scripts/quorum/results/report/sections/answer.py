@@ -20,6 +20,7 @@ from quorum.results.report import RESULT_LINES, SECTIONS, SUMMARIES
 from quorum.results.report.latex import latex_table
 from quorum.results.report.section import Content, File, Section
 from quorum.results.report.sections.differences import describe_differences
+from quorum.results.report.sections.training_fit import TrainingFit
 from quorum.results.report.summary import MainResult, ResultRow
 from quorum.results.report.tables import Heading, Table, make_table
 
@@ -204,6 +205,8 @@ class MainResults(Section):
             f"check in the report's pictures that the labels fit the {self.terms.samples}",
             f"to train longer, {self.inputs.configured(result.experiment).how_to_train_longer()}",
         ]
+        if TrainingFit(self.inputs).advises_longer_training(result.experiment):
+            remedies[-1] = "train longer, as the warning about its fit explains"
         if self.inputs.is_linear_probe(result.experiment):
             remedies[-1] = "if the finding is small, crop the images to its organ, or segment it"
         if result.experiment in study.external_models:

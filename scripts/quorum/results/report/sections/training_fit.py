@@ -34,7 +34,7 @@ class TrainingFit(Section):
             name = self.inputs.display_name(experiment)
             count = format_count(rows["sample_id"].nunique(), f"training {self.terms.sample}")
             lines.append(f"fit of {name} to {count} (not a score): {_list_fits(fits['fit'])}")
-            warnings += self._warnings(experiment, fits["lowest"])
+            warnings += self._warnings(experiment, fits["lowest"], warnings)
 
         table = pd.concat(tables)
         if table["lowest"].equals(table["fit"]):
@@ -51,6 +51,14 @@ class TrainingFit(Section):
             },
         )
 
+    def advises_longer_training(self, experiment: str) -> bool:
+        """Return whether its warnings say how to train an experiment longer."""
+        cases = self.tables.get("training_fit")
+        if cases is None or experiment not in set(cases["experiment"]):
+            return False
+        fits = self._by_structure(cases[cases["experiment"] == experiment])
+        return bool(_unlearned(fits["lowest"]))
+
     def _by_structure(self, rows: pd.DataFrame) -> pd.DataFrame:
         """Return an experiment's mean fit, and that of its poorest run; nan without any case."""
         by_run = rows.groupby(["structure", "fold", "seed"])["fit"].mean()
@@ -60,7 +68,7 @@ class TrainingFit(Section):
         fits["num_samples"] = counts.reindex(fits.index, fill_value=0)
         return fits.rename(index=self.inputs.structure_label)
 
-    def _warnings(self, experiment: str, fits: pd.Series) -> list[str]:
+    def _warnings(self, experiment: str, fits: pd.Series, earlier: list[str]) -> list[str]:
         name = self.inputs.display_name(experiment)
         warnings = []
         if absent := fits.index[fits.isna()].tolist():
@@ -68,13 +76,19 @@ class TrainingFit(Section):
                 f"{name} can't have learned {_join(absent)}, which no training "
                 f"{self.terms.sample} has."
             )
-        if poor := fits.index[fits.round(2) < _MIN_FIT].tolist():
+        if poor := _unlearned(fits):
             remedy = self.inputs.configured(experiment).how_to_train_longer()
+            if any(remedy in warning for warning in earlier):
+                remedy = "see above."
             warnings.append(
                 f"{name} hasn't learned {_join(poor)}: a run's fit to its own training "
                 f"{self.terms.samples} is below {_MIN_FIT}. To train longer, {remedy}"
             )
         return warnings
+
+
+def _unlearned(fits: pd.Series) -> list[str]:
+    return list(fits.index[fits.round(2) < _MIN_FIT])
 
 
 def _list_fits(fits: pd.Series) -> str:
