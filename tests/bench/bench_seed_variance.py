@@ -36,7 +36,7 @@ def simulate(
     return {MeasureKey("dice", "consensus"): pd.DataFrame(keys | {"value": dice})}
 
 
-def main(num_studies: int = 1000) -> None:
+def main(num_studies: int = 500) -> None:
     generator = np.random.default_rng(0)
     current = AnalysisPlan.read(CONFIG / "analysis_plan.yaml")
     for version, num_seeds, run_sds, gain in SCENARIOS:

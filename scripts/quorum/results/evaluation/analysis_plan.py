@@ -78,7 +78,8 @@ class AnalysisPlan(Settings):
     """The method. Version 1 has percentile intervals, puts ties inside, and averages structures.
 
     Its sensitivity analyses only warn, and can't prevent a pass. Before version 3, a speck may have
-    any number of voxels. Before version 4, the image's border is no surface.
+    any number of voxels. Before version 4, the image's border is no surface, and comparisons of
+    experiments ignore the variance between seeds.
     """
     question: _Sentence
     """The research question."""

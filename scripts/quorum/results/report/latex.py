@@ -39,6 +39,7 @@ def latex_table(table: Table, caption: str) -> str:
         r"\begin{table*}",
         r"\centering",
         rf"\caption{{{caption.translate(_ESCAPES)}}}",
+        r"\smallskip",
         r"\setlength{\tabcolsep}{4pt}",
         r"\resizebox{\ifdim\width>\linewidth\linewidth\else\width\fi}{!}{%",
         rf"\begin{{tabular}}{{{alignment}}}",
