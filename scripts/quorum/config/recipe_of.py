@@ -47,7 +47,7 @@ def inherit_recipe(base: Experiment, name: str, changes: Block, origin: str) -> 
         name=name,
         settings=settings,
         changes=base.changes | changes,
-        recipe=Recipe(experiment=base.name, keys=keys),
+        recipe=Recipe(experiment=base.name, keys=tuple(keys)),
     )
 
 

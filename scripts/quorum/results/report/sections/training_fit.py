@@ -26,7 +26,7 @@ class TrainingFit(Section):
         if cases.empty:
             return None
         lines = []
-        warnings = []
+        warnings: list[str] = []
         tables = []
         for experiment, rows in cases.groupby("experiment", sort=False):
             fits = self._by_structure(rows)
