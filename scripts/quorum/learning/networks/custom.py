@@ -25,7 +25,7 @@ class CustomNetworkConfig(UserClass, NetworkConfig):
     returns a channel for each structure, and may put one for the background before them.
     """
 
-    source = "supplied by the authors of the study"
+    source = "see the documentation of the class"
 
     outputs: Literal["logits", "probabilities", "probabilities_in_eval"] | None = None
     """What it returns; if empty, logits, which is checked before the training.

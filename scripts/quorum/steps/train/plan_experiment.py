@@ -31,6 +31,7 @@ def plan_experiment(
     *,
     experiment: Annotated[Experiment, json_flag(_parse_experiment)],
     fingerprint: Path | None = None,
+    recipe: Path | None = None,
     out_experiment: Path,
 ) -> None:
     """Write an experiment's full settings, checked before any training.
@@ -45,6 +46,7 @@ def plan_experiment(
         experiment: Its name, consensus, settings and changes.
         fingerprint: That of check_samples; needed if a setting is `auto`, and to try a
             user's classes on the planned batch.
+        recipe: This step's file for the experiment that `recipe_of` names, if any.
         out_experiment: YAML file to write, with every default filled in.
 
     Raises:
@@ -52,8 +54,9 @@ def plan_experiment(
             halve often enough.
     """
     samples = Fingerprint.read(fingerprint) if fingerprint else None
+    base = Experiment.read(recipe) if recipe else None
     try:
-        complete = complete_experiment(experiment, samples)
+        complete = complete_experiment(experiment, samples, base)
     except RefusedDraft as refusal:
         # This error names a crop that works, and all else that has to be stated.
         _check_user_classes(refusal.settings, samples)

@@ -20,7 +20,7 @@ class CustomLoss(UserClass, Loss):
     Its own parameters are trained with the network's.
     """
 
-    source = "supplied by the authors of the study"
+    source = "see the documentation of the class"
 
     inputs: Literal["logits", "probabilities", "log_probabilities"] | None = None
     """What it takes as the prediction; if empty, logits, which is checked before the training."""
