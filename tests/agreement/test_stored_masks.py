@@ -42,6 +42,7 @@ def ventricle(shift_px=0):
     return np.hypot(y - 20, x - 20 - shift_px) < 15 - z
 
 
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
 def test_a_heart_at_the_border_has_the_distances_of_monai_and_the_surface_dice_of_its_authors():
     spacing_mm = (10.0, 1.5, 1.5)
     model, reader = ventricle(shift_px=2), ventricle()

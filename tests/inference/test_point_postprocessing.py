@@ -78,7 +78,7 @@ def test_a_mask_and_its_untouched_probability_are_stored_at_every_threshold(thre
     center = np.array([5, 5, 5])
     nodule = ball((16, 16, 16), center, 3)
     faint = nodule * 0.21
-    hollow = 1.0 * (nodule & ~ball(nodule.shape, center, 2))
+    hollow = 1.0 * (nodule & ~ball(nodule.shape, center, 1))
     # In 16 bits, these two voxels would both be rounded to the same side of the threshold.
     borderline = 1.0 * nodule
     borderline[5, 5, 8:10] = threshold + 1e-5, threshold - 1e-5

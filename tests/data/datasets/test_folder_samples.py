@@ -1,5 +1,7 @@
 """A folder's samples keep what its files hold, learn only what was labelled, and don't leak."""
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
 import torch
@@ -26,6 +28,7 @@ from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.data.samples.checks import check_duplicates, summarize_content
 from quorum.data.samples.round_trip import require_no_losses
+from quorum.images.label_map import LabelMap
 from quorum.learning.tasks.segmentation.whole_images import validation_dice
 from quorum.learning.training.batches import fixed_spec
 from quorum.learning.training.store import load_store
@@ -69,9 +72,11 @@ def test_a_single_lost_speck_is_listed_and_the_cost_is_measured(data):
 
 def test_the_round_trip_notices_masks_that_are_stored_mirrored(data, monkeypatch):
     save_pairs(data, [LESION] * 2)
-    monkeypatch.setattr(
-        "quorum.data.samples.shard_writer._pad_around", lambda array, *_, **__: array[..., ::-1]
-    )
+
+    def mirrored(sample, *_):
+        return replace(sample, masks=LabelMap(sample.masks.values[..., ::-1], sample.masks.table))
+
+    monkeypatch.setattr("quorum.data.samples.whole_images.to_grid", mirrored)
     with pytest.raises(InputError, match="vanishes"):
         make(data)
 

@@ -6,7 +6,7 @@ import h5py
 import numpy as np
 import pytest
 from model_factory import SHAPE, make_cohort
-from prediction_factory import replace_masks
+from prediction_factory import read_masks, replace_masks
 
 from quorum.config.evaluation import ExplanationConfig
 from quorum.core.errors import InputError
@@ -99,7 +99,8 @@ def test_the_same_seed_gives_the_same_maps(cohort, tmp_path):
 
 
 def test_a_network_that_segmented_nothing_gives_an_empty_file(cohort, tmp_path):
-    predictions = changed_predictions(cohort, tmp_path, threshold=2.0)  # above any probability
+    predictions = changed_predictions(cohort, tmp_path)
+    replace_masks(predictions, np.zeros_like(read_masks(predictions)))
     assert explain(cohort, tmp_path, predictions=predictions).sample_id == []
     assert read_table(tmp_path / "sanity.csv", "explanation_sanity").empty
 

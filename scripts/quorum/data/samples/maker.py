@@ -1,17 +1,13 @@
 """What the step make_samples needs from each kind of sample, and what these kinds share."""
 
 from abc import ABC, abstractmethod
-from typing import TYPE_CHECKING
 
 from quorum.core.errors import Dropped
 from quorum.core.tables import Row
 from quorum.data.samples.context import ReadContext
 from quorum.data.samples.description import DataSetDescription
 from quorum.data.samples.sample import ListedSample, Sample
-
-if TYPE_CHECKING:
-    # `quorum predict` imports this module, and may be installed without h5py.
-    from quorum.data.samples.shard_writer import ShardWriter
+from quorum.data.samples.shard_writer import ShardWriter
 
 
 class SampleMaker(ABC):
@@ -36,7 +32,7 @@ class SampleMaker(ABC):
         self.pair_rows: list[Row] = []
 
     @abstractmethod
-    def add(self, listed: ListedSample, shard: "ShardWriter") -> None:
+    def add(self, listed: ListedSample, shard: ShardWriter) -> None:
         """Read a sample, bring it to the shard's grid, and write it.
 
         Raises:

@@ -26,8 +26,8 @@ from quorum.images.legend import Legend
 
 if TYPE_CHECKING:
     from quorum.data.samples.context import ReadContext
-    from quorum.data.samples.cubes import AnnotatedLesion
     from quorum.data.samples.fields import SampleField
+    from quorum.data.samples.lesion import AnnotatedLesion
     from quorum.data.samples.sample import ImageSize, ListedSample, Sample
 
 SeriesRule: TypeAlias = Literal["simulate_images", "find_images", "download_images"]

@@ -3,7 +3,6 @@
 from collections.abc import Mapping
 from pathlib import Path
 
-import numpy as np
 import pandas as pd
 from pydantic import ValidationError
 
@@ -119,12 +118,12 @@ def import_masks(
         atomic_file(out_predictions) as temporary,
         PredictionsWriter(temporary, attributes, samples, scored) as writer,
     ):
-        num_voxels = 0
+        are_all_empty = True
         for row, index in enumerate(progress(scored, "masks")):
             predicted = model.of_sample(index)
             writer.put_image(row, predicted, probabilities=None)
-            num_voxels += np.count_nonzero(predicted.values)
-    if not num_voxels:
+            are_all_empty &= not predicted.values.any()
+    if are_all_empty:
         LOG.warning("warning: all masks of %s in %s are empty; check their labels", name, masks)
     unused = {"of no fully labelled sample": len(set(files) - set(names))}
     log_counts("masks", came_in=len(files), dropped=unused, went_out=len(set(names)))

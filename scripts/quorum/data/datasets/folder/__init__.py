@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from quorum.data.datasets.folder.splits_file import SplitsFile
     from quorum.data.datasets.folder.study import UsedFiles
     from quorum.data.samples.context import ReadContext
-    from quorum.data.samples.cubes import AnnotatedLesion
+    from quorum.data.samples.lesion import AnnotatedLesion
     from quorum.folders.cases import Case
     from quorum.folders.description import FolderDescription
 

@@ -15,7 +15,7 @@ from quorum.config.types import Shape
 from quorum.core.arrays import IntArray
 from quorum.core.errors import Dropped, DropReason, InputError, check_name
 from quorum.core.logs import progress
-from quorum.data.samples.cubes import AnnotatedLesion
+from quorum.data.samples.lesion import AnnotatedLesion
 from quorum.data.samples.sample import MAX_READERS, WHOLE_SCAN, ListedSample
 from quorum.folders.cases import Case
 from quorum.folders.description import FolderDescription, describe_folder

@@ -9,7 +9,7 @@ from quorum.core.arrays import Array
 from quorum.core.errors import Dropped
 from quorum.data.datasets.lidc.latent import read_latent
 from quorum.data.datasets.lidc.nodules import Nodule
-from quorum.data.samples.cubes import AnnotatedLesion, cube_grid, pad_readers
+from quorum.data.samples.lesion import AnnotatedLesion, cube_grid, pad_readers
 from quorum.data.samples.reader_masks import NativeMasks, rasterize_readers
 from quorum.data.samples.sample import MAX_READERS
 from quorum.images.geometry import Axis

@@ -13,7 +13,7 @@ from quorum.data.samples.source import SourceConfig
 
 if TYPE_CHECKING:
     from quorum.data.samples.context import ReadContext
-    from quorum.data.samples.cubes import AnnotatedLesion
+    from quorum.data.samples.lesion import AnnotatedLesion
 
 NODULE_FIELDS = (
     *CUBE_FIELDS,

@@ -17,7 +17,7 @@ from quorum.data.samples.source import DATASETS, INDEX_TABLE, SourceConfig
 
 if TYPE_CHECKING:
     from quorum.data.samples.context import ReadContext
-    from quorum.data.samples.cubes import AnnotatedLesion
+    from quorum.data.samples.lesion import AnnotatedLesion
 
 
 @DATASETS.register

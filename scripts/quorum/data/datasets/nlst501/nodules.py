@@ -10,7 +10,7 @@ import pandas as pd
 from quorum.core.errors import Dropped, DropReason, InputError
 from quorum.data.datasets.nlst501.grouping import Segment, group_segments
 from quorum.data.samples.context import ReadContext
-from quorum.data.samples.cubes import AnnotatedLesion
+from quorum.data.samples.lesion import AnnotatedLesion
 from quorum.data.samples.sample import ListedSample, nodule_id
 from quorum.images.dicom_masks.reading import read_manual_segments
 from quorum.images.local_files import read_index

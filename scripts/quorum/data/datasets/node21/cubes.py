@@ -21,7 +21,7 @@ from quorum.data.datasets.lidc.marks import z_by_series
 from quorum.data.datasets.lidc.nodules import Nodule
 from quorum.data.datasets.node21.placement import Ball, find_origin, mean_centroid
 from quorum.data.download.node21 import series_of
-from quorum.data.samples.cubes import AnnotatedLesion, cube_grid
+from quorum.data.samples.lesion import AnnotatedLesion, cube_grid
 from quorum.data.samples.sample import ListedSample
 from quorum.images.contours import Contour, contours_by_annotation
 from quorum.images.geometry import Axis, Geometry
