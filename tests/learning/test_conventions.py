@@ -43,12 +43,12 @@ def net(**init_args) -> dict:
     return named("published_habits.Net", **init_args)
 
 
-def plan(changes: dict, **facts) -> TrainingConfig:
+def plan(changes: dict, consensus="majority", **facts) -> TrainingConfig:
     sizes = dict.fromkeys(("median_vox", "large_vox", "largest_vox"), (16, 16, 16))
     facts = {"num_cases": 9, "spacing_mm": [1, 1, 1], "window": [0, 1], "num_structures": 2} | facts
     Path("data.json").write_text(json.dumps(sizes | facts))
     settings = TrainingConfig(budget=1, network=net(), batch_size=2).with_changes(changes, "test")
-    experiment = Experiment(name="mine", consensus="majority", settings=settings)
+    experiment = Experiment(name="mine", consensus=consensus, settings=settings)
     plan_experiment(experiment=experiment, fingerprint=Path("data.json"), out_experiment=Path("p"))
     return Experiment.read("p").settings
 
@@ -281,3 +281,11 @@ def test_classes_train_on_a_gpu_and_prediction_needs_only_the_network(tmp_path, 
     cohort.predict(experiment, tmp_path, offsets=[0], flips=False)
     with pytest.raises(InputError, match=CLASSES_VARIABLE):
         cohort.train(experiment, tmp_path / "again")
+
+
+def test_a_label_map_holds_the_studys_consensus():
+    loss = named("torch.nn.CrossEntropyLoss") | {"target": "class_indices"}
+    changes = {"losses": {"mine": loss}}
+    assert plan(changes, "staple").target == "staple"
+    assert plan({}, "staple").target == "soft"
+    assert plan_with_answer(changes, consensus=0.75).target == "majority"

@@ -19,6 +19,11 @@ class LossTerm(Protocol):
     """What a training calls: a `Loss` itself, or the `nn.Module` that it builds."""
 
     @property
+    @property
+    def takes_label_map(self) -> bool:
+        """Whether its target has one class for each voxel."""
+        return False
+
     def weight(self) -> float:
         """The term's factor in the sum."""
 

@@ -1,6 +1,10 @@
 """Make an experiment ready for training."""
 
+from typing import get_args
+
 from quorum.config.experiment import Experiment
+from quorum.config.training import Target, TrainingConfig
+from quorum.config.types import Consensus
 from quorum.core.errors import InputError
 from quorum.learning.networks.custom import CustomNetworkConfig
 from quorum.learning.planning.draft import Draft
@@ -49,5 +53,20 @@ def complete_experiment(
     if has_activation and settings.speed.precision == "auto":
         # In bf16, a sigmoid is exactly 1 from a logit of about 6 on, and then has no gradient.
         settings = settings.replace(speed=settings.speed.replace(precision="fp32"))
+    if settings.target == "soft" and experiment.consensus != "majority":
+        settings = _with_consensus_as_label_map(settings, experiment.consensus)
     settings.check()
     return experiment.replace(settings=settings)
+
+
+def _with_consensus_as_label_map(settings: TrainingConfig, consensus: Consensus) -> TrainingConfig:
+    """Replace a soft target if a loss takes a label map, which would round it to the majority."""
+    if not any(loss.takes_label_map for loss in settings.losses.values()):
+        return settings
+    if consensus not in get_args(Target):
+        raise InputError(
+            f"a loss takes a label map, but no target holds the consensus {consensus}",
+            "the consensus majority, staple or reader1",
+            "choose one of these, or add `target: majority` to the experiment's file",
+        )
+    return settings.replace(target=consensus)
