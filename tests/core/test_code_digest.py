@@ -38,7 +38,9 @@ def forget_files():
         code._source_file,
         code._package_folders,
         code._summarize,
+        code._imported_modules,
         code._resolve,
+        code._resolve_in,
         code._describe,
     ):
         function.cache_clear()

@@ -60,15 +60,14 @@ def code_digest(*modules: str) -> str:
     Raises:
         InputError: If a file isn't valid Python.
     """
-    pending = [definition for module in modules for definition in _resolve(module)]
+    pending = {definition for module in modules for definition in _resolve(module)}
     for module in import_closure(*modules).keys() - set(_BOOKKEEPING):
-        pending += _resolve_in(module, ON_IMPORT)
+        pending |= _resolve_in(module, ON_IMPORT)
     descriptions: dict[_Definition, str] = {}
     while pending:
         definition = pending.pop()
-        if definition not in descriptions:
-            descriptions[definition], used = _describe(definition)
-            pending += used
+        descriptions[definition], used = _describe(definition)
+        pending |= used.difference(descriptions)
     return sha256_text("\n".join(sorted(descriptions.values())))[:16]
 
 
@@ -98,11 +97,7 @@ def import_closure(*modules: str) -> dict[str, Path]:
         if path is None or module in files:
             continue
         files[module] = path
-        parent_package = module.rpartition(".")[0]
-        pending.append(parent_package)
-        for name in itertools.chain(*_summarize(module).imports.values()):
-            # In `from a import b`, b may be a module or a name in the module a.
-            pending += [name, name.rpartition(".")[0]]
+        pending += _imported_modules(module)
     return files
 
 
@@ -131,20 +126,30 @@ def save_code_summaries() -> None:
 
 
 @functools.cache
-def _describe(definition: _Definition) -> tuple[str, list[_Definition]]:
+def _imported_modules(module: str) -> list[str]:
+    """Return those of our modules that a module imports, including its package."""
+    names = {module.rpartition(".")[0]}
+    for name in itertools.chain(*_summarize(module).imports.values()):
+        # In `from a import b`, b may be a module or a name in the module a.
+        names |= {name, name.rpartition(".")[0]}
+    return sorted(filter(_source_file, names))
+
+
+@functools.cache
+def _describe(definition: _Definition) -> tuple[str, set[_Definition]]:
     """Return a text that stands for a definition's code, and the definitions that it uses.
 
     The text also tells what each name in the code means, but not in which of our files that is.
     """
     summary = _summarize(definition.module)
     parts = [_digest_of(definition)]
-    used: list[_Definition] = []
+    used: set[_Definition] = set()
     for name in summary.uses[definition.name]:
         if name == DATA_FILES:
             parts += map(sha256_file, _data_files(definition.module))
         targets = _resolve_in(definition.module, name)
         parts += sorted(map(_digest_of, targets))
-        used += targets
+        used |= targets
         for full_name in _imported_as(summary, name):
             if full_name.partition(".")[0] not in _package_folders():
                 parts.append(full_name)
@@ -173,6 +178,7 @@ def _resolve(full_name: str) -> set[_Definition]:
     return _resolve_in(module, ANYTHING if "*" in summary.imports else "__getattr__")
 
 
+@functools.cache
 def _resolve_in(module: str, name: str) -> set[_Definition]:
     """Return our definitions that a dotted name stands for in a module's code."""
     if name == ANYTHING:
@@ -203,7 +209,9 @@ def _imported_as(summary: FileSummary, name: str) -> list[str]:
     start = name
     while start and start not in summary.imports:
         start = start.rpartition(".")[0]
-    return sorted({origin + name.removeprefix(start) for origin in summary.imports.get(start, [])})
+    if not start:
+        return []
+    return sorted({origin + name.removeprefix(start) for origin in summary.imports[start]})
 
 
 @functools.cache
@@ -212,6 +220,10 @@ def _source_file(module: str) -> Path | None:
     package, *inner_names = module.split(".")
     package_folder = _package_folders().get(package)
     if package_folder is None:
+        return None
+    # Most names are those of a module's functions and classes, and need no look at the disk.
+    parent_file = _source_file(module.rpartition(".")[0])
+    if parent_file and parent_file.name != "__init__.py":
         return None
     stem = package_folder.joinpath(*inner_names)
     possible_files = (stem.with_suffix(".py"), stem / "__init__.py")

@@ -13,6 +13,7 @@ Each folder in `workflow/extensions` is one, and so is each folder that the envi
         tests/
 """
 
+import functools
 import os
 import sys
 from dataclasses import dataclass
@@ -52,8 +53,7 @@ def find_extensions() -> list[Extension]:
     Raises:
         InputError: If `QUORUM_EXTENSIONS` names a folder that doesn't exist.
     """
-    bundled = sorted(readme.parent for readme in WORKFLOW.glob("extensions/*/README.md"))
-    return [Extension(folder) for folder in [*bundled, *user_folders()]]
+    return [Extension(folder) for folder in [*_bundled_folders(), *user_folders()]]
 
 
 def extension_files(pattern: str) -> list[Path]:
@@ -80,3 +80,8 @@ def user_folders() -> list[Path]:
                 f"correct or unset {EXTENSIONS_VARIABLE}",
             )
     return folders
+
+
+@functools.cache
+def _bundled_folders() -> list[Path]:
+    return sorted(readme.parent for readme in WORKFLOW.glob("extensions/*/README.md"))
