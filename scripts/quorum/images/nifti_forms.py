@@ -9,6 +9,7 @@ Source: nifti1.h, "3D image (volume) orientation and location in space".
 """
 
 from dataclasses import dataclass, replace
+from functools import cached_property
 from typing import TYPE_CHECKING, Literal
 
 import numpy as np
@@ -87,7 +88,7 @@ class NiftiForms:
             raise BadFile("no spacing", "its geometry is impossible: its voxels have no size")
         return forms
 
-    @property
+    @cached_property
     def affine(self) -> FloatArray:
         """The affine that counts. It may be sheared."""
         form = self.sform if self.used == "sform" else self.qform
@@ -106,7 +107,7 @@ class NiftiForms:
         others = filter(_is_possible, (by_itk, self._with_voxel_size(self.sform)))
         return next((other for other in others if not are_alike(other, self.affine)), None)
 
-    @property
+    @cached_property
     def conflict(self) -> str | None:
         """How the header contradicts itself, as a clause that follows "the file's"."""
         if self.sform is None:
@@ -132,7 +133,7 @@ class NiftiForms:
         tolerance = _MAX_SHEARED_STEP_ERROR if self.is_sheared else _MAX_STEP_ERROR
         return _step_error(self.sform, self.qform) > tolerance
 
-    @property
+    @cached_property
     def is_sheared(self) -> bool:
         """Whether the sform's axes aren't perpendicular, as after a gantry tilt."""
         return self.sform is not None and _shear(self.sform) > _ROUNDING

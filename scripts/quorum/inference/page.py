@@ -18,7 +18,7 @@ from quorum.images.display import Display
 from quorum.images.legend import Legend, Structure
 from quorum.images.mask import Mask
 from quorum.inference.results import MAX_DROPPED_CLOSE_UPS, MAX_KEPT_CLOSE_UPS, CaseResult
-from quorum.pages.templating import open_templates, read_style
+from quorum.pages.templating import index_template, read_style
 
 NO_DETECTION = "this model segments a lesion at each point that it is given, but doesn't detect any"
 
@@ -76,7 +76,7 @@ class ReviewPage:
 
     def write(self, folder: Path, excluded: Mapping[str, DropReason], files: Sequence[str]) -> None:
         """Write index.html into a folder, with links to some files."""
-        template = open_templates(_TEMPLATES, is_html=True).get_template("index.html.j2")
+        template = index_template(_TEMPLATES)
         page = template.render(
             style=read_style() + read_style("gallery.css"),
             ensembles=self._ensembles,

@@ -37,6 +37,12 @@ def open_templates(
     return templates
 
 
+@functools.cache
+def index_template(folder: Path) -> jinja2.Template:
+    """Return a folder's index.html.j2, compiled only once."""
+    return open_templates(folder, is_html=True).get_template("index.html.j2")
+
+
 def render_fragment(template: str, **values: object) -> Markup:
     """Return a small template of `workflow/theme`, such as that of a picture, filled in."""
     return Markup(_fragment_templates().get_template(template).render(values))

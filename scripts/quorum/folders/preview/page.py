@@ -14,7 +14,7 @@ from quorum.folders.description import FolderDescription
 from quorum.folders.preview.outliers import MaskStatistics, StatisticsByStructure
 from quorum.folders.preview.planes import contour_colors, draw_case, has_own_colors
 from quorum.folders.summary import list_facts
-from quorum.pages.templating import open_templates, read_style
+from quorum.pages.templating import index_template, read_style
 
 _TEMPLATES = Path(__file__).parent / "templates"
 _MM3_PER_ML = 1000
@@ -61,7 +61,7 @@ def render_page(
     kind = description.legend.object_kind
     if kind == "boxes":
         unit = "mm" if description.has_spacing else unit
-    template = open_templates(_TEMPLATES, is_html=True).get_template("index.html.j2")
+    template = index_template(_TEMPLATES)
     return template.render(
         style=read_style() + read_style("gallery.css"),
         name=description.root.resolve().name,

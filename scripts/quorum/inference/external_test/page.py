@@ -67,7 +67,7 @@ from quorum.pages.formatting import (
     python_rows,
 )
 from quorum.pages.result_table import measure_name, result_lines
-from quorum.pages.templating import open_templates, read_style
+from quorum.pages.templating import index_template, read_style
 
 _TEMPLATES = Path(__file__).parent / "templates"
 _SUMMARY_FILE = "summary.csv"
@@ -188,7 +188,7 @@ class ExternalTestPage(ReviewPage):
             write_table(self.thresholds, folder / _THRESHOLDS_FILE, THRESHOLDS)
             files = [_THRESHOLDS_FILE, *files]
             thresholds = format_thresholds(self.thresholds).to_dict("split")
-        template = open_templates(_TEMPLATES, is_html=True).get_template("index.html.j2")
+        template = index_template(_TEMPLATES)
         page = template.render(
             style=read_style() + read_style("gallery.css"),
             num_scored=len(self.cases),
