@@ -123,7 +123,8 @@ def _interval(scores: pd.DataFrame, name: str) -> list[float]:
         return []
     draws = np.random.default_rng(0).choice(len(patients), (NUM_RESAMPLES, len(patients)))
     resamples = (np.concatenate([patients[number] for number in draw]) for draw in draws)
-    values = [measure(scores.iloc[rows], name) for rows in resamples]
+    measured = scores.filter(["label", "value", "is_true"])
+    values = [measure(measured.iloc[rows], name) for rows in resamples]
     return list(np.nanpercentile(values, (2.5, 97.5)))
 
 

@@ -174,8 +174,10 @@ def add_readers(
 def _points_near(nodule: pd.Series, points: pd.DataFrame, pixel_mm: float) -> pd.DataFrame:
     """Return the rows of `points` inside a nodule's box, widened by `_POINT_REACH_MM`."""
     reach_px = _POINT_REACH_MM / pixel_mm
+    is_near = np.ones(len(points), bool)
     for axis, reach in (("row", reach_px), ("column", reach_px), ("z_mm", _POINT_REACH_MM)):
         low = nodule[f"min_{axis}"] - reach
         high = nodule[f"max_{axis}"] + reach
-        points = points[points[axis].between(low, high)]
-    return points
+        positions = points[axis].to_numpy(float, na_value=np.nan)
+        is_near &= (low <= positions) & (positions <= high)
+    return points[is_near]

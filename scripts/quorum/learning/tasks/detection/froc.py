@@ -71,7 +71,7 @@ def match_candidates(tables: Luna16Tables) -> Matches:
     num_nodules = []
     for scan, (candidates, nodules, excluded) in enumerate(scans):
         kept = candidates[_is_within_limit(candidates["probability"].to_numpy(float))]
-        positions_mm = kept[COORDINATES].to_numpy(float)
+        positions_mm = _positions_mm(kept)
         probabilities = kept["probability"].to_numpy(float)
 
         hits = hit_matrix(positions_mm, nodules)
@@ -104,7 +104,7 @@ def hit_matrix(positions_mm: FloatArray, findings: pd.DataFrame) -> BoolArray:
     """
     diameter_mm = findings["diameter_mm"].to_numpy(float)
     radius_mm = np.where(diameter_mm < 0, UNKNOWN_DIAMETER_MM, diameter_mm) / 2
-    offsets_mm = positions_mm[:, None] - findings[COORDINATES].to_numpy(float)
+    offsets_mm = positions_mm[:, None] - _positions_mm(findings)
     is_hit: BoolArray = (offsets_mm**2).sum(axis=2) < radius_mm**2
     return is_hit
 
@@ -125,3 +125,8 @@ def _is_within_limit(probabilities: FloatArray) -> BoolArray:
     first_beyond_limit = np.sort(probabilities)[::-1][MAX_CANDIDATES]
     is_above: BoolArray = probabilities > first_beyond_limit
     return is_above
+
+
+def _positions_mm(rows: pd.DataFrame) -> FloatArray:
+    # Selecting a list of columns takes several times as long, and this runs thrice for each scan.
+    return np.column_stack([rows[name].to_numpy(float) for name in COORDINATES])
