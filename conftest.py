@@ -21,7 +21,7 @@ from made_once import in_turn, made_once
 from needs import ROOT, RealData, require
 from side_topics import is_side_topic
 from terminations import sigterm_kept
-from workflow_copy import copy_project, fill_code_caches, run_tiny
+from workflow_copy import copy_folder, copy_project, fill_code_caches, run_tiny
 
 if TYPE_CHECKING:
     from model_factory import Cohort
@@ -191,9 +191,7 @@ def tiny_run() -> Path:
 @pytest.fixture
 def tiny_copy(tiny_run: Path, tmp_path: Path) -> Path:
     """A copy of the tiny run, including results, that may be changed."""
-    folder = tmp_path / "project"
-    shutil.copytree(tiny_run, folder, symlinks=True)
-    return folder
+    return copy_folder(tiny_run, tmp_path / "project")
 
 
 @pytest.fixture

@@ -23,6 +23,7 @@ from workflow_copy import (
     ROOT,
     TINY,
     change,
+    copy_folder,
     copy_project,
     quorum,
     report_text,
@@ -93,7 +94,7 @@ def clone(tmp_path) -> Path:
 @pytest.fixture
 def finished_clone(tiny_run, tmp_path) -> Path:
     """A clone after its first run."""
-    folder = shutil.copytree(tiny_run, tmp_path / "quorum", symlinks=True)
+    folder = copy_folder(tiny_run, tmp_path / "quorum")
     prepare_clone(folder, yaml.safe_load(TINY))
     return folder
 

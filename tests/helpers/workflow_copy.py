@@ -1,6 +1,7 @@
 """Copies of the project, running Snakemake in them, and reading its dry runs, for tests."""
 
 import compileall
+import contextlib
 import json
 import os
 import shutil
@@ -91,10 +92,26 @@ def copy_project(folder: Path) -> Path:
     folder.mkdir(parents=True, exist_ok=True)
     for part in PARTS:
         if (ROOT / part).is_dir():
-            shutil.copytree(ROOT / part, folder / part, symlinks=True, ignore=BEING_WRITTEN)
+            copy_folder(ROOT / part, folder / part, ignore=BEING_WRITTEN)
         else:
             shutil.copy2(ROOT / part, folder / part)
     return folder
+
+
+def copy_folder(source: Path, destination: Path, ignore=None) -> Path:
+    """Copy a folder with Python code, and return the copy."""
+    return shutil.copytree(
+        source, destination, symlinks=True, ignore=ignore, copy_function=_link_or_copy
+    )
+
+
+def _link_or_copy(source: str, destination: str):
+    """Link what is in `__pycache__`, which is most of the bytes: it is replaced, never edited."""
+    if "__pycache__" in source:
+        with contextlib.suppress(OSError):  # as on another file system
+            os.link(source, destination)
+            return
+    shutil.copy2(source, destination)
 
 
 def reuse_annotations(results: Path):
