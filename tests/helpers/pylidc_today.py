@@ -10,11 +10,15 @@ compare with pylidc through `import_pylidc`.
 
 import contextlib
 import importlib
+import shutil
+import sqlite3
 import sys
 import types
 import warnings
+from pathlib import Path
 
 import numpy
+from made_once import made_once
 from scipy import ndimage
 
 from quorum.data.datasets.lidc.pylidc_database import database_path
@@ -55,6 +59,18 @@ def import_pylidc(dicom_folder=None):
     return pylidc
 
 
+def _indexed_database() -> Path:
+    """Return a copy of pylidc's database with indexes. Without them, each query reads a table."""
+
+    def copy(folder: Path):
+        path = shutil.copyfile(database_path(), folder / "pylidc.sqlite")
+        with contextlib.closing(sqlite3.connect(path)) as database:
+            database.execute("CREATE INDEX contours_of_annotation ON contours (annotation_id)")
+            database.execute("CREATE INDEX zvals_of_scan ON zvals (scan_id)")
+
+    return made_once("pylidc", copy) / "pylidc.sqlite"
+
+
 def _dicom_path() -> str:
     """Return the folder of DICOM files given to `import_pylidc`."""
     return DICOM_FOLDER["path"]
@@ -64,7 +80,7 @@ def _dicom_path() -> str:
 def _supplied_modules():
     """Substitute modules that pylidc imports but that may be missing, then remove them."""
     resources = types.ModuleType("pkg_resources")
-    resources.resource_filename = lambda _package, _name: str(database_path())
+    resources.resource_filename = lambda _package, _name: str(_indexed_database())
     morphology = types.ModuleType("scipy.ndimage.morphology")
     morphology.distance_transform_edt = ndimage.distance_transform_edt
     supplied = {resources.__name__: resources, morphology.__name__: morphology}
