@@ -51,11 +51,12 @@ def train_segmenter(tmp_path, masks: dict[str, np.ndarray], num_channels: int = 
     return train(tmp_path, network=NETWORK)
 
 
-@pytest.mark.parametrize("count", COUNTS)
-def test_any_number_of_structures(tmp_path, count):
+@pytest.mark.parametrize(("count", "num_channels"), list(zip(COUNTS, COUNTS[::-1], strict=True)))
+def test_any_number_of_structures_and_of_channels(tmp_path, count, num_channels):
     masks = np.array([row(number) for number in range(count)])
     labels = np.tensordot(np.arange(count) + 1, masks, 1).astype(np.uint8)
-    samples, result = train_segmenter(tmp_path, {"ann": labels})
+    samples, result = train_segmenter(tmp_path, {"ann": labels}, num_channels)
+    assert np.array_equal(samples.image(0), image_of(0, num_channels))
     assert np.array_equal(samples.readers(0), masks)
     assert result.probabilities.shape == (count, *SHAPE)
 
@@ -68,13 +69,6 @@ def test_any_number_of_readers(tmp_path, count):
     assert samples.num_readers.tolist() == [count, count]
     for number, mask in enumerate(masks.values()):
         assert np.array_equal(samples.readers(0)[0] >> number & 1, mask)
-    assert result.probabilities.shape == (1, *SHAPE)
-
-
-@pytest.mark.parametrize("count", COUNTS)
-def test_any_number_of_channels(tmp_path, count):
-    samples, result = train_segmenter(tmp_path, {"ann": row(5)}, num_channels=count)
-    assert np.array_equal(samples.image(0), image_of(0, count))
     assert result.probabilities.shape == (1, *SHAPE)
 
 
