@@ -4,15 +4,13 @@ import numpy as np
 import pandas as pd
 import pytest
 from nlst_factory import ORIGIN_ZYX_MM, SHAPE_VOX, SPACING_MM, Ball, write_ct, write_read
+from pinned_index import series_of
 
 from quorum.core.errors import InputError
-from quorum.core.paths import CONFIG
-from quorum.core.tables import read_table
 from quorum.data.download.idc_index import analysis_series_uids
 from quorum.data.samples.checks import check_counts
 from quorum.data.samples.context import ReadContext
 from quorum.data.samples.source import DATASETS
-from quorum.steps.download.list_dataset import list_dataset
 
 PATIENT = 100206
 # The scan's two nodules.
@@ -92,10 +90,8 @@ def test_a_seg_whose_description_matches_several_ct_series_is_refused(tmp_path):
 
 
 @pytest.mark.slow
-def test_the_pinned_index_has_one_scan_and_four_reads_of_each_patient(tmp_path):
-    out_series = tmp_path / "series.csv"
-    list_dataset(datasets=CONFIG / "datasets.yaml", dataset="nlst501", out_series=out_series)
-    series = read_table(out_series, "dataset_series")
+def test_the_pinned_index_has_one_scan_and_four_reads_of_each_patient():
+    series = series_of("nlst501")
     counts = pd.crosstab(series["patient_id"], series["modality"])
     assert counts.value_counts(["CT", "SEG"]).to_dict() == {(1, 4): 501}
     # These scans were corrected, and so have the DOI of the annotations instead of NLST's.

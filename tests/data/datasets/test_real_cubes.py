@@ -30,6 +30,7 @@ class CheckedImages:
     """A folder of real images, and the tables of the rules up to check_images."""
 
     root: Path
+    files: Path
     nodules: Path
     assignment: Path
     issues: Path
@@ -43,6 +44,7 @@ def check_real_images(folder, root, volumes=None) -> CheckedImages:
     files = folder / "files.csv"
     images = CheckedImages(
         root=root,
+        files=files,
         nodules=folder / "nodules.csv",
         assignment=folder / "shard00.parquet",
         issues=folder / "issues.csv",
@@ -234,3 +236,11 @@ def test_resampling_a_real_volume_onto_its_own_grid_changes_nothing(volumes):
         image, coverage = resample_image(hu, is_padding, geometry, geometry)
         assert np.array_equal(coverage > 0, ~is_padding)
         assert np.array_equal(image[~is_padding], np.round(hu[~is_padding]))
+
+
+@pytest.mark.slow
+def test_real_images_are_indexed(volumes, dicom):
+    for images, num_files, num_series in [(volumes, 706, 399), (dicom, 133, 1)]:
+        files = read_table(images.files, "files")
+        assert (len(files), files.series_uid.nunique()) == (num_files, num_series)
+        assert all((images.root / path).is_file() for path in files.path)

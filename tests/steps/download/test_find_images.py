@@ -6,7 +6,6 @@ import shutil
 import numpy as np
 import pandas as pd
 import pytest
-from annotation_factory import real_tables
 from dicom_factory import SERIES_UID, write_series, write_volume
 from hypothesis import given
 from hypothesis import strategies as st
@@ -301,25 +300,6 @@ def test_walking_lists_every_file_once(tmp_path):
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text("x")
     assert sorted(walk(tmp_path)) == ["a", "b/2", "b/c/1"]
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("folder", "volumes", "num_files", "num_series"),
-    [("", "lidc-vois/volumes.csv", 706, 399), ("lidc-dicom", None, 133, 1)],
-)
-def test_real_images_are_indexed(real_data, tmp_path, folder, volumes, num_files, num_series):
-    root = real_data / folder
-    find_images(
-        root=root,
-        series=real_tables()["series"],
-        volumes=volumes,
-        out_files=tmp_path / "files.csv",
-        out_unused=tmp_path / "unused.csv",
-    )
-    files = read_table(tmp_path / "files.csv", "files")
-    assert (len(files), files.series_uid.nunique()) == (num_files, num_series)
-    assert all((root / path).is_file() for path in files.path)
 
 
 def test_a_file_that_was_cut_off_in_its_header_is_listed_as_unreadable(tmp_path):

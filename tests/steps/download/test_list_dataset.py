@@ -3,6 +3,7 @@
 import pandas as pd
 import pytest
 from needs import ROOT, quick_only
+from pinned_index import series_of
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
@@ -37,9 +38,9 @@ def test_every_entry_names_the_release_that_the_environment_pins():
 
 
 @pytest.mark.parametrize("name", quick_only(DOWNLOADABLE, "rider_lung_ct"))
-def test_an_entrys_size_licence_and_doi_match_the_pinned_index(tmp_path, name):
+def test_an_entrys_size_licence_and_doi_match_the_pinned_index(name):
     entry = DOWNLOADABLE[name]
-    series = run_list_dataset(tmp_path, name)
+    series = series_of(name)
     assert len(series) == entry.num_series
     assert series["num_bytes"].sum() / 1e9 == pytest.approx(entry.size_gb, abs=0.06)
     # The entry separates its licences by commas, and a licence's own name can contain one.
@@ -63,8 +64,8 @@ def test_the_pretrained_models_learn_only_from_series_that_allow_any_use():
     assert set(licences) == {"CC BY 3.0", "CC BY 4.0"}
 
 
-def test_the_scans_to_paste_into_are_in_the_index_and_have_no_nodule(tmp_path):
-    series_uids = run_list_dataset(tmp_path, "pasting_series")["series_uid"]
+def test_the_scans_to_paste_into_are_in_the_index_and_have_no_nodule():
+    series_uids = series_of("pasting_series")["series_uid"]
     assert len(series_uids) == catalog_entry(CATALOG, "pasting_series").num_series
     assert not series_uids.isin(read_contours()["series_uid"]).any()
 
