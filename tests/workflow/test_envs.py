@@ -1,6 +1,7 @@
 """The environments are consistent: one version of each package everywhere."""
 
 import ast
+import functools
 import importlib.metadata
 import re
 import shutil
@@ -66,12 +67,15 @@ def read_pins(lines) -> dict[str, str]:
     return pins
 
 
-def required(*names: str) -> set[str]:
+@functools.cache
+def required(*names: str) -> frozenset[str]:
     """Return the packages that the files envs/<name>.txt name."""
     lines = [
         line for name in names for line in (ROOT / f"envs/{name}.txt").read_text().splitlines()
     ]
-    return {normalized(Requirement(line).name) for line in lines if line and line[0] != "#"}
+    return frozenset(
+        normalized(Requirement(line).name) for line in lines if line and line[0] != "#"
+    )
 
 
 # _typeshed exists only for type checkers.

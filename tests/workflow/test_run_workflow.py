@@ -459,8 +459,8 @@ def test_the_last_lines_say_how_many_cases_were_used_and_where_the_others_are(tm
         (["--configfile", "own.yaml", "--cores", "1"], "mine"),
     ],
 )
-def test_the_results_folder_follows_the_config_flags(flags, results, folder, monkeypatch):
-    monkeypatch.chdir(folder)
+def test_the_results_folder_follows_the_config_flags(flags, results, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
     Path("own.yaml").write_text("pathvars: {results: mine}\n")
     assert SnakemakeCall.build(flags).load_study().config.pathvars.results == results
 

@@ -81,6 +81,7 @@ def test_a_study_of_provided_files_plans_its_report(project, name):
     provide_empty_data(project)
     dry_run = snakemake(project, "-n", "-p", "--configfile", study_file(project, name))
     assert "write_report" in planned_jobs(dry_run)
+    assert ("read_xml" in planned_jobs(dry_run)) == (name == "readers")
     assert_steps_accept_their_flags(planned_commands(dry_run))
 
 
@@ -131,6 +132,7 @@ def test_samples_are_made_outside_the_clone_without_an_activated_environment(pro
     (tmp_path / "scratch").symlink_to(tmp_path / "disk")
     (tmp_path / "disk").mkdir()
     results = tmp_path / "scratch" / "results"
+    reuse_annotations(results)
     settings = ("select_nodules={num_patients: 1}", "plan_shards={num_shards: 1}")
     flags = ("--cores", "2", "--config", f"pathvars={{results: {results}}}", *settings)
     result = snakemake(project, "samples", *flags, PATH=os.defpath)
