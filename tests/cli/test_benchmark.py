@@ -97,6 +97,11 @@ def score(folder, **flags) -> pd.DataFrame:
     return verdict_of(folder)
 
 
+def keep_two_test_nodules(folder):
+    """Shorten the scoring, where a test needs no verdict."""
+    make_shard(folder / "shard.h5", NUM_TRAINING + 2, shape=SHAPE, data_kind="scan")
+
+
 def verdict_of(folder) -> pd.DataFrame:
     return read_table(folder / "out/verdict.csv", "benchmark_verdict").set_index("endpoint")
 
@@ -194,6 +199,7 @@ def test_unknown_ids_count_as_unseen_only_once_the_user_confirms_it(entry):
     verdict = score(entry).loc["others"]
     assert verdict["verdict"] == "none"
     assert pd.isna(verdict["num_seen_patients"])
+    keep_two_test_nodules(entry)
     assert score(entry, other_collections=True).loc["others", "num_seen_patients"] == 0
 
 
@@ -233,7 +239,7 @@ def test_wrong_masks_and_grids_are_refused(entry):
     with pytest.raises(InputError, match="other values than 0 and 1"):
         score(entry)
     segment(entry, lambda image: image > THRESHOLD_HU)
-    next((entry / "masks").iterdir()).unlink()
+    min((entry / "masks").iterdir()).unlink()
     with pytest.raises(InputError, match="is missing"):
         score(entry)
     make_shard(entry / "shard.h5", num_samples=2, shape=(20, 20, 20))
@@ -278,7 +284,8 @@ def test_the_study_lidc_has_the_frozen_split_and_the_readers_scores(project):
 
 
 def test_after_failing_writes_a_repeated_command_gives_the_usual_result(entry):
-    shard = make_shard(entry / "shard.h5", NUM_TRAINING + 2, shape=SHAPE, data_kind="scan")
+    keep_two_test_nodules(entry)
+    shard = entry / "shard.h5"
     flags = {"shards": [shard], "benchmark": entry / "tiny.yaml", "out_folder": entry / "again"}
     assert_survives_failing_writes(lambda: export_benchmark(**flags), entry / "again")
     assert_survives_failing_writes(lambda: score(entry), entry / "out")

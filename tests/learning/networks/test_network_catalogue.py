@@ -194,7 +194,7 @@ def test_a_network_overfits_two_nodules(name):
     crop_vox = small_crop(name)
     network, num_inputs = network_for_crop(name, crop_vox)
     image, target = two_nodules(crop_vox, num_inputs)
-    optimizer = torch.optim.AdamW(network.parameters(), lr=0.003)
+    optimizer = torch.optim.AdamW(network.parameters(), lr=0.01)
     for step in range(1, max_steps + 1):
         optimizer.zero_grad()
         training_loss(network.train(), image, target).backward()

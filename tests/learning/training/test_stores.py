@@ -246,7 +246,10 @@ def test_nothing_is_copied_to_a_disk_with_only_5_percent_to_spare(
 def test_a_training_that_streams_reads_the_copies_and_leaves_none(cohort, tmp_path, name):
     node = tmp_path / name
     node.mkdir()
-    flags = cohort.train_flags(cohort.write_experiment(max_steps=1), tmp_path / "run")
+    # This network spares the process the import of MONAI, which takes seconds.
+    network = {"name": "compact_unet", "channels": [4, 8]}
+    experiment = cohort.write_experiment(network=network, max_steps=1)
+    flags = cohort.train_flags(experiment, tmp_path / "run")
     result = subprocess.run(
         [sys.executable, ROOT / "scripts/train/train_model.py", *flags, "--loading", "workers"],
         env=os.environ | {"TMPDIR": str(node)},

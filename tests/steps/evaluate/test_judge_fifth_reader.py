@@ -14,6 +14,7 @@ from prediction_factory import blank_samples
 from score_factory import ANALYSIS_PLAN, freeze, make_scores, write_runs
 
 import quorum
+from quorum.agreement.fifth_reader.power import STUDY_SIZES
 from quorum.agreement.subgroups import level_label
 from quorum.agreement.summarizing import against
 from quorum.config.evaluation import BootstrapConfig
@@ -49,6 +50,12 @@ TABLES = {
     "out_sensitivity": "fifth_reader_sensitivity",
     "out_power": "fifth_reader_power",
 }
+
+
+@pytest.fixture(autouse=True)
+def short_power_curve(monkeypatch):
+    """Simulate only the smallest study. The test of the table `power` restores the others."""
+    monkeypatch.setattr("quorum.agreement.fifth_reader.power.STUDY_SIZES", STUDY_SIZES[:1])
 
 
 def samples_table(columns):
@@ -127,7 +134,8 @@ def study(tmp_path):
     return run
 
 
-def test_a_model_as_good_as_the_readers_gets_a_verdict_and_results_by_group(study):
+def test_a_model_as_good_as_the_readers_gets_a_verdict_and_results_by_group(study, monkeypatch):
+    monkeypatch.setattr("quorum.agreement.fifth_reader.power.STUDY_SIZES", STUDY_SIZES)
     fifth_reader, groups, nodules, accesses, sensitivity, power = study(
         make_runs("scan", lift=0.0), [make_ensemble("scan", lift=0.0)]
     )
