@@ -19,11 +19,6 @@ class LossTerm(Protocol):
     """What a training calls: a `Loss` itself, or the `nn.Module` that it builds."""
 
     @property
-    @property
-    def takes_label_map(self) -> bool:
-        """Whether its target has one class for each voxel."""
-        return False
-
     def weight(self) -> float:
         """The term's factor in the sum."""
 
@@ -39,6 +34,11 @@ class Loss(Settings, ABC):
 
     weight: NonNegativeFloat = 1.0
     """The term's factor in the sum."""
+
+    @property
+    def takes_label_map(self) -> bool:
+        """Whether its target has one class for each voxel."""
+        return False
 
     def build(self) -> LossTerm:
         """Return the term for one training. If it is an `nn.Module`, its parameters are trained."""
