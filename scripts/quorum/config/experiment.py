@@ -94,7 +94,8 @@ class Experiment(Settings):
         """Return advice on changing settings. `--config` can't override those in its own file."""
         lines = [f"{key}: {value:.12g}" for key, value in values.items()]
         if self.changes.keys().isdisjoint(values):
-            return "add " + advice.flags(f"--config 'train_model={{{', '.join(lines)}}}'")
+            flags = advice.flags(f"--config 'train_model={{{', '.join(lines)}}}'")
+            return f"add {flags}{advice.note_on_config()}"
         name = self.name.partition(SWEEP_SEPARATOR)[0]
         path = portable_path(experiment_paths().get(name, Path(f"{name}.yaml")))
         unswept = ", instead of any values in its sweep" if self.is_sweep_point else ""

@@ -49,6 +49,11 @@ def flags(text: str) -> str:
     return f'ARGS="{text}"' if text and _uses_make() else text
 
 
+def note_on_config() -> str:
+    """Return what follows the advice to add `--config`, of which Snakemake keeps only the last."""
+    return " (if you already use that flag, add only the value to it)" if _uses_snakemake() else ""
+
+
 def larger_budget(budget: float | None) -> float:
     """Return the budget to suggest after a poor result with this one."""
     return max(LONGER_TRAINING_FACTOR * (budget or 0), _MIN_LARGER_BUDGET)

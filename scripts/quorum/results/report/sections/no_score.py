@@ -47,7 +47,7 @@ class NoScore(Section):
         if len(scorable) < MIN_PATIENTS:
             new = "new " if study.train_model.start_from.study else ""
             lead += f", once {MIN_PATIENTS} {new}{self.terms.patients} are {labelled}"
-        remedy = f"{lead}, add this to the same command:"
+        remedy = f"{lead}, add this to the same command{advice.note_on_config()}:"
         flags = advice.flags(f"--config 'run_folds={list(range(num_folds))}'")
         return Content(
             files=[File(NO_SCORE_LINES, f"{remedy} {flags}\nresult: {outcome}\n")],
