@@ -66,3 +66,8 @@ def test_the_original_recipe_differs_on_a_cpu_only_in_its_schedule_and_its_truth
     assert settings.target == target
     original = settings.replace(target="majority", batch_size=8, max_steps=20000)
     assert original == settings_of("recipe2021")
+
+
+def test_the_published_run_of_the_original_recipe_is_only_shorter():
+    shorter = settings_of("recipe2021_cpu")
+    assert shorter.replace(max_steps=20000, validate_every_steps=500) == settings_of("recipe2021")
