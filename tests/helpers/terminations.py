@@ -17,12 +17,13 @@ def sigterm_kept():
 
 
 @contextlib.contextmanager
-def sigterm_in_validation(number: int):
-    """Send SIGTERM at the start of the block's n-th validation on nodules, counted from 1."""
+def sigterm_in_validation(number: int, task: type | None = None):
+    """Send SIGTERM as a task's n-th validation starts, counted from 1; by default, on nodules."""
     # This imports torch, which most tests don't need.
     from quorum.learning.tasks.segmentation.task import NoduleTask
 
-    validate = NoduleTask.validate
+    task = task or NoduleTask
+    validate = task.validate
     num_calls = 0
 
     def validate_with_sigterm(*args):
@@ -33,5 +34,5 @@ def sigterm_in_validation(number: int):
         return validate(*args)
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(NoduleTask, "validate", validate_with_sigterm)
+        patch.setattr(task, "validate", validate_with_sigterm)
         yield

@@ -18,7 +18,7 @@ class PredictionConfig(Settings):
     )
     """Distances of a simulated click from the nodule's centre [mm]."""
     flips: bool = True
-    """Whether to average the predictions of nodules over flips (test-time augmentation)."""
+    """Whether to average the masks of cubes and 2D images over flips (test-time augmentation)."""
 
 
 class ExplanationConfig(Settings):

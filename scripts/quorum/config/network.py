@@ -108,6 +108,15 @@ class NetworkConfig(Settings):
         """The number of masks that `SamplesMasks.sample` returns; 0 for none."""
         return 0
 
+    def resized_crop(self, crop_vox: Shape, progress: float) -> Shape:
+        """Return the size (z, y, x) at which it sees a training crop; by default, the crop's own.
+
+        Args:
+            crop_vox: The size of a segmentation's crops.
+            progress: The share of the training's steps that is done, from 0 to 1.
+        """
+        return crop_vox
+
     def display_name(self, dimensions: Dimensions | None = None) -> str:
         """Return what reports call the network, such as `2D U-Net`."""
         return f"{dimensions or self.dimensions}D {self.title or self.name}"

@@ -372,3 +372,12 @@ def test_sagittal_slices_are_not_asked_for_their_side():
 def test_the_window_of_mr_holds_a_structure_that_is_brighter_than_the_body():
     mr = THICK_SLICES.replace(is_scaled_per_image=True, window=(200, 2500))
     assert plan(mr).settings.intensity_window == (0, 2500)
+
+
+def test_growing_images_afford_more_steps_for_the_same_work_and_memory():
+    growing = plan(IMAGES_2D)
+    network = growing.settings.network.replace(initial_scale=1).to_dict()
+    fixed = plan(IMAGES_2D, network=network, crop_vox=growing.settings.crop_vox)
+    assert growing.settings.max_steps / fixed.settings.max_steps == pytest.approx(1.65, abs=0.1)
+    assert growing.plan.work_tflop == pytest.approx(fixed.plan.work_tflop, rel=0.05)
+    assert growing.plan.memory_gb == fixed.plan.memory_gb

@@ -54,6 +54,9 @@ _MIN_PRETRAINED_PIXELS = (8 * DINOV2_PATCH_PX) ** 2
 # ASSUME: while the budget is small, the first half of its 12 blocks is better left as it is.
 _NUM_FROZEN_BLOCKS = 6
 _BUDGET_TO_TRAIN_ALL_BLOCKS = 20
+# ASSUME: until then, a segmenter's images also start smaller, but with at least 7 x 7 patches.
+_INITIAL_SCALE = 7 / 12
+_MIN_INITIAL_PIXELS = (7 * DINOV2_PATCH_PX) ** 2
 # ASSUME: an image that is this much larger than the budget affords is still seen whole.
 _SIZE_TOLERANCE = 2
 
@@ -104,7 +107,7 @@ def choose_architecture(draft: Draft) -> None:
     if isinstance(draft.settings.task, ImageLevelTaskConfig):
         _plan_classifier(draft)
     elif _suits_pretrained_segmenter(draft):
-        _choose_dinov2(draft, "dinov2_segmenter")
+        _choose_dinov2(draft, "dinov2_segmenter", initial_scale=_initial_scale(draft))
         draft.choose({"crop_vox": draft.data.large_vox}, "the whole image")
     elif _suits_nnunet(draft):
         _plan_nnunet(draft)
@@ -185,10 +188,17 @@ def _has_thin_structures(data: Fingerprint) -> bool:
     return any(thickness_px.min() < _THIN_PX for thickness_px in thicknesses_px)
 
 
-def _choose_dinov2(draft: Draft, name: str) -> None:
+def _initial_scale(draft: Draft) -> float:
+    if draft.budget >= _BUDGET_TO_TRAIN_ALL_BLOCKS:
+        return 1.0
+    min_scale = math.sqrt(_MIN_INITIAL_PIXELS / math.prod(draft.data.median_vox))
+    return round(max(_INITIAL_SCALE, min_scale), 2)
+
+
+def _choose_dinov2(draft: Draft, name: str, **settings: float) -> None:
     num_frozen = _NUM_FROZEN_BLOCKS if draft.budget < _BUDGET_TO_TRAIN_ALL_BLOCKS else 0
     draft.choose(
-        {"network": {"name": name, "num_frozen_blocks": num_frozen}},
+        {"network": {"name": name, "num_frozen_blocks": num_frozen, **settings}},
         "the images are 2D and can be seen whole, so a pretrained transformer learns them fastest",
     )
     _choose_dinov2_weights(draft)

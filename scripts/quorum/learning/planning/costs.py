@@ -1,6 +1,7 @@
 """What a budget affords, and what a training step costs."""
 
 import math
+import statistics
 from typing import NamedTuple
 
 from quorum.config.network import NetworkConfig
@@ -102,13 +103,15 @@ class NetworkCost(NamedTuple):
     """The number of structures, if they share a softmax."""
     bytes_per_output_value: int = _OTHER_LOSS_BYTES
     """See `loss_bytes`."""
+    resized_share: float = 1.0
+    """The share of a crop's voxels that progressive resizing leaves, as the mean over all steps."""
 
     def work(self, batch_size: int) -> float:
-        """Return the work of one step [operations], including what moves through memory."""
+        """Return the mean work of a step [operations], including what moves through memory."""
         num_labels = self.num_output_values / self.outputs_per_label
+        in_network = self.num_operations + _WORK_PER_ACTIVATION * self.num_activations
         per_crop = (
-            self.num_operations
-            + _WORK_PER_ACTIVATION * self.num_activations
+            self.resized_share * in_network
             + _WORK_PER_CROP_VALUE * (self.num_input_values + num_labels)
             + _WORK_PER_CLASS_VALUE * (self.num_output_values - num_labels)
         )
@@ -180,4 +183,10 @@ def count_cost(
         num_activations=sum(saved.values()) // batch_size,
         num_input_values=inputs.numel() // batch_size,
         num_output_values=sum(output.numel() for output in outputs) // batch_size,
+        resized_share=_mean_resized_share(network, crop_vox),
     )
+
+
+def _mean_resized_share(network: NetworkConfig, crop_vox: Shape) -> float:
+    sizes_vox = (network.resized_crop(crop_vox, percent / 100) for percent in range(100))
+    return statistics.fmean(map(math.prod, sizes_vox)) / math.prod(crop_vox)

@@ -133,9 +133,10 @@ def _step_fits(trainer: Trainer, batch_size: int) -> bool:
     steps = Steps(task, trainer.stores.train, trainer.seed)
     fits = True
     try:
-        # The optimizer's state exists from the second step on.
-        trainer.training_step(*steps[0])
-        trainer.training_step(*steps[1])
+        # The last step has the largest images and no frozen layers. It is taken twice, since the
+        # optimizer's state only exists afterwards.
+        for _ in range(2):
+            trainer.training_step(*steps[len(steps) - 1])
     except (MemoryError, RuntimeError) as error:
         if not is_out_of_memory(error):
             raise

@@ -14,7 +14,7 @@ from quorum.core.tables import read_columns
 from quorum.images.legend import HU
 from quorum.inference.point_postprocessing import steps_of
 from quorum.learning.tasks.classification.calibration import ClassificationCalibration
-from quorum.learning.tasks.segmentation.calibration import NoduleCalibration
+from quorum.learning.tasks.segmentation.calibration import NoduleCalibration, WholeImageCalibration
 from quorum.learning.training.model_files import TrainedModel, load_model
 from quorum.learning.training.records import record_beside
 from quorum.learning.training.run_spec import RunSpec
@@ -144,8 +144,13 @@ def group_runs(
 
 
 def without_flips(model: TrainedModel) -> TrainedModel:
-    """Return a segmenter of cubes as it is applied if `predict_samples.flips` is false."""
-    return replace(model, calibration=model.calibration.replace(flipped=None))
+    """Return a model as it is applied if `predict_samples.flips` is false; maybe the same."""
+    match model.calibration:
+        case NoduleCalibration() as calibration:
+            return replace(model, calibration=calibration.replace(flipped=None))
+        case WholeImageCalibration(is_flipped=True) as calibration:
+            return replace(model, calibration=calibration.replace(is_flipped=False))
+    return model
 
 
 def _as_scored(model: TrainedModel, path: Path) -> TrainedModel:
@@ -153,10 +158,11 @@ def _as_scored(model: TrainedModel, path: Path) -> TrainedModel:
     experiment = path.resolve().parent.parent
     folder = experiment.parent.parent / "predict_samples" / experiment.name
     scored = min(folder.glob("fold*.h5"), default=None)
-    if not (scored and isinstance(model.calibration, NoduleCalibration)):
+    unflipped = without_flips(model)
+    if scored is None or unflipped is model:
         return model
     flags = json.loads(Predictions(scored).attributes["made_by"]).get("flags", {})
-    return model if flags.get("flips", True) else without_flips(model)
+    return model if flags.get("flips", True) else unflipped
 
 
 def _refuse_mixed_runs(model_files: Sequence[Path]) -> None:

@@ -16,7 +16,7 @@ from quorum.inference.segmenting import Segmenter
 from quorum.learning.networks import HasClassMap, count_inputs
 from quorum.learning.tasks.classification.calibration import ClassificationCalibration
 from quorum.learning.tasks.classification.task import ClassificationTask, pool_logits
-from quorum.learning.tasks.segmentation.calibration import NoduleCalibration
+from quorum.learning.tasks.segmentation.calibration import NoduleCalibration, WholeImageCalibration
 from quorum.learning.tasks.segmentation.nodules import flip_sets, to_probability
 from quorum.learning.tasks.segmentation.whole_images import crops_per_batch, structure_probabilities
 from quorum.learning.training.augmentation import normalize
@@ -110,21 +110,24 @@ class SegmenterGraph(RunGraph):
         self, model: TrainedModel, ensemble: ModelDescription, device: torch.device = CPU
     ) -> None:
         super().__init__(model.run, ensemble)
+        calibration = model.calibration_as(WholeImageCalibration)
+        is_flipped = calibration.is_flipped or model.run.legend.object_kind
+        axes = model.settings.flip_axes if is_flipped else ()
+        self._flip_dims = ["zyx".index(axis) - 3 for axis in axes]
         self.network = model.load_network(device)
 
     def forward(self, crops: Tensor) -> Tensor:
         """Return the `structure_probabilities` (batch, label, z, y, x).
 
-        For objects, they are the mean with those of the crop flipped along all axes that training
-        flips. That added 0.006 to the AJI on a quarter of MoNuSeg's training images.
+        For objects and 2D images, they are the mean with those of the crop flipped along all axes
+        that training flips. That added 0.006 to the AJI on a quarter of MoNuSeg's training images.
         """
         inputs = self.network_inputs(crops)
         probabilities = structure_probabilities(self.network(inputs), self.run)
-        axes = ["zyx".index(axis) - 3 for axis in self.run.settings.flip_axes]
-        if not (self.run.legend.object_kind and axes):
+        if not self._flip_dims:
             return probabilities
-        flipped = structure_probabilities(self.network(inputs.flip(axes)), self.run)
-        return (probabilities + flipped.flip(axes)) / 2
+        flipped = structure_probabilities(self.network(inputs.flip(self._flip_dims)), self.run)
+        return (probabilities + flipped.flip(self._flip_dims)) / 2
 
 
 class PointGraph(RunGraph):

@@ -55,6 +55,9 @@ def describe_crops(settings: TrainingConfig) -> str:
     size = f"{format_shape(settings.train_crop_vox)} voxels (z, y, x)"
     if depth == 1:
         size = f"{format_shape(plane)} pixels"
+    initial_vox = settings.network.resized_crop(settings.train_crop_vox, progress=0)
+    if initial_vox != settings.train_crop_vox:
+        size += f", progressively resized from {format_shape(initial_vox[1:])}"
     task = settings.task
     if isinstance(task, ImageLevelTaskConfig) and max(task.downsampling) > 1:
         size += f", downsampled by {format_shape(task.downsampling)} (z, y, x)"

@@ -21,6 +21,7 @@ from quorum.learning.training.added_inputs import add_positions
 from quorum.learning.training.model_files import TrainedModel, load_models
 from quorum.learning.training.store import StreamedStore
 from quorum.results.evaluation.analysis_plan import FrozenPlan, read_frozen_plan
+from quorum.results.prediction.ensembles import without_flips
 from quorum.results.prediction.loading import load_predictor_for
 from quorum.results.prediction.predict import (
     MaskSampler,
@@ -61,7 +62,8 @@ def predict_samples(
 
     In whole images, a network sees overlapping crops, and each structure has its own threshold.
     After a softmax, each voxel goes to the most probable structure instead. As in `quorum predict`,
-    the probabilities are first interpolated to the grid of the image's files.
+    the probabilities are first interpolated to the grid of the image's files. For 2D images and
+    objects, they are the mean with those of one flipped copy.
 
     An ensemble averages the probabilities and the thresholds of its runs. It applies a step of
     post-processing if more than half of the runs chose it.
@@ -106,7 +108,8 @@ def predict_samples(
 
     kind: _Cubes | _WholeImages
     if samples.is_whole:
-        kind = _WholeImages(trained, samples)
+        applied = trained if config.flips else list(map(without_flips, trained))
+        kind = _WholeImages(applied, samples)
     else:
         kind = _Cubes(trained, samples, config, is_test_set=bool(frozen))
     segmenter = kind.segmenter

@@ -1,7 +1,15 @@
 """A light decoder on DINOv2."""
 
+from pydantic import Field
+
 from quorum.config.network import NETWORKS
-from quorum.learning.networks.blocks.settings import Dinov2Config
+from quorum.config.types import Shape
+from quorum.learning.networks.blocks.settings import DINOV2_PATCH_PX, Dinov2Config
+
+# ASSUME: the images grow between these shares of the steps. That is about the second to the fourth
+# fifth of the work (tried on Kvasir-SEG and BUSI).
+_GROWTH_START = 0.3
+_GROWTH_END = 0.9
 
 
 @NETWORKS.register
@@ -12,3 +20,24 @@ class Dinov2SegmenterConfig(Dinov2Config):
     """
 
     title = "DINOv2 segmenter"
+
+    initial_scale: float = Field(default=1.0, gt=0, le=1)
+    """The relative side of the images at the start of the training; 1 for no progressive resizing.
+
+    They grow to their full size between 30 and 90 % of the steps. Small images make steps cheaper.
+
+    Source: Tan & Le 2021, EfficientNetV2 (arXiv 2104.00298).
+    """
+
+    def resized_crop(self, crop_vox: Shape, progress: float) -> Shape:
+        """Return a size of whole patches that grows with the progress, and ends at the crop's."""
+        share_grown = max(progress - _GROWTH_START, 0) / (_GROWTH_END - _GROWTH_START)
+        scale = self.initial_scale + share_grown * (1 - self.initial_scale)
+        if scale >= 1:
+            return crop_vox
+        depth, height, width = crop_vox
+        return depth, _whole_patches(scale * height), _whole_patches(scale * width)
+
+
+def _whole_patches(side_px: float) -> int:
+    return DINOV2_PATCH_PX * max(round(side_px / DINOV2_PATCH_PX), 1)

@@ -93,6 +93,8 @@ class WholeImageCalibration(Calibration):
     """
     validation_dice: float = float("nan")
     """Mean Dice over the structures, in crops of the validation fold."""
+    is_flipped: bool = False
+    """Whether its masks are predicted with a test-time flip. Instances and boxes always are."""
     largest_component: tuple[str, ...] = ()
     """The structures of which only the largest connected component is kept."""
     largest_component_gains: dict[str, float] = Field(default_factory=dict)
@@ -110,9 +112,10 @@ class WholeImageCalibration(Calibration):
 
     def summary(self) -> CalibrationSummary:
         """Return the Dice, the thresholds and the post-processing."""
+        summarized = {"validation_dice", "is_flipped", "largest_component"}
         details = self.model_dump(
             mode="json",
-            exclude={"validation_dice", "largest_component", "min_lesion", "never_absent"},
+            exclude={*summarized, "min_lesion", "never_absent"},
             exclude_none=True,
             exclude_defaults=True,
         )
@@ -126,6 +129,7 @@ class WholeImageCalibration(Calibration):
         return CalibrationSummary(
             validation_dice=self.validation_dice,
             postprocess="; ".join(steps) or None,
+            is_flipped=self.is_flipped or None,
             details=details,
         )
 

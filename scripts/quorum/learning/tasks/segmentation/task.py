@@ -12,6 +12,7 @@ from quorum.config.losses import LossTerm
 from quorum.core.errors import InputError, check_name
 from quorum.data.samples.shards import SampleSet
 from quorum.learning.networks import HasSegmentationLoss
+from quorum.learning.networks.blocks.tensors import resize_to
 from quorum.learning.networks.compact_unet.model import CompactUNet
 from quorum.learning.tasks.segmentation import SegmentationConfig, nodules, whole_images
 from quorum.learning.tasks.segmentation.calibration import (
@@ -217,11 +218,11 @@ class SegmentationTask(Task[AnySegmentationBatch, CalibrationT]):
         """
         if not isinstance(trainer.network, HasSegmentationLoss):
             step = trainer.step
-            outputs = output_levels(trainer.predict(batch.inputs))
+            progress = step / self.settings.max_steps
+            outputs = self._predict_resized(trainer.predict, batch.inputs, progress)
             if self._training_dice.is_due(step):
                 self._training_dice.add(step, batch.dice_counts(outputs[0].detach()))
-            loss = batch.loss(trainer.losses, outputs, step / self.settings.max_steps)
-            return _log_terms(trainer, loss)
+            return _log_terms(trainer, batch.loss(trainer.losses, outputs, progress))
         if isinstance(batch, CategoricalBatch):
             raise InputError(
                 f"{self.settings.network.name} has a loss of its own, which takes no softmax",
@@ -237,6 +238,15 @@ class SegmentationTask(Task[AnySegmentationBatch, CalibrationT]):
         with trainer.speed.autocast():
             inputs = batch.inputs.contiguous(memory_format=trainer.speed.memory_format())
             return trainer.network.segmentation_loss(inputs, batch.target, batch.counted, criterion)
+
+    def _predict_resized(self, predict: Predict, inputs: Tensor, progress: float) -> list[Tensor]:
+        """Return the `output_levels` for crops that the network may see at a smaller size."""
+        crop_vox = self.settings.train_crop_vox
+        resized_vox = self.settings.network.resized_crop(crop_vox, progress)
+        if resized_vox == crop_vox:
+            return output_levels(predict(inputs))
+        final, *coarser = output_levels(predict(resize_to(inputs, resized_vox)))
+        return [resize_to(final, crop_vox), *coarser]
 
 
 class NoduleTask(SegmentationTask[NoduleCalibration]):
@@ -340,9 +350,13 @@ class WholeImageTask(SegmentationTask[WholeImageCalibration]):
         return WholeImageCalibration
 
     def calibrate(self, predict: Predict, stores: Stores) -> WholeImageCalibration:
-        """Choose each structure's threshold."""
+        """Choose each structure's threshold. 2D images will be predicted with a flip."""
         calibration = calibrate_whole_images(predict, stores.validation, self.run)
-        return calibration.replace(largest_component=self.settings.largest_component)
+        is_2d = stores.train.shape_vox[0] == 1
+        return calibration.replace(
+            largest_component=self.settings.largest_component,
+            is_flipped=is_2d and bool(self.settings.flip_axes),
+        )
 
 
 def create(run: RunSpec, config: SegmentationConfig) -> AnyTask:
