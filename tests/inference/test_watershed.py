@@ -190,6 +190,15 @@ def test_a_small_object_doesnt_grow_along_its_neighbours_rim():
     assert max(ious.values()) > 0.5
 
 
+@pytest.mark.parametrize("classes", [("red", "white"), ("white", "red")])
+def test_a_small_object_stays_out_of_the_wide_border_of_another_class(classes):
+    cells = [disc(32, 34, 31, classes[0]), disc(32, 67, 5, classes[1])]
+    objects = predictor_of("instances").predict(image_of(cells))._segmented.objects
+    assert [each.structure for each in objects[:2]] == list(classes)
+    for number, ious in enumerate(pairwise_iou(cells, objects)):
+        assert ious[number] > 0.95
+
+
 def test_under_a_microscope_lengths_keep_their_digits():
     nucleus = PredictedObject(disc(30, 41, 5, "red").mask, "red", confidence=1)
     grid = Geometry.regular(SHAPE, (1, 0.0008, 0.0008))

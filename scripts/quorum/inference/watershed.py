@@ -1,8 +1,9 @@
 """Turn the probabilities of borders and cores (`quorum.images.cores`) into separate objects.
 
 Each core grows until it meets another, or the background: a watershed from markers (Meyer 1990,
-doi 10.1016/1047-3203(90)90014-M). All classes grow together, and an object's voxels vote on its
-class. A connected component without a core is an object too, but its confidence is low.
+doi 10.1016/1047-3203(90)90014-M). A core only grows into another class where no core of that class
+gets first, and an object's voxels vote on its class. A connected component without a core is an
+object too, but its confidence is low.
 """
 
 import functools
@@ -22,6 +23,10 @@ from quorum.inference.objects import CONFIDENCE_DECIMALS
 # Along a border, a core's probability is all but 0. Rounded, it is flooded by distance there.
 # Otherwise the faintest slope would lead a small object around its large neighbour's rim.
 _FLOOD_DECIMALS = 1
+# Objects lie at heights from -1 to 0. ITK takes no mask, so the background is a plateau that is
+# flooded last. A ridge between classes keeps a small object out of a large one's wide border.
+_RIDGE_HEIGHT = 0.5
+_BACKGROUND_HEIGHT = 1
 
 _VALUES = np.dtype([("probability", np.float32), ("core", np.float32), ("structure", np.int16)])
 
@@ -76,7 +81,7 @@ class Foreground:
         in_box[component.inside] = values
         numbers: IntArray = component.inside.view(np.uint8)
         if rule:
-            numbers = self._grow_cores(in_box["core"], component.inside, rule)
+            numbers = self._grow_cores(in_box, component.inside, rule)
         for number, box in enumerate(scipy.ndimage.find_objects(numbers), start=1):
             mask = component.part(box, numbers[box] == number)
             voxels = in_box[box][mask.inside]
@@ -89,21 +94,31 @@ class Foreground:
                 is_dropped=model.is_unsure(structure, confidence),
             )
 
-    def _grow_cores(self, core: FloatArray, inside: BoolArray, rule: CoreRule) -> IntArray:
+    def _grow_cores(self, values: Array, inside: BoolArray, rule: CoreRule) -> IntArray:
         """Return a component's objects (z, y, x), numbered from 1 without gaps."""
-        cores = scipy.ndimage.label(core > rule.min_probability)[0]
+        cores = scipy.ndimage.label(values["core"] > rule.min_probability)[0]
         is_marker = np.bincount(cores[inside]) >= rule.min_size_vox * self._scale
         is_marker[0] = False
         if is_marker.sum() < 2:
             return inside.view(np.uint8)
-        # ITK takes no mask, so the background is a plateau that is flooded last.
+        heights = -values["core"].round(_FLOOD_DECIMALS)
+        heights[_is_between_classes(values["structure"], inside)] = _RIDGE_HEIGHT
+        heights[~inside] = _BACKGROUND_HEIGHT
         basins = sitk.MorphologicalWatershedFromMarkers(
-            sitk.GetImageFromArray(np.where(inside, -core.round(_FLOOD_DECIMALS), 1)),
+            sitk.GetImageFromArray(heights),
             sitk.GetImageFromArray((is_marker.cumsum(dtype=np.uint32) * is_marker)[cores]),
             markWatershedLine=False,
         )
         numbers: IntArray = sitk.GetArrayViewFromImage(basins) * inside
         return numbers
+
+
+def _is_between_classes(structures: IntArray, inside: BoolArray) -> BoolArray:
+    """Return which voxels (z, y, x) have more than one class in their neighbourhood."""
+    highest = scipy.ndimage.maximum_filter(np.where(inside, structures, 0), size=3)
+    lowest = scipy.ndimage.minimum_filter(np.where(inside, structures, structures.max()), size=3)
+    is_between: BoolArray = highest > lowest
+    return is_between
 
 
 def _confidence(probability: FloatArray, core: FloatArray) -> float:
