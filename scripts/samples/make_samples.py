@@ -1,4 +1,4 @@
-r"""Make the samples of one shard, whatever the data set: an image each, with its readers' masks.
+r"""Make one shard's samples: cubes around nodules, or whole images, with the readers' masks.
 
 Example, after those of simulate_images.py and check_images.py:
     python scripts/samples/make_samples.py \

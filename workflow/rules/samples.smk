@@ -3,7 +3,7 @@
 
 # Frozen: another command, param or input would download deleted scans again. See CONTRIBUTING.md.
 rule make_samples:
-    """Resample one shard's images and readers' masks, add their STAPLE, and write them as HDF5."""
+    """Resample one shard's images and masks, cut any cubes with their STAPLE, and write HDF5."""
     input:
         DATA.folders_of_other_studies,
         folder=IMAGE_FOLDER,

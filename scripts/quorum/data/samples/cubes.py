@@ -10,9 +10,7 @@ from quorum.core.errors import Dropped
 from quorum.data.samples.grid import intensity_window, lesion_window
 from quorum.data.samples.lesion import AnnotatedLesion, cube_grid, pad_readers
 from quorum.data.samples.maker import SampleMaker, require_contrast, sample_row
-from quorum.data.samples.reader_masks import (
-    resample_readers,
-)
+from quorum.data.samples.reader_masks import resample_readers
 from quorum.data.samples.sample import ListedSample, Sample
 from quorum.data.samples.shard_writer import ShardWriter
 from quorum.images.cropping import crop_with_margin
@@ -48,7 +46,7 @@ def cut_cube(listed: ListedSample, lesion: AnnotatedLesion, config: SamplesConfi
     shape, spacing_mm = cube_grid(config)
     cube = cube_geometry(scan.geometry, lesion.center_lps_mm, shape=shape, spacing_mm=spacing_mm)
 
-    # Resample the image and each reader's mask.
+    # Resample the image and each reader's mask to the cube's voxels.
     image_hu, coverage = read_cube(scan, cube)
     if not coverage.any():
         raise Dropped("outside the images", "the series has no data in the cube")
@@ -58,7 +56,7 @@ def cut_cube(listed: ListedSample, lesion: AnnotatedLesion, config: SamplesConfi
     whole_masks, start = crop_with_margin(whole_masks, start, config.staple_padding_vox)
     whole_staple = staple_probability(whole_masks, lesion.masks.num_readers)
 
-    # Cut both to the cube.
+    # Cut the masks and STAPLE to the cube.
     readers = paste(whole_masks, start, shape)
     staple = paste(whole_staple.astype(np.float16), start, shape)
     is_truncated = _count_visible(lesion, readers, coverage) < np.count_nonzero(whole_masks)

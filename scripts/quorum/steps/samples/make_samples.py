@@ -40,7 +40,7 @@ def make_samples(
     out_pairs: Path | None = None,
     config: SamplesConfig,
 ) -> None:
-    """Make the samples of one shard, whatever the data set: an image each, with its readers' masks.
+    """Make one shard's samples: cubes around nodules, or whole images, with the readers' masks.
 
     With `shape_vox`, `CubeMaker` resamples each nodule and its readers' masks, adds their STAPLE
     consensus, and cuts a cube. Otherwise, `WholeImageMaker` resamples whole images. Memory holds
