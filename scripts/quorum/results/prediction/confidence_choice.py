@@ -17,6 +17,7 @@ from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import RunSamples
 from quorum.images.cores import have_contact, is_in_core
 from quorum.images.instances import PredictedObject
+from quorum.images.legend import ObjectKind
 from quorum.images.lesions import Lesions, find_lesions, is_covered, label_components
 from quorum.images.mask import Mask
 from quorum.inference.description import CoreRule
@@ -67,8 +68,8 @@ def with_min_confidences(
     may_be_absent = samples.is_absent[parts.train].any(axis=0)
     chosen = dict.fromkeys(names[is_lesion | may_be_absent].tolist(), 0.0)
     model = replace(model, calibration=calibration)
-    if model.run.legend.object_kind:
-        by_rule = _gather_objects(model, samples, parts)
+    if kind := model.run.legend.object_kind:
+        by_rule = _gather_objects(model, samples, parts, kind)
         core_rule = max(by_rule, key=lambda rule: _panoptic_quality(by_rule[rule].values()))
         LOG.info("splitting of touching objects: %s", core_rule or "not needed")
         calibration = calibration.replace(core_rule=core_rule)
@@ -207,11 +208,10 @@ def _gather(
 
 
 def _gather_objects(
-    model: TrainedModel, samples: SampleSet, parts: RunSamples
+    model: TrainedModel, samples: SampleSet, parts: RunSamples, kind: ObjectKind
 ) -> dict[CoreRule | None, dict[str, _Evidence]]:
     """Predict the first cases once, and return each rule's evidence by class."""
-    names, kind = model.run.structures, model.run.legend.object_kind
-    assert kind is not None
+    names = model.run.structures
     labelled = [index for index in _validation_first(parts) if samples.drawn_by[index].any()]
     cases, rules = _cases_and_rules(samples, labelled[: _max_cases(samples)])
     # A model without false positives on these cases may yet have faint ones on others.

@@ -117,12 +117,7 @@ class SegmentationTask(Task[AnySegmentationBatch, CalibrationT]):
     def __init__(self, run: RunSpec) -> None:
         super().__init__(run)
         names = run.structures or [structure.name for structure in run.legend.structures[:1]]
-        measure = "Dice"
-        if run.legend.object_kind:
-            # The Dice of borders and cores would pass for that of masks, which boxes don't have.
-            measure = "overlap"
-            self.monitor = Monitor(measure, "max")
-        self._training_dice = TrainingDice(names or ["nodule"], run.settings, measure)
+        self._training_dice = TrainingDice(names or ["nodule"], run.settings, "Dice")
 
     @property
     def needs_staple(self) -> bool:
@@ -306,6 +301,9 @@ class WholeImageTask(SegmentationTask[WholeImageCalibration]):
         super().__init__(run)
         if run.legend.object_kind:
             run.experiment.check_objects()
+            # The Dice of borders and cores would pass for that of masks, which boxes don't have.
+            self.monitor = Monitor("overlap", "max")
+            self._training_dice = TrainingDice(run.structures, run.settings, "overlap")
         for name in self.settings.largest_component:
             check_name(name, run.structures, "structure", "correct train_model.largest_component")
         for name in self.settings.try_largest_component:
