@@ -224,6 +224,12 @@ def test_a_key_table_leads_to_the_labels(tmp_path):
         (["P1/2019.png", "P2/2023.png"], "patient,year,class\nP1,2019,ill\nP2,2019,ill"),
         (["P1/visit1.png", "P2/visit2.png"], "patient,x,class\nP1,visit1,ill\nP2,visit1,ill"),
         (["P1/lesion1.png", "P2/lesion2.png"], "patient,lesion,class\nP1,1,ill\nP2,1,ill"),
+        (["P1/visit1.png", "P2/visit2.png"], "patient,Visit No.,class\nP1,1,ill\nP2,1,ill"),
+        (
+            ["P1/2019-03-01.png", "P2/2023-05-01.png"],
+            "id,x,class\nP1,20190301,ill\nP2,20190301,ill",
+        ),
+        (["P1/20190301.png", "P1/20230501.png"], "patient,x,class\nP1,2019-03-01 00:00:00,ill"),
         (["bern/P1.png", "ulm/P1.png"], "patient,class\nP1,ill"),
         (["bern/1.png", "ulm/1.png"], "patient,class\n1,ill"),
         (["train/1.png", "test/1.png"], "filename,class\n1.png,ill"),

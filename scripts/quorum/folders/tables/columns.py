@@ -58,6 +58,8 @@ CLASS_COLUMNS = (
     "group",
 )
 CATEGORY_COLUMNS = (*CLASS_COLUMNS, *CLINICAL_COLUMNS, *PART_COLUMNS, *SITE_COLUMNS)
+NUMBER_SUFFIX = re.compile(rf"{_ID}\W*$")
+"""What follows the name of a numbered thing in a header, as in `visit_no`."""
 
 # ASSUME: up to ten different values may be classes, sites or visits rather than IDs (choice).
 MAX_CATEGORIES = 10

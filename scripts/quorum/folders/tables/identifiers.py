@@ -27,6 +27,9 @@ _Owner = TypeVar("_Owner", str, int)
 _WORD = re.compile(r"\d+|[^\W\d_]+")
 # Such as `left` in `left7`, or `l` in `p7l`; but not the letters of a hash.
 _NON_HEX_WORD = re.compile(r"(?![a-f]+(?:\d|_|\b))[^\W\d_]+")
+# As in DICOM and in file names. Tables write 2019-03-01, perhaps with a time.
+_COMPACT_DATE = re.compile(r"(?<!\d)0*((?:19|20)\d\d)([01]\d)([0-3]\d)(?!\d)")
+_TIME = re.compile(r"[ T]\d\d:\d\d[\d:.]*$", re.IGNORECASE)
 _MAX_WORDS = 6
 _SUFFIX = re.compile(f"(?:{'|'.join(map(re.escape, (*IMAGE_SUFFIXES, '.dcm', '.dicom')))})$")
 _SIDES = {"left": "l", "right": "r"}
@@ -137,6 +140,7 @@ def matching_keys(cases: Cases, table: pd.DataFrame, *, tries_pieces: bool) -> I
 
 def words_in(text: str) -> tuple[str, ...]:
     """Return a text's words and numbers, which are the same in `p-7 left` and `P007_L`."""
+    text = _COMPACT_DATE.sub(r"\1-\2-\3", _TIME.sub("", text))
     return tuple(_SIDES.get(word, word).lstrip("0") for word in _WORD.findall(text.casefold()))
 
 

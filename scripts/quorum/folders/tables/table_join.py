@@ -308,8 +308,9 @@ def _foreign_names(join: Join, column: str, known: set[tuple[str, ...]]) -> set[
 
 
 def _spelled(column: str, cell: str, known: set[tuple[str, ...]]) -> tuple[str, ...] | None:
-    """Return the `known` name in a cell. Under the header `visit`, a 2 spells `visit2`."""
-    texts = [f"{column} {plain_number(cell)}"] if LETTER.search(column) else []
+    """Return the `known` name in a cell. Under `visit` or `visit_no`, a 2 spells `visit2`."""
+    headers = (column, columns.NUMBER_SUFFIX.sub("", column))
+    texts = [f"{header} {plain_number(cell)}" for header in headers if LETTER.search(header)]
     if LETTER.search(cell) or _LONG_NUMBER.match(cell):
         texts.append(cell)
     names = (name for name in map(name_in, texts) if name in known)
