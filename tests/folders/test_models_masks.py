@@ -368,6 +368,14 @@ def test_interpolated_masks_keep_their_labels(tmp_path, labels, scale, order):
     assert list(lowest_dice(description).values()) == [1] * max(labels)
 
 
+@pytest.mark.parametrize("label", [3, 5, 17])
+def test_a_high_label_may_overshoot_by_more_than_one(tmp_path, label):
+    values = label * enlarged([1], order=3)
+    save_all(tmp_path / "readers", lambda _: np.uint8(label * (values > label / 2)))
+    save_all(tmp_path / "model", lambda _: values)
+    assert list(lowest_dice(with_model(tmp_path)).values()) == [1]
+
+
 def test_a_stated_scale_holds_for_higher_values_too(tmp_path):
     values = enlarged([1, 2], order=3)
     save_all(tmp_path / "readers", lambda _: np.uint8(values >= 0.5))

@@ -187,8 +187,9 @@ def _are_interpolated_labels(files: Sequence[SoftValues], labels: Collection[int
     if any(file.are_whole or file.are_signed for file in files):
         return False
     highest = max(files, key=lambda file: file.high)
-    peak = round(highest.high + highest.low)
-    return highest.high > _MAX_OVERSHOOT and peak in labels
+    # At a corner, a spline overshoots about twice as far as it undershoots.
+    peaks = range(round(highest.high + 2 * highest.low), round(highest.high + highest.low) + 1)
+    return highest.high > _MAX_OVERSHOOT and any(peak in labels for peak in peaks)
 
 
 def _has_background_channel(values: Array) -> bool:
