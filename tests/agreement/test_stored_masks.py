@@ -86,6 +86,19 @@ def test_no_measure_depends_on_the_order_of_axes_or_on_flips_padding_and_crops(
     assert measure(*stored, stored_geometry) == pytest.approx(measure(*masks, geometry))
 
 
+def test_a_crop_does_not_change_the_volume_of_staple():
+    z, y, x = np.ogrid[-20:20, -20:20, -20:20]
+    shapes = [(4, 0), (7, 1), (6, -2), (9, 2)]
+    masks = [z**2 + y**2 + (x - shift) ** 2 < radius**2 for radius, shift in shapes]
+    volumes = []
+    for box in (..., tight_box(*masks, margin=0)):
+        readers = {f"reader{k}": Mask.of(mask[box]) for k, mask in enumerate(masks)}
+        structure = StructureMasks(readers, {}, Geometry.regular(masks[0][box].shape, (1, 1, 1)))
+        (case,) = measure_structure(structure, MeasuringConfig(), has_instances=True)["cases"]
+        volumes.append(case["volume_staple_mm3"])
+    assert volumes[1] == volumes[0]
+
+
 @pytest.mark.parametrize("is_border_surface", [False, True])
 @pytest.mark.parametrize("has_coverage", [False, True])
 @pytest.mark.parametrize("value", [False, True], ids=["empty", "full"])

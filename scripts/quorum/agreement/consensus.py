@@ -209,7 +209,7 @@ def count_patterns(readers: ReaderBits) -> tuple[IntArray, IntArray]:
 
 
 def staple_table(masks: LabelMap, labelled_by: ReaderBits, coverage: Array) -> FloatArray:
-    """Estimate STAPLE in the same boxes as `quorum compare` does. It is 0 outside all masks.
+    """Estimate STAPLE in each structure's box, up to the image's border. It is 0 outside all masks.
 
     Args:
         masks: An image's masks.

@@ -1,7 +1,7 @@
 """All masks of one structure in one case, and their consensus."""
 
 import functools
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from itertools import chain
 
 import numpy as np
@@ -132,7 +132,8 @@ class StructureMasks:
         if len(readings) == 1:
             return readings[0]
         if rule == "staple":
-            return self._on_grid(self._staple_of(readings) >= STAPLE_THRESHOLD)
+            probability = _staple_of([reading.mask for reading in readings], self.coverage)
+            return self._on_grid(probability >= STAPLE_THRESHOLD)
         if number := single_reader(rule):
             if number not in self._by_number:
                 raise missing_reader_error(number - 1, len(readings))
@@ -172,20 +173,14 @@ class StructureMasks:
 
     @functools.cached_property
     def staple(self) -> FloatArray:
-        """STAPLE's probability. Its box is the readers' own, so that models don't change it."""
-        return self._staple_of(self.readers.values())
+        """STAPLE's probability. Its box is the readers' own, so that models don't change it.
 
-    def _staple_of(self, readings: Iterable[GridMask]) -> FloatArray:
-        masks = [reading.mask for reading in readings]
-        union = np.logical_or.reduce(masks)
-        is_counted = np.zeros(union.shape, bool)
-        is_counted[tight_box(union, margin=PADDING_VOX)] = True
-        is_counted &= self.coverage
-        probability = np.zeros(union.shape, np.float32)
-        if union.any():
-            probability[is_counted] = estimate_staple([mask[is_counted] for mask in masks])
-        probability[~union] = 0
-        return probability
+        The box's margin continues beyond the grid, so that a crop doesn't change it either.
+        """
+        margins = [(PADDING_VOX * (length > 1),) for length in self.geometry.shape]
+        masks = [np.pad(reader.mask, margins) for reader in self.readers.values()]
+        probability = _staple_of(masks, np.pad(self.coverage, margins, constant_values=True))
+        return probability[np.pad(np.ones_like(self.coverage), margins)].reshape(self.votes.shape)
 
     def _on_grid(self, mask: BoolArray) -> GridMask:
         new = GridMask(
@@ -201,3 +196,15 @@ class StructureMasks:
                 return known
         self._distinct.append(new)
         return new
+
+
+def _staple_of(masks: Sequence[BoolArray], coverage: BoolArray) -> FloatArray:
+    union = np.logical_or.reduce(masks)
+    is_counted = np.zeros(union.shape, bool)
+    is_counted[tight_box(union, margin=PADDING_VOX)] = True
+    is_counted &= coverage
+    probability = np.zeros(union.shape, np.float32)
+    if union.any():
+        probability[is_counted] = estimate_staple([mask[is_counted] for mask in masks])
+    probability[~union] = 0
+    return probability
