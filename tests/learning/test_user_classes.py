@@ -284,6 +284,15 @@ def test_a_model_runs_in_a_changed_network_only_on_request(is_of_2_0, job, caplo
     assert "my_parts.choice changed" in caplog.text
 
 
+def test_a_model_warns_if_a_file_of_its_network_has_changed(job, caplog):
+    job()
+    load_model(OUT / "model.pt").load_network()
+    assert "init_args" not in caplog.text
+    edit("encoder.pt")
+    load_model(OUT / "model.pt").load_network()
+    assert "a file that init_args names changed" in caplog.text
+
+
 @pytest.mark.parametrize("name", ["my_parts/choice.py", "my_loss.py", "encoder.pt"])
 def test_an_edit_during_a_workflow_stops_its_later_trainings(name, job, monkeypatch):
     runs = start_workflow()

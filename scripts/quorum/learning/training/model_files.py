@@ -109,6 +109,7 @@ class TrainedModel:
                 user's network has changed since the training, unless `QUORUM_ALLOW_CHANGED_CODE=1`.
         """
         self._check_network_code()
+        self._warn_of_changed_files()
         task = self.create_task()
         try:
             # First check the weights' shapes on the device `meta`, which allocates no memory: the
@@ -199,6 +200,20 @@ class TrainedModel:
                 f"predict, evaluate or export onnx, and otherwise set {CHANGED_CODE_VARIABLE}=1",
             )
         LOG.warning("warning: %s, so its predictions may be wrong", what)
+
+    def _warn_of_changed_files(self) -> None:
+        """Only warn: a file may configure the network, but mostly it holds starting weights."""
+        network = self.settings.network
+        if not (self.path and isinstance(network, UserClass) and network.named_files()):
+            return
+        record = record_beside(self.path)
+        recorded = record and record.key.digests.named_files
+        if recorded and recorded != self.settings.named_files_digest():
+            LOG.warning(
+                "warning: a file that init_args names changed after %s was trained. If it "
+                "configures the network, restore it, or the predictions may be wrong",
+                self.path,
+            )
 
     def _recorded_digests(self) -> dict[str, str]:
         if self.module_digests or self.path is None:
