@@ -198,6 +198,18 @@ def test_a_found_file_with_other_folds_asks_and_both_answers_work(data):
     assert run_split(data) == of_file
 
 
+def test_a_found_table_with_other_folds_asks(data):
+    parts = run_split(data, test_fraction=0.34, num_folds=2)
+    shutil.copy(RESULTS / "split_patients/splits.csv", data)
+    assert run_split(data) == parts
+    rows = (f"{name},fold{number % 2}" for number, name in enumerate(NAMES))
+    (data / "splits.csv").write_text("\n".join(["patient_id,part", *rows]))
+    with pytest.raises(InputError, match="disagree"):
+        run_split(data)
+    shutil.rmtree(RESULTS / "split_patients")
+    assert run_split(data, num_folds=2)["c3"] == "fold1"
+
+
 def test_a_found_file_does_not_replace_a_colleagues_split(data):
     parts = run_split(data, test_fraction=0.34, num_folds=2)
     shutil.move(RESULTS / "split_patients", "theirs")

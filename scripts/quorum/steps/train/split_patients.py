@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 import pandas as pd
+from pydantic import ValidationError
 
 from quorum.config.cohort import SplitConfig
 from quorum.config.types import expand_path
@@ -23,6 +24,7 @@ from quorum.data.splits.stratification import (
     patient_sites,
     published_parts,
 )
+from quorum.folders.cases import Case
 from quorum.folders.voxels.duplicates import join_duplicates
 from quorum.learning.training.records import load_record
 
@@ -75,8 +77,8 @@ def split_patients(
     Raises:
         InputError: If there are fewer patients than folds, a patient is in several parts of the
             published split, the test set could only be had with patients who were trained on, an
-            earlier model has learned from patients who must be held out, or a fold would have only
-            sparse masks.
+            earlier model has learned from patients who must be held out, a fold would have only
+            sparse masks, or a folder's own folds disagree with the recorded ones.
     """
     sample_table = read_table(samples, "listed_samples")
     listed = samples_in(sample_table)
@@ -96,6 +98,7 @@ def split_patients(
     part_of = _divide(sample_table, listed, earlier_parts, seen, config, needs_folds=needs_folds)
     _refuse_held_out(part_of, seen, learned)
     _refuse_trained_in_test_set(part_of, recorded.parts_of(listed))
+    _refuse_found_folds(part_of, listed, recorded.parts_of(listed))
     if needs_folds:
         _require_full_masks(listed, part_of, config.num_folds)
     _check_test_fraction(part_of, recorded.config.test_fraction, config.test_fraction)
@@ -273,6 +276,31 @@ def _refuse_trained_in_test_set(
             "test patients who were never trained on",
             f"undo the change to the test cases or to split_patients.from_file, or {_NEW_SPLIT}",
         )
+
+
+def _refuse_found_folds(
+    part_of: Mapping[str, str],
+    listed: Sequence[ListedSample],
+    recorded_parts: Mapping[str, set[str]],
+) -> None:
+    """Raise an `InputError` if the folds in a folder's table or paths would move a patient."""
+    for sample in listed:
+        part = part_of[sample.patient_id]
+        earlier = recorded_parts.get(sample.patient_id, set()) - {part, TRAINING_PART}
+        if earlier and part == _part_in_folder(sample):
+            raise InputError(
+                "the folder's table or paths disagree with the recorded split: they move "
+                f"{sample.patient_id} from {min(earlier)} to {part}",
+                "to be told which split to use",
+                f"keep the recorded one by removing the folder's own folds, or {_NEW_SPLIT}",
+            )
+
+
+def _part_in_folder(sample: ListedSample) -> str | None:
+    try:
+        return sample.recipe_as(Case).published_part
+    except ValidationError:
+        return None
 
 
 def _divide(
