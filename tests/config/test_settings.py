@@ -1,6 +1,7 @@
 """A study's settings: what is refused, and with which message."""
 
 import copy
+import shlex
 from pathlib import Path
 
 import numpy as np
@@ -16,7 +17,7 @@ from quorum.config.experiment import ExperimentFile, experiment_paths
 from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError
 from quorum.core.settings import Settings
-from quorum.core.yaml_files import load_yaml, merge
+from quorum.core.yaml_files import load_yaml, merge, parse_yaml
 from quorum.data.samples.source import DATASETS
 from quorum.jobs.call import study_paths
 from quorum.jobs.results_folder import claim_results, refuse_other_results
@@ -244,15 +245,17 @@ def test_a_later_run_may_add_a_pattern_for_patient_ids_but_not_drop_it(results):
         path.parent.mkdir(parents=True)
         Image.new("L", (8, 8)).save(path)
     without_pattern = DATASETS.parse({"kind": "folder", "root": "data"})
-    with_pattern = without_pattern.replace(patient=r"p\d+")
+    with_pattern = without_pattern.replace(patient=r"[a-z]\d{1,3}")
     claim_results(results, without_pattern)
     refuse_other_results(results, with_pattern)  # accepted: the pattern is added
     claim_results(results, with_pattern)
     refuse_other_results(results, with_pattern)  # accepted: the pattern is kept
     with pytest.raises(InputError, match="counts each image as a patient"):
         refuse_other_results(results, without_pattern)
-    with pytest.raises(InputError, match="counts each image as a patient"):
+    with pytest.raises(InputError, match="counts each image as a patient") as refusal:
         refuse_other_results(Path("results_of_a_new_study"), without_pattern)
+    _, _, pasted = shlex.split(refusal.value.fix.partition(", or remove")[0])
+    assert parse_yaml(pasted.removeprefix("source=")) == {"patient": with_pattern.patient}
 
 
 def test_a_truncated_source_json_is_refused_with_its_name(tmp_path):

@@ -1,7 +1,9 @@
 """Commands and flags in messages, as the user would type them: for make, snakemake or quorum."""
 
+import json
 import os
 import re
+import shlex
 from pathlib import Path
 
 STARTED_BY = "QUORUM_STARTED_BY"
@@ -47,6 +49,11 @@ def flags(text: str) -> str:
     if _uses_snakemake():
         return re.sub(r"--study (\w+)", r"--configfile config/studies/\1.yaml", text)
     return f'ARGS="{text}"' if text and _uses_make() else text
+
+
+def source_flag(key: str, value: str | dict[str, str]) -> str:
+    """Return the flag that sets a key of `source`, quoted for YAML and for the shell."""
+    return "--config " + shlex.quote(f"source={{{key}: {json.dumps(value, ensure_ascii=False)}}}")
 
 
 def note_on_config() -> str:

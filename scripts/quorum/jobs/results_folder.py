@@ -5,13 +5,13 @@ import functools
 import json
 import os
 import secrets
-import shlex
 from collections.abc import Callable, Iterable
 from pathlib import Path
 
 from pydantic import BaseModel
 
 from quorum.config.types import expand_path
+from quorum.core import advice
 from quorum.core.errors import InputError, reading
 from quorum.core.files import sha256_text, write_text
 from quorum.core.paths import STUDIES, portable_path
@@ -58,7 +58,7 @@ def refuse_other_results(results: Path, source: SourceConfig) -> None:
                 f"earlier runs found patients by {pattern} in the names of {study}'s images, "
                 "but this run counts each image as a patient",
                 "the same in every run, so that no patient is in both training and test data",
-                f"add --config 'source={{patient: {pattern}}}', or remove {study / _MARKER}",
+                f"add {advice.source_flag('patient', pattern)}, or remove {study / _MARKER}",
             )
     if not marker.is_file():
         return
@@ -196,13 +196,12 @@ def ignores_found_splits(results: Path, source: FolderSource, from_file: str | N
             return False
         disputed |= {patient for patient in omitted if record.parts[patient] != "test"}
     if disputed:
-        setting = shlex.quote(f"source={{splits: {json.dumps(str(file.path))}}}")
         raise InputError(
             f"{file.path} disagrees with the split in {paths[0]}, for example on {min(disputed)}",
             "to be told which split to use",
             "keep the recorded one by removing splits_final.json, or with "
             "--config 'source={splits: null}'; or use only the file's cases and folds, with "
-            f"--config {setting}",
+            + advice.source_flag("splits", str(file.path)),
         )
     return True
 

@@ -55,7 +55,8 @@ def fetch_from_hub(name: str, sha256: str | None, path: Path) -> None:
                 "access to the Hugging Face hub, to a mirror in HF_ENDPOINT, or a copy in HF_HOME",
                 f"get {url} on another machine, and add --config "
                 "'train_model={start_from: {weights: path/to/model.safetensors}}'; or train from "
-                "scratch, with --config 'train_model={start_from: {weights: null}}'",
+                "scratch, with --config 'train_model={start_from: {weights: null}}'. If the "
+                "experiment's own file names the weights, change them there instead",
             ) from error
     check_weights_file(Path(cached), sha256, name)
     with atomic_file(path) as temporary:

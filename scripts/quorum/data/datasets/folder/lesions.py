@@ -12,6 +12,7 @@ import pandas as pd
 from quorum.agreement.consensus import MAJORITY_LEVEL
 from quorum.config.samples import MAX_CUBE_SIDE_VOX, LesionSelection, SamplesConfig
 from quorum.config.types import Shape
+from quorum.core import advice
 from quorum.core.arrays import IntArray
 from quorum.core.errors import Dropped, DropReason, InputError, check_name
 from quorum.core.logs import progress
@@ -139,7 +140,7 @@ def choose_structure(legend: Legend, name: str | None) -> Structure:
         check_name(name, by_name, "structure", "correct source.cubes.structure")
     candidates = [name] if name else legend.lesions or list(by_name)
     if len(candidates) > 1:
-        fix = f"name it: --config 'source={{cubes: {{structure: {candidates[0]}}}}}'"
+        fix = "name it: " + advice.source_flag("cubes", {"structure": candidates[0]})
         if not any(structure.has_own_name for structure in legend.structures):
             fix += f". To use all labels, add `structures: {{lesion: null}}` to {SETTINGS_FILE}"
         what = f"the masks have several structures: {', '.join(candidates)}"
