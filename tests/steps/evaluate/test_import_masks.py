@@ -3,6 +3,7 @@
 import json
 import re
 import shutil
+from types import SimpleNamespace
 
 import nibabel
 import numpy as np
@@ -23,22 +24,25 @@ from labelled_folders import (
 )
 from prediction_factory import read_external
 from sample_steps import make_single_shard, split
-from score_factory import freeze
+from score_factory import ANALYSIS_PLAN, freeze
 from shard_factory import make_shard
 
 from quorum.config.cohort import SplitConfig
 from quorum.core.errors import InputError
+from quorum.core.tables import read_table
 from quorum.data.datasets.folder.splits_file import SplitsFile
 from quorum.data.samples.mask_files import write_mask
 from quorum.data.samples.shards import open_shards
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_volume
 from quorum.images.legend import Legend, Structure
+from quorum.jobs.inputs.runs import RunInputs
 from quorum.jobs.study import Study
 from quorum.learning.planning.resolution import Resolution
 from quorum.results.evaluation.analysis_plan import read_frozen_plan
 from quorum.results.prediction.prediction_files import Predictions
 from quorum.steps.evaluate.import_masks import import_masks
+from quorum.steps.evaluate.score_segmentations import score_segmentations
 from quorum.steps.train.split_patients import split_patients
 
 CASES = {f"liver_{number:03}" for number in range(6)}
@@ -132,8 +136,39 @@ def test_a_missing_or_faulty_mask_is_refused(study, masks, tmp_path, spoil, mess
 
 def test_nnunets_own_folder_is_accepted(study, masks, tmp_path):
     folder = shutil.copytree(tmp_path / "fold1", tmp_path / "fold_1/validation")
+    shutil.rmtree(tmp_path / "fold1")
+    (folder / "liver_000.npz").touch()
+    runs = RunInputs(Study.from_config({"external_models": {"mine": str(tmp_path)}}))
+    assert runs.mask_folder(SimpleNamespace(model="mine", run="fold1_seed0")) == folder
     run = imported(study, folder)
     assert (run.fold, run.part, len(run.sample_id)) == (1, "fold1", 2)
+
+
+@pytest.mark.parametrize(("version", "assd_mm"), [(3, 40 / 188), (4, 52 / 204)])
+def test_a_missed_slice_at_the_border_counts_from_version_4_of_the_plan(tmp_path, version, assd_mm):
+    """Counted by hand: the sum of distances, over the number of both masks' surface voxels."""
+    truth = np.zeros(LABELS.shape, bool)
+    truth[:4, 4:10, 4:10] = True
+    save_pairs(tmp_path / "data", [truth] * 2)
+    make_single_shard(tmp_path, kind="folder", root=tmp_path / "data")
+    folder = tmp_path / split(tmp_path, num_folds=2)["c0"]
+    truth[0] = False
+    save(folder / "c0.nii.gz", truth)
+    imported(tmp_path, folder)
+    plan = tmp_path / "plan.yaml"
+    plan.write_text(ANALYSIS_PLAN.read_text().replace("version: 4", f"version: {version}"))
+    tables = ("scores", "distributions", "calibration")
+    score_segmentations(
+        predictions=folder.with_suffix(".h5"),
+        shards=[tmp_path / "shard00.h5"],
+        splits=tmp_path / "splits.csv",
+        frozen_plan=freeze(tmp_path, plan),
+        consensus="majority",
+        out_votes=tmp_path / "votes.parquet",
+        **{f"out_{table}": tmp_path / f"{table}.csv" for table in tables},
+    )
+    scores = read_table(tmp_path / "scores.csv", "scores")
+    assert scores["assd_mm"][0] == pytest.approx(assd_mm)
 
 
 def test_a_model_whose_masks_are_all_empty_gets_a_warning(study, masks, tmp_path, caplog):

@@ -72,6 +72,12 @@ def test_the_model_card_of_a_run_on_cut_outs_warns_that_it_is_optimistic(real):
     assert "optimistic" in (real / "model_card.md").read_text()
 
 
+def test_the_methods_state_the_rules_for_borders_and_empty_masks(phantom):
+    methods = " ".join((phantom / "methods.md").read_text().split())
+    assert "border counted as a mask's surface" in methods
+    assert "If one of two masks was empty" in methods
+
+
 def test_the_cards_give_the_runs_numbers(phantom):
     """The numbers are the invented ones of `make_card_inputs`."""
     model, data = ((phantom / f"{name}_card.md").read_text() for name in ("model", "data"))
