@@ -243,6 +243,21 @@ def test_a_row_labels_only_the_image_that_it_is_about(tmp_path, paths, table):
     assert classes_in(tmp_path) == {paths[0]: "ill"}
 
 
+@pytest.mark.parametrize(
+    ("names", "cell"),
+    [
+        (["20190325", "20230501"], "25.03.2019"),
+        (["20190325", "20230501"], "3/25/2019"),
+        (["eyeLeft", "eyeRight"], "left"),
+    ],
+)
+def test_a_column_that_names_another_image_in_another_spelling_asks(tmp_path, names, cell):
+    save_images(tmp_path, f"P1/{names[0]}.png", f"P2/{names[1]}.png")
+    (tmp_path / "labels.csv").write_text(f"patient,x,class\nP1,{cell},ill\nP2,{cell},ill")
+    with pytest.raises(InputError, match="the column x names other images"):
+        classes_in(tmp_path)
+
+
 @pytest.mark.parametrize("table", ["patient,eye,class\nP1,L,ill", "scan_id,age,class\nP1,50,ill"])
 def test_a_stated_join_is_checked_too(tmp_path, table):
     save_images(tmp_path, "P1/a.png", "P1/b.png")

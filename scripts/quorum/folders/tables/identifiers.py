@@ -30,6 +30,7 @@ _NON_HEX_WORD = re.compile(r"(?![a-f]+(?:\d|_|\b))[^\W\d_]+")
 # As in DICOM and in file names. Tables write 2019-03-01, perhaps with a time.
 _COMPACT_DATE = re.compile(r"(?<!\d)0*((?:19|20)\d\d)([01]\d)([0-3]\d)(?!\d)")
 _TIME = re.compile(r"[ T]\d\d:\d\d[\d:.]*$", re.IGNORECASE)
+_CAMEL_CASE_GAP = re.compile(r"(?<=[a-z]{2})(?=[A-Z][a-z]{2})")
 _MAX_WORDS = 6
 _SUFFIX = re.compile(f"(?:{'|'.join(map(re.escape, (*IMAGE_SUFFIXES, '.dcm', '.dicom')))})$")
 _SIDES = {"left": "l", "right": "r"}
@@ -146,12 +147,12 @@ def words_in(text: str) -> tuple[str, ...]:
 
 def name_in(cell: str) -> tuple[str, ...]:
     """Return the `words_in` a cell or a path, without an extension."""
-    return words_in(_folded(cell))
+    return words_in(_folded(_CAMEL_CASE_GAP.sub("_", cell)))
 
 
 def names_in_path(path: str) -> Iterator[tuple[str, ...]]:
     """Yield the words of all that a cell may name, such as `P7`, `left` and `P7_left`."""
-    path = _folded(path)
+    path = _folded(_CAMEL_CASE_GAP.sub("_", path))
     yield from map(words_in, [path, *path.split("/"), *_NON_HEX_WORD.findall(path)])
     parts = [words_in(part) for part in re.findall(r"[^\W_]+", path)]
     for start in range(len(parts)):

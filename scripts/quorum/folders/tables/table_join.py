@@ -37,6 +37,8 @@ _MAX_KEYS = 3
 # their own row's number in their path. Others match by chance, as ages do (choice).
 _LONG_NUMBER = re.compile(r"\d{4}|\d+\D\d+\D\d+")
 _MIN_AGREEING_SHARE = 0.1
+# Such as 01.03.2019 or 3/1/2019. Either number may be the month.
+_DATE_ENDING_IN_YEAR = re.compile(r"(\d\d?)[./-](\d\d?)[./-](\d{4})")
 
 
 @dataclass(frozen=True, eq=False)
@@ -313,6 +315,8 @@ def _spelled(column: str, cell: str, known: set[tuple[str, ...]]) -> tuple[str, 
     texts = [f"{header} {plain_number(cell)}" for header in headers if LETTER.search(header)]
     if LETTER.search(cell) or _LONG_NUMBER.match(cell):
         texts.append(cell)
+    if date := _DATE_ENDING_IN_YEAR.match(cell):
+        texts += [date.expand(r"\3-\2-\1"), date.expand(r"\3-\1-\2")]
     names = (name for name in map(name_in, texts) if name in known)
     return None if is_missing(cell) else next(names, None)
 
