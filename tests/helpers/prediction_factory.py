@@ -8,7 +8,7 @@ import h5py
 import numpy as np
 
 from quorum.core.arrays import FloatArray
-from quorum.data.samples.mask_files import ExternalMasks, MaskFile
+from quorum.data.samples.mask_files import ExternalMasks, MaskFile, mask_sources
 from quorum.data.samples.shards import SampleSet
 from quorum.folders.settings import FolderSettings
 from quorum.images.label_map import LabelMap
@@ -84,8 +84,8 @@ def read_masks(path: Path) -> np.ndarray:
 
 def read_external(path: Path, samples: SampleSet, index: int, **more) -> LabelMap:
     """Return a sample's masks as import_masks reads them; `more` is for `MaskFile`."""
-    files = {index: MaskFile(path, **more)}
-    return ExternalMasks("mine", files, samples, FolderSettings()).of_sample(index)
+    files = {index: MaskFile(mask_sources(path), **more)}
+    return ExternalMasks("mine", path.parent, files, samples, FolderSettings()).of_sample(index)
 
 
 def blank_samples(

@@ -108,6 +108,27 @@ def test_masks_on_the_files_grid_arrive_unchanged_in_any_axis_order(study, masks
         assert np.array_equal(by_name["tumour"], LESION)
 
 
+@pytest.mark.parametrize(
+    "by_name",
+    [
+        {"{}_pred": SWAPPED_LABELS},
+        {"mine_{}": SWAPPED_LABELS},
+        {"{}_liver": ORGAN, "{}_tumour": LESION},
+    ],
+)
+def test_names_may_have_a_further_word_as_in_compare(study, masks, tmp_path, by_name):
+    for path in masks["fold0"]:
+        path.unlink()
+        for name, values in by_name.items():
+            save(path.with_name(f"{name.format(path.name[:9])}.nii.gz"), values)
+    run = imported(study, tmp_path / "fold0")
+    assert len(run.sample_id) == 2
+    for case in run.sample_id:
+        found = dict(zip(run.structure, run.label_map(case).to_readers(), strict=True))
+        assert np.array_equal(found["liver"], ORGAN)
+        assert np.array_equal(found["tumour"], LESION)
+
+
 @pytest.mark.parametrize("part", ["fold1", "test"])
 def test_a_mask_of_another_part_is_refused(study, masks, tmp_path, part):
     shutil.copy(masks[part][0], tmp_path / "fold0")

@@ -1,7 +1,7 @@
 """Masks that another program predicted for a study's samples, as files like `quorum predict`'s.
 
-`CASE.nii.gz` is a label map, and `CASE/STRUCTURE.nii.gz` is one structure. Other image formats,
-and probabilities, work too.
+`CASE.nii.gz` is a label map, and `CASE/STRUCTURE.nii.gz` or `CASE_STRUCTURE.nii.gz` is one
+structure. Other image formats, and probabilities, work too.
 """
 
 from collections.abc import Mapping, Sequence
@@ -97,12 +97,25 @@ def mask_legend(samples: SampleSet) -> Legend:
 class MaskFile(NamedTuple):
     """Where a model's masks of a sample are."""
 
-    path: Path
-    """A file, or a folder with one for each structure."""
+    sources: Sequence[MaskSource]
+    """A label map, or a file for each structure."""
     image: Geometry | None = None
     """The header of the image's NIfTI file, whose two forms may disagree; see `by_same_form`."""
     scan_legend: Legend | None = None
     """If it shows the whole scan of a cube: the meaning of that scan's labels."""
+
+    @property
+    def path(self) -> Path:
+        """The first file, which stands for all in messages."""
+        return Path(self.sources[0].path)
+
+
+def mask_sources(path: Path, structure: str = "") -> list[MaskSource]:
+    """Return a file, or a folder's files. Those show the structures that they are named after."""
+    if not path.is_dir():
+        return [MaskSource(str(path), structure=structure)]
+    files = filter(image_stem, sorted(path.iterdir()))
+    return [MaskSource(str(file), structure=image_stem(file)) for file in files]
 
 
 class ExternalMasks(ModelMasks):
@@ -110,7 +123,8 @@ class ExternalMasks(ModelMasks):
 
     Args:
         name: The model's.
-        files: By the index of their sample; at least one, and all in one folder.
+        folder: Where its files are.
+        files: By the index of their sample.
         samples: A study's samples.
         settings: Their `structures_of` and `scale_of` say how the model differs from the readers.
 
@@ -119,15 +133,19 @@ class ExternalMasks(ModelMasks):
     """
 
     def __init__(
-        self, name: str, files: Mapping[int, MaskFile], samples: SampleSet, settings: FolderSettings
+        self,
+        name: str,
+        folder: Path,
+        files: Mapping[int, MaskFile],
+        samples: SampleSet,
+        settings: FolderSettings,
     ) -> None:
-        folder = next(iter(files.values())).path.parent
         scan_legends = (file.scan_legend for file in files.values() if file.scan_legend)
         super().__init__(name, folder, next(scan_legends, mask_legend(samples)), settings, folder)
         self._samples = samples
         self._files = files
 
-        sources = {samples.sample_id[index]: _sources(file.path) for index, file in files.items()}
+        sources = {samples.sample_id[index]: file.sources for index, file in files.items()}
         self.read([Case(sample_id, sample_id) for sample_id in sources], sources)
         for index, file in files.items():
             case = self.cases.get(samples.sample_id[index])
@@ -172,11 +190,13 @@ class ExternalMasks(ModelMasks):
         sources = tuple(self._sources(case, known))
         if lacking := sorted(matches.keys() - {source.structure for source in sources}):
             fix = "add it, if need be as an empty mask; or name it with `structures_of`"
-            raise InputError(f"{file.path} lacks {lacking[0]}", "a mask of each structure", fix)
+            what = f"{self.folder / case.name} lacks {lacking[0]}"
+            raise InputError(what, "a mask of each structure", fix)
+        is_label_map = not any(source.structure for source in case.masks)
         legend = Legend(
             structures=tuple(map(Structure, matches)),
             readers=(self.name,),
-            background=(0,) if file.path.is_dir() else self.legend.background,
+            background=self.legend.background if is_label_map else (0,),
         )
         read = read_masks(replace(case, masks=sources, legend=legend), self.root)
         masks = read.structures_of(self.name)
@@ -218,13 +238,6 @@ def _parallel_to(
     if np.abs(geometry.direction - grid.direction).max() > _MAX_DIRECTION_ERROR:
         raise _misplaced(name, "is rotated against its image")
     return orientation, replace(geometry, direction=grid.direction)
-
-
-def _sources(path: Path) -> list[MaskSource]:
-    if not path.is_dir():
-        return [MaskSource(str(path))]
-    files = filter(image_stem, sorted(path.iterdir()))
-    return [MaskSource(str(file), structure=image_stem(file)) for file in files]
 
 
 def _on_image(

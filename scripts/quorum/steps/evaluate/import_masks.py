@@ -16,12 +16,13 @@ from quorum.data.datasets.folder import FolderSource
 from quorum.data.datasets.folder.splits_file import SPLITS_FILE, case_names
 from quorum.data.samples.description import read_description
 from quorum.data.samples.listing import read_listing
-from quorum.data.samples.mask_files import ExternalMasks, MaskFile
+from quorum.data.samples.mask_files import ExternalMasks, MaskFile, mask_sources
 from quorum.data.samples.sample import ListedSample
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.samples.source import SourceConfig
 from quorum.data.splits.split import TEST_PART, samples_of
-from quorum.folders.cases import Case
+from quorum.folders.cases import Case, MaskSource
+from quorum.folders.files.pairing import find_case
 from quorum.folders.names import image_stem, plain_name
 from quorum.folders.settings import OpenQuestionError, read_settings
 from quorum.images.image_files import read_header
@@ -137,48 +138,58 @@ def _open_model(
     if isinstance(source, FolderSource):
         folder, overrides = source.require_root(), source
     try:
-        return ExternalMasks(name, files, samples, read_settings(folder, overrides))
+        return ExternalMasks(name, masks, files, samples, read_settings(folder, overrides))
     except OpenQuestionError as question:
         raise InputError(question.what, question.expected, f"{question.fix} {folder}") from None
 
 
-def _mask_file(path: Path, name: str, sample: ListedSample | None) -> MaskFile:
-    """Add to the path of a mask what its sample's own files say, if they are a user's."""
+def _mask_file(sources: list[MaskSource], name: str, sample: ListedSample | None) -> MaskFile:
+    """Add to a mask's files what its sample's own files say, if they are a user's."""
     if sample is None:
-        return MaskFile(path)
+        return MaskFile(sources)
     try:
         case = sample.recipe_as(Case)
     except ValidationError:
-        return MaskFile(path)
+        return MaskFile(sources)
     image = Path(case.images[0])
     header = read_header(image).geometry if is_nifti(image) and image.is_file() else None
-    return MaskFile(path, header, scan_legend=None if name == sample.sample_id else case.legend)
+    return MaskFile(sources, header, scan_legend=None if name == sample.sample_id else case.legend)
 
 
 def _list_masks(
     folder: Path, part: str, part_of: Mapping[str, str], case_of_stem: Mapping[str, str]
-) -> dict[str, Path]:
-    """Return each case's file or folder. Refuse those that `part_of` puts into another part."""
-    with reading(folder, "a folder of masks", "check its permissions"):
-        paths = sorted(folder.iterdir())
-    files: dict[str, Path] = {}
-    for path in paths:
-        stem = path.name if path.is_dir() else image_stem(path)
-        if not stem or is_hidden(stem):
-            continue
-        name = stem if stem in part_of else plain_name(stem)
-        if name not in part_of:
-            name = case_of_stem.get(name, name)
-        if name in files:
-            raise InputError(f"both {files[name]} and {path} exist", "one mask", "remove one")
-        if part_of.get(name, part) != part:
+) -> dict[str, list[MaskSource]]:
+    """Return each case's files. Refuse those that `part_of` puts into another part."""
+    aliases = {**case_of_stem, **{name: name for name in part_of}}
+    path_of: dict[tuple[str, str], Path] = {}
+    files: dict[str, list[MaskSource]] = {}
+    for path, (name, word) in _match_names(folder, aliases).items():
+        if other := path_of.get((name, word)):
+            raise InputError(f"both {other} and {path} exist", "one mask", "remove one")
+        if part_of[name] != part:
             raise InputError(
                 f"{path} is a case of {part_of[name]}, so the model seems to have another split",
                 f"only cases of {part}, from a model that never trained on them",
                 f"train on this study's folds, which split_patients/{SPLITS_FILE} lists",
             )
-        files[name] = path
-    if unknown := sorted(set(files) - set(part_of)):
+        path_of[name, word] = path
+        if sources := mask_sources(path, word):
+            files.setdefault(name, []).extend(sources)
+    return files
+
+
+def _match_names(folder: Path, aliases: Mapping[str, str]) -> dict[Path, tuple[str, str]]:
+    """Return the case of each file or folder, and any further word in its name."""
+    with reading(folder, "a folder of masks", "check its permissions"):
+        paths = sorted(folder.iterdir())
+    stems = {path: path.name if path.is_dir() else image_stem(path) for path in paths}
+    stems = {path: stem for path, stem in stems.items() if stem and not is_hidden(stem)}
+    names = {path: stem if stem in aliases else plain_name(stem) for path, stem in stems.items()}
+    matches = {path: (aliases[name], "") for path, name in names.items() if name in aliases}
+    if not matches:
+        # Beside whole names, c2_post would rather be another image than a part of c2.
+        matches = {path: match for path in names if (match := find_case(path.name, aliases))}
+    if unknown := [name for path, name in names.items() if path not in matches]:
         message = "warning: %d masks in %s are of no case in this study, such as %s"
         LOG.warning(message, len(unknown), folder, unknown[0])
-    return files
+    return matches
