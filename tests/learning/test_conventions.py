@@ -162,7 +162,7 @@ def test_a_loss_equals_a_direct_call(class_path, init_args, inputs, target, num_
 
 
 @pytest.mark.parametrize("num_structures", [1, 3])
-@pytest.mark.parametrize("name", ["DiceLoss", "DiceCELoss", "DiceFocalLoss"])
+@pytest.mark.parametrize("name", ["DiceLoss", "DiceCELoss", "DiceFocalLoss", "SoftDiceclDiceLoss"])
 def test_a_loss_whose_activation_is_off_gets_a_question(name, num_structures):
     changes = {"losses": {"mine": named(f"monai.losses.{name}")}}
     loss = plan_with_answer(changes, num_structures=num_structures).losses["mine"]

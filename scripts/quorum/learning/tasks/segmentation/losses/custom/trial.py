@@ -101,6 +101,10 @@ class LossTrial:
             value, gradient = self._evaluate(term, logits)
             if value - lowest <= _MIN_RISE * abs(lowest) or not gradient[is_wrong].any():
                 return f"doesn't penalise {mistake}"
+        # As logits, the masks' zeros leave the whole background undecided.
+        undecided, _ = self._evaluate(term, self._masks.float())
+        if undecided < lowest:
+            return "is lower for the masks themselves than for their logits"
         if not term.config.has_background and self._compares_absent_structures(term):
             return "takes a softmax without the background"
         if term.config.inputs == "log_probabilities" and not self._is_likelihood(term):
