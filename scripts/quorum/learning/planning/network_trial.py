@@ -168,7 +168,8 @@ class NetworkTrial:
                 final = self._deepest_head(names, crop_vox, is_training)
                 reason = (
                     f"the outputs {', '.join(names)} of {config.class_path} all have the full "
-                    f"size, and {final} may be the final one, as none depends on more weights"
+                    f"size, and {final} may be the final one, as none depends on more weights "
+                    "(if the others shouldn't learn the masks, state has_deep_supervision: false)"
                 )
                 question.add(reason, {"network": {"final_output": final}})
                 return
