@@ -411,9 +411,8 @@ parameters:
 regularization:
   section: training
   text: >-
-    {% for experiment in facts.main_networks %}
-    Augmentation and regularisation of {{ experiment.title }}:
-    {{ experiment.settings|regularization(samples.image_unit) }}.
+    {% for text, titles in facts.networks|by_regularization(samples.image_unit)|items %}
+    Augmentation and regularisation of {{ titles|join(', ') }}: {{ text }}.
     {% endfor %}
 
 execution:

@@ -190,6 +190,20 @@ def test_every_sentence_about_training_is_true_in_each_ready_made_study(
     assert_only_true_phrases((cards / "methods.md").read_text(), claims(networks) | study_claims)
 
 
+def test_the_methods_describe_every_networks_augmentation(cohort_inputs, tmp_path):
+    gibbs = "monai.transforms.RandGibbsNoised"
+    transforms = {"mine": [{"class_path": gibbs}], "unet": [], "wide": []}
+    experiments = [
+        Experiment(name=name, consensus="majority", settings=TrainingConfig(transforms=classes))
+        for name, classes in transforms.items()
+    ]
+    records = [write_record(tmp_path, experiment, "cut_out") for experiment in experiments]
+    methods = (write(tmp_path, cohort_inputs | {"records": records}) / "methods.md").read_text()
+    sentences = methods.split("Augmentation and regularisation of ")[1:]
+    has_gibbs = {sentence.partition(":")[0]: gibbs in sentence for sentence in sentences}
+    assert has_gibbs == {"mine": True, "unet, wide": False}
+
+
 def network_settings(experiments: list[Experiment]) -> list[TrainingConfig]:
     return [e.settings for e in experiments if e.settings.method == "network"]
 

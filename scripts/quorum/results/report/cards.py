@@ -1,6 +1,7 @@
 """The model card, data card, methods and checklists, from the templates in workflow/cards."""
 
 import re
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -8,6 +9,7 @@ import jinja2
 import markdown
 
 from quorum.agreement.consensus import TIE_RULE
+from quorum.config.training import TrainingConfig
 from quorum.core.settings import Settings
 from quorum.core.tables import Row
 from quorum.core.yaml_files import load_yaml
@@ -58,7 +60,7 @@ def card_templates(folder: Path = CARD_TEMPLATES) -> jinja2.Environment:
         scaling=recipe.describe_scaling,
         start=recipe.describe_start,
         losses=recipe.describe_losses,
-        regularization=recipe.describe_regularization,
+        by_regularization=_by_regularization,
         choice=recipe.describe_selection,
     )
 
@@ -146,13 +148,24 @@ def _describe_architecture(network: ExperimentFacts) -> str:
 
 def _describe_recipes(facts: StudyFacts) -> list[str]:
     """Return a sentence for each distinct way to train, with the experiments that share it."""
-    names_by_recipe: dict[str, list[str]] = {}
-    for network in facts.networks:
-        text = recipe.describe_training(network.settings)
-        names_by_recipe.setdefault(text, []).append(network.title)
+    names_by_recipe = _group_titles(facts.networks, recipe.describe_training)
     if len(names_by_recipe) == 1:
         return [f"Training: {text}" for text in names_by_recipe]
     return [f"{', '.join(names)}: {text}" for text, names in names_by_recipe.items()]
+
+
+def _by_regularization(networks: Sequence[ExperimentFacts], unit: str) -> dict[str, list[str]]:
+    return _group_titles(networks, lambda settings: recipe.describe_regularization(settings, unit))
+
+
+def _group_titles(
+    networks: Sequence[ExperimentFacts], describe: Callable[[TrainingConfig], str]
+) -> dict[str, list[str]]:
+    """Return each distinct description, with the titles of the networks that share it."""
+    titles: dict[str, list[str]] = {}
+    for network in networks:
+        titles.setdefault(describe(network.settings), []).append(network.title)
+    return titles
 
 
 def _format_mean(row: Record | None) -> str:
