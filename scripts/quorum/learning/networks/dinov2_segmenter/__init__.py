@@ -6,8 +6,8 @@ from quorum.config.network import NETWORKS
 from quorum.config.types import Shape
 from quorum.learning.networks.blocks.settings import DINOV2_PATCH_PX, Dinov2Config
 
-# ASSUME: the images grow between these shares of the steps. That is about the second to the fourth
-# fifth of the work (tried on Kvasir-SEG and BUSI).
+# ASSUME: the images grow between these shares of the steps (choice; tried on a part of
+# Kvasir-SEG's training images).
 _GROWTH_START = 0.3
 _GROWTH_END = 0.9
 
