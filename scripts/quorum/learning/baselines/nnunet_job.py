@@ -13,6 +13,7 @@ from __future__ import annotations
 import json
 import os
 import sys
+import time
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -58,10 +59,11 @@ class Trainer(nnUNetTrainer):  # type: ignore[misc]
 
 
 def run(job: Job) -> None:
-    """Plan, train and predict, and write down what was planned."""
+    """Plan, train and predict, and write down the plan and the prediction's CPU time."""
     _prepare(job)
     torch.set_num_threads(job["threads"])
     trainer = _train(job)
+    started_s = time.process_time()
     _predict(trainer, job)
     configuration = trainer.configuration_manager
     plan: Plan = {
@@ -70,6 +72,7 @@ def run(job: Job) -> None:
         "patch_vox": [int(length) for length in configuration.patch_size],
         "has_regions": bool(trainer.label_manager.has_regions),
         "batch_size": int(configuration.batch_size),
+        "prediction_cpu_s": round(time.process_time() - started_s, 1),
     }
     Path(job["probabilities"], "plan.json").write_text(json.dumps(plan), encoding="utf-8")
 

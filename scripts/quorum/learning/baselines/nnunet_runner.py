@@ -80,7 +80,7 @@ class Job(Training):
 
 
 class Plan(TypedDict):
-    """The file plan.json: the network that nnU-Net planned."""
+    """The file plan.json: the network that nnU-Net planned, and the cost of predicting with it."""
 
     num_parameters: int
     spacing_mm: list[float]
@@ -88,6 +88,8 @@ class Plan(TypedDict):
     has_regions: bool
     """Whether structures overlap, so that each has a sigmoid. Otherwise they share a softmax."""
     batch_size: int
+    prediction_cpu_s: float
+    """The part of the job's CPU time that went into predicting, which our trainings don't count."""
 
 
 class Output(NamedTuple):
