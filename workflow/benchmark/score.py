@@ -41,15 +41,10 @@ def main() -> None:
     options = parser.parse_args()
     record = json.loads(options.record.read_text())
     if record["set"] == "nodules":
-        scores = _nodule_scores(options.record.parent / "results")
+        folder = options.record.parent / "results/score_segmentations/unet"
+        scores = nodule_scores(sorted(folder.glob("fold*[0-9].csv")))
     else:
-        scorers = {
-            "Dice": score_masks,
-            "AJI": score_instances,
-            "AUROC": score_classes,
-            "AP50": score_boxes,
-        }
-        scorer = scorers[record["measure"]]
+        scorer = SCORERS[record["measure"]]
         scores = pd.DataFrame(scorer(options.held_out, options.record.parent / "predictions"))
         # Only ACDC says which images share a patient: those of diastole and systole.
         scores.insert(1, "patient", [re.sub("_E[DS]$", "", case) for case in scores["case"]])
@@ -122,9 +117,11 @@ def score_boxes(held_out: Path, predictions: Path) -> Rows:
                 yield {**row, "value": np.nan, "is_true": True}
 
 
-def _nodule_scores(results: Path) -> pd.DataFrame:
+SCORERS = {"Dice": score_masks, "AJI": score_instances, "AUROC": score_classes, "AP50": score_boxes}
+
+
+def nodule_scores(paths: list[Path]) -> pd.DataFrame:
     """Return the study's own Dice against the other readers: the model's, and a reader's."""
-    paths = sorted(results.glob("score_segmentations/unet/fold*[0-9].csv"))
     rows = pd.concat(map(pd.read_csv, paths)).query("offset_mm == 0 and not is_truncated")
     rows = rows[rows["reference"].str.startswith("others")]
     rows = rows.assign(column=np.where(rows["subject"] == "model", "value", "reader_value"))

@@ -65,6 +65,7 @@ PLANNED_KEYS = (
     *PROBABILITY_KEYS,
     "rotation.max_angle_deg",
     "scaling.field_of_view",
+    "channel_contrast.max_gain",
     "batch_size",
     "max_steps",
     "validate_every_steps",

@@ -3,6 +3,8 @@
 import numpy as np
 import pytest
 import torch
+from PIL import Image
+from sample_steps import make_single_shard
 
 from quorum.config.network import NETWORKS
 from quorum.data.samples.grid import intensity_window
@@ -14,7 +16,7 @@ from quorum.images.legend import Legend
 from quorum.images.sample_grid import nominal_geometry, shape_on_grid
 from quorum.jobs.call import SnakemakeCall
 from quorum.learning.planning.costs import count_cost, expected_voxels
-from quorum.learning.planning.fingerprint import measure_structures
+from quorum.learning.planning.fingerprint import extract_fingerprint, measure_structures
 from quorum.learning.planning.resolution import choose_resolution, plan_resolution
 
 CHEST = ImageSize((400, 512, 512), (0.8, 0.7, 0.7))
@@ -135,3 +137,18 @@ def test_the_counted_activations_are_what_a_real_forward_pass_keeps():
     cost = count_cost(config, (32, 32, 32), num_inputs=1, num_outputs=2)
     counted_bytes = 4 * (2 * cost.num_activations + logits.numel())
     assert counted_bytes == pytest.approx(kept_bytes, rel=0.05)
+
+
+@pytest.mark.parametrize(("num_stained", "is_colour"), [(1, False), (3, True)])
+def test_grey_images_that_are_stored_as_rgb_arent_colour_images(tmp_path, num_stained, is_colour):
+    for folder in ("images", "masks"):
+        (tmp_path / "data" / folder).mkdir(parents=True)
+    mask = np.pad(np.full((16, 16), 255, np.uint8), 8)
+    for number in range(4):
+        grey = np.random.default_rng(number).integers(0, 200, (32, 32, 1))
+        image = grey + ((40, 0, 20) if number < num_stained else (0, 0, 0))
+        Image.fromarray(image.astype(np.uint8)).save(tmp_path / f"data/images/p{number}.png")
+        Image.fromarray(mask).save(tmp_path / f"data/masks/p{number}.png")
+    samples = make_single_shard(tmp_path / "out", kind="folder", root=tmp_path / "data")
+    fingerprint = extract_fingerprint(samples, range(4), (0, 255))
+    assert (fingerprint.num_channels, fingerprint.is_colour) == (3, is_colour)

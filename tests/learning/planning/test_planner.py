@@ -120,6 +120,27 @@ def test_few_or_sparse_labels_get_strong_augmentation_and_only_mr_a_bias_field()
     assert angles_deg == [30, 15]
 
 
+def test_a_small_budget_gives_dinov2s_segmenter_nine_blocks_and_muon_at_adamws_rate():
+    small, large = (plan(IMAGES_2D, budget=budget).settings for budget in (1, 20))
+    classifier = plan(IMAGES_2D, **CLASSES).settings
+    assert (small.network.num_blocks, small.network.num_frozen_blocks) == (9, 3)
+    assert (large.network.num_blocks, large.network.num_frozen_blocks) == (12, 0)
+    assert classifier.network.num_frozen_blocks == 6
+    optimizers = [each.optimizer for each in (small, large, classifier)]
+    assert [each.name for each in optimizers] == ["muon", "adamw", "adamw"]
+    assert len({each.learning_rate for each in optimizers}) == 1
+
+
+def test_only_a_segmenter_of_colour_images_is_trained_for_other_stains():
+    colour = IMAGES_2D.replace(is_colour=True)
+    stained = plan(colour).settings
+    assert stained.intensity.max_shift > 40
+    assert stained.channel_contrast in stained.random_transforms()
+    assert plan(colour, **CLASSES).settings == plan(IMAGES_2D, **CLASSES).settings
+    grey = plan(IMAGES_2D).settings
+    assert (grey.intensity.max_shift, grey.channel_contrast.probability) == (9.18, 0)
+
+
 def test_three_small_volumes_get_the_whole_budget():
     few = data((36, 50, 35), num_cases=3, num_fully_drawn_patients=3)
     assert plan(few).plan.work_tflop * 1e12 > 0.7 * WORK_PER_BUDGET

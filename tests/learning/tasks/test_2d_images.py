@@ -88,8 +88,9 @@ def test_the_images_grow_and_a_resumed_run_is_exact(photographs, tmp_path, monke
         return forward(network, image)
 
     monkeypatch.setattr(Dinov2Segmenter, "forward", note_size)
-    network = {"name": "dinov2_segmenter", "num_frozen_blocks": 11, "initial_scale": 0.5}
+    network = {"name": "dinov2_segmenter", "num_blocks": 3, "initial_scale": 0.5}
     changes = {"crop_vox": [1, 56, 42], "max_steps": 10, "validate_every_steps": 5}
+    changes["optimizer"] = {"name": "muon"}
     experiment = photographs.write_experiment("growing", network=network, **SHORT | changes)
     photographs.train(experiment, tmp_path / "calm")
     assert (sizes[0], sizes[6], sizes[9]) == ((28, 28), (42, 28), (56, 42))

@@ -27,7 +27,12 @@ from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
 from quorum.core.yaml_files import Block
 from quorum.images.orientation import are_slices_thick
-from quorum.learning.networks.blocks.settings import DINOV2_PATCH_PX, DINOV2_SHA256, DINOV2_WEIGHTS
+from quorum.learning.networks.blocks.settings import (
+    DINOV2_NUM_BLOCKS,
+    DINOV2_PATCH_PX,
+    DINOV2_SHA256,
+    DINOV2_WEIGHTS,
+)
 from quorum.learning.planning.costs import (
     GROWTH_EXPONENT,
     NetworkCost,
@@ -51,10 +56,12 @@ from quorum.learning.planning.topology import (
 _THIN_PX = DINOV2_PATCH_PX / 2
 # ASSUME: DINOv2 needs 8 x 8 patches.
 _MIN_PRETRAINED_PIXELS = (8 * DINOV2_PATCH_PX) ** 2
-# ASSUME: while the budget is small, the first half of its 12 blocks is better left as it is.
-_NUM_FROZEN_BLOCKS = 6
+# ASSUME: while the budget is small, only the last six blocks learn.
+_NUM_TRAINED_BLOCKS = 6
 _BUDGET_TO_TRAIN_ALL_BLOCKS = 20
-# ASSUME: until then, a segmenter's images also start smaller, but with at least 7 x 7 patches.
+# ASSUME: until then, a segmenter has nine of the 12 blocks, and its images start smaller, but with
+# at least 7 x 7 patches (tried on a part of Kvasir-SEG's training images).
+_NUM_SEGMENTER_BLOCKS = 9
 _INITIAL_SCALE = 7 / 12
 _MIN_INITIAL_PIXELS = (7 * DINOV2_PATCH_PX) ** 2
 # ASSUME: an image that is this much larger than the budget affords is still seen whole.
@@ -107,7 +114,7 @@ def choose_architecture(draft: Draft) -> None:
     if isinstance(draft.settings.task, ImageLevelTaskConfig):
         _plan_classifier(draft)
     elif _suits_pretrained_segmenter(draft):
-        _choose_dinov2(draft, "dinov2_segmenter", initial_scale=_initial_scale(draft))
+        _choose_dinov2(draft, "dinov2_segmenter", _small_budget_segmenter(draft.data))
         draft.choose({"crop_vox": draft.data.large_vox}, "the whole image")
     elif _suits_nnunet(draft):
         _plan_nnunet(draft)
@@ -188,17 +195,19 @@ def _has_thin_structures(data: Fingerprint) -> bool:
     return any(thickness_px.min() < _THIN_PX for thickness_px in thicknesses_px)
 
 
-def _initial_scale(draft: Draft) -> float:
-    if draft.budget >= _BUDGET_TO_TRAIN_ALL_BLOCKS:
-        return 1.0
-    min_scale = math.sqrt(_MIN_INITIAL_PIXELS / math.prod(draft.data.median_vox))
-    return round(max(_INITIAL_SCALE, min_scale), 2)
+def _small_budget_segmenter(data: Fingerprint) -> Block:
+    min_scale = math.sqrt(_MIN_INITIAL_PIXELS / math.prod(data.median_vox))
+    return {
+        "num_blocks": _NUM_SEGMENTER_BLOCKS,
+        "num_frozen_blocks": _NUM_SEGMENTER_BLOCKS - _NUM_TRAINED_BLOCKS,
+        "initial_scale": round(max(_INITIAL_SCALE, min_scale), 2),
+    }
 
 
-def _choose_dinov2(draft: Draft, name: str, **settings: float) -> None:
-    num_frozen = _NUM_FROZEN_BLOCKS if draft.budget < _BUDGET_TO_TRAIN_ALL_BLOCKS else 0
+def _choose_dinov2(draft: Draft, name: str, for_small_budget: Block) -> None:
+    settings = for_small_budget if draft.budget < _BUDGET_TO_TRAIN_ALL_BLOCKS else {}
     draft.choose(
-        {"network": {"name": name, "num_frozen_blocks": num_frozen, **settings}},
+        {"network": {"name": name, **settings}},
         "the images are 2D and can be seen whole, so a pretrained transformer learns them fastest",
     )
     _choose_dinov2_weights(draft)
@@ -225,7 +234,8 @@ def _plan_classifier(draft: Draft) -> None:
         _choose_dinov2_weights(draft)
         return
     if _may_start_from_dinov2(draft):
-        _choose_dinov2(draft, "dinov2_classifier")
+        num_frozen = DINOV2_NUM_BLOCKS - _NUM_TRAINED_BLOCKS
+        _choose_dinov2(draft, "dinov2_classifier", {"num_frozen_blocks": num_frozen})
     else:
         draft.choose(
             {"network": {"name": "class_map"}},

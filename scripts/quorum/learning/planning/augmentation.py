@@ -49,7 +49,18 @@ _MIN_STEPS_FOR_STRONG_AUGMENTATION = 500
 _STRONG_ANGLE_DEG = 30.0
 _STRONG_CONTRAST_CHANGE = 0.6
 # ASSUME: tuned on gliomas, trained at one hospital and scored at another.
-_OTHER_PROTOCOLS = {"channel_dropout.probability": 0.3, "channel_contrast.probability": 0.5}
+_OTHER_PROTOCOLS = {
+    "channel_dropout.probability": 0.3,
+    "channel_contrast.probability": 0.5,
+    "channel_contrast.max_gain": 1.5,
+}
+# ASSUME: tried on darker and paler copies of some of MoNuSeg's and BCCD's training images.
+_OTHER_STAINS = {
+    "intensity.max_shift": 76.5,
+    "intensity.max_scale": 0.5,
+    "channel_contrast.probability": 0.8,
+    "channel_contrast.max_gain": 1.2,
+}
 
 
 def choose_window(draft: Draft) -> None:
@@ -86,6 +97,8 @@ def choose_intensity_augmentation(draft: Draft) -> None:
             {"intensity.max_scale": _STRONG_CONTRAST_CHANGE},
             f"{why_scarce}, and without a unit, a tissue's brightness differs between patients",
         )
+    if data.is_colour and is_eight_bit and draft.settings.task.predicts_masks:
+        draft.choose(_OTHER_STAINS, "colour images differ in their stain or their lighting")
     lower, upper = draft.settings.intensity_window
     noise_std = 0.0 if is_eight_bit else round(_NOISE_SHARE * (upper - lower), 4)
     has_unit = not (is_eight_bit or data.is_scaled_per_image)
@@ -139,10 +152,11 @@ def choose_spatial_augmentation(draft: Draft) -> None:
             "8-bit images differ in exposure, which a network trained from scratch has to learn",
         )
     unused = dict.fromkeys((*PROBABILITY_KEYS, "elastic.max_displacement_vox"), 0.0)
-    draft.choose(
-        {**unused, "elastic.grid_vox": draft.settings.elastic.grid_vox},
-        "no gain from these is known for such data and such a budget",
-    )
+    defaults = {
+        "elastic.grid_vox": draft.settings.elastic.grid_vox,
+        "channel_contrast.max_gain": draft.settings.channel_contrast.max_gain,
+    }
+    draft.choose(unused | defaults, "no gain from these is known for such data and such a budget")
 
 
 def why_labels_are_scarce(draft: Draft) -> str | None:

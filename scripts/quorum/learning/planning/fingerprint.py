@@ -15,6 +15,7 @@ from quorum.core.settings import Settings
 from quorum.images.cores import have_contact, is_in_core
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import (
+    COLOURS,
     RELATIVE,
     UNNAMED_STRUCTURE,
     ObjectKind,
@@ -66,6 +67,9 @@ _MAX_MIRRORED_SIDE_RATIO = 1.25
 _MIN_MIRRORED_COSINE = 0.95
 _MAX_MIRRORED_OVERLAP = 0.2
 _MIN_SEVERAL_LESIONS = 1.5
+# ASSUME: in a grey image that is stored as RGB, JPEG and a few coloured marks move the channels
+# apart by less than this, on average (choice).
+_MIN_CHROMA = 5
 _LARGE_IMAGE_PERCENTILE = 90
 _DECIMALS = 4
 
@@ -143,6 +147,8 @@ class Fingerprint(Settings):
     window: tuple[float, float]
     """Range of intensities that holds every structure, each by its median over the images."""
     num_channels: int = 1
+    is_colour: bool = False
+    """Whether the channels are red, green and blue, and most images aren't grey."""
     is_scaled_per_image: bool = False
     """Whether the intensities have no unit, as in MR, and were scaled in each image."""
     are_cubes: bool = False
@@ -220,6 +226,7 @@ def extract_fingerprint(
         largest_vox=samples.shape_vox,
         window=np.asarray(window).tolist(),
         num_channels=samples.arrays["image"][0],
+        is_colour=_is_colour(samples, indices),
         is_scaled_per_image=units == {RELATIVE},
         mixes_planes=len(planes) > 1,
         left_right_axes=tuple(sorted({_left_right_axis(plane) for plane in planes})),
@@ -236,6 +243,13 @@ def has_both_kinds(samples: "SampleSet", indices: list[int]) -> BoolArray:
     num_absent = samples.is_absent[indices].sum(axis=0)
     are_enough: BoolArray = np.minimum(num_present, num_absent) >= MIN_CASES_OF_EACH_KIND
     return are_enough
+
+
+def _is_colour(samples: "SampleSet", indices: Sequence[int]) -> bool:
+    if tuple(channel.name for channel in samples.legend.channels) != COLOURS:
+        return False
+    chromas = [np.ptp(samples.image(index), axis=0).mean() for index in spread_out(indices)]
+    return bool(np.median(chromas) >= _MIN_CHROMA)
 
 
 def _with_lesion_sizes(

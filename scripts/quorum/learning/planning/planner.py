@@ -7,6 +7,7 @@ from typing import NamedTuple, TypeAlias
 from quorum.config.experiment import Plan
 from quorum.config.training import FULL_BUDGET, GPU_BUDGET, TrainingConfig
 from quorum.core.errors import InputError
+from quorum.learning.networks.dinov2_segmenter import Dinov2SegmenterConfig
 from quorum.learning.planning.architecture import (
     MIN_BATCH_SIZE,
     choose_architecture,
@@ -250,6 +251,11 @@ def _choose_optimizer(draft: Draft) -> None:
             "the budget is below that of a full training. Unlike in nnU-Net, Muon replaces SGD, "
             "since it learned in fewer steps in our trials on small images",
         )
+    elif _has_only_new_convolutions(settings):
+        draft.choose(
+            {"optimizer.name": "muon"},
+            "Muon trains the decoder's convolutions, and leaves the pretrained blocks to AdamW",
+        )
     elif settings.start_from.weights:
         draft.choose({"optimizer.name": "adamw"}, "its small steps preserve what was pretrained")
     else:
@@ -258,6 +264,8 @@ def _choose_optimizer(draft: Draft) -> None:
         )
 
     name = draft.settings.optimizer.name
+    if name == "muon" and _has_only_new_convolutions(settings):
+        name = "adamw"  # most weights are pretrained, and would suffer from Muon's higher rate
     learning_rate, weight_decay = _OPTIMIZERS[name]
     draft.choose(
         {
@@ -268,6 +276,12 @@ def _choose_optimizer(draft: Draft) -> None:
         },
         f"these suit {name}; as the rate falls to zero, the last weights need no averaging",
     )
+
+
+def _has_only_new_convolutions(settings: TrainingConfig) -> bool:
+    """Return whether it is DINOv2's segmenter, whose one pretrained convolution is frozen."""
+    network = settings.network
+    return isinstance(network, Dinov2SegmenterConfig) and network.num_frozen_blocks > 0
 
 
 def _choose_object_outputs(draft: Draft) -> None:

@@ -13,15 +13,15 @@ _MLP_WIDTH = 4 * _WIDTH
 _PRETRAINED_PATCHES = 37  # along each side
 _NORM_EPSILON = 1e-6
 _INITIAL_STD = 0.02
-# ASSUME: the outputs of these blocks are used: earlier ones encode edges, and later ones
-# semantics (Oquab 2024, arXiv 2304.07193, uses four).
-_OUTPUT_BLOCKS = (5, 8, 11)
+# ASSUME: the outputs after these shares of the blocks are used: earlier ones encode edges, and
+# later ones semantics (Oquab 2024, arXiv 2304.07193, uses four).
+_OUTPUT_DEPTHS = (0.5, 0.75, 1.0)
 # ASSUME: the last block learns at this share of the rate of new layers, and each earlier block at a
 # share of the next one's (layer-wise decay; Clark 2020, arXiv 2003.10555).
 _LAST_BLOCK_RATE = 0.025
 _RATE_DECAY = 0.85
 
-NUM_FEATURES = len(_OUTPUT_BLOCKS) * _WIDTH
+NUM_FEATURES = len(_OUTPUT_DEPTHS) * _WIDTH
 """The number of channels that `Dinov2` returns."""
 
 
@@ -32,13 +32,17 @@ class Dinov2(nn.Module):
         num_inputs: Channels of the image.
         num_frozen_blocks: How many of the first blocks don't learn. With any, neither does the
             embedding of the patches.
+        num_blocks: How many of the first blocks it has; at least three.
     """
 
-    def __init__(self, num_inputs: int, num_frozen_blocks: int) -> None:
+    def __init__(
+        self, num_inputs: int, num_frozen_blocks: int, num_blocks: int = DINOV2_NUM_BLOCKS
+    ) -> None:
         super().__init__()
+        self._output_blocks = [int(depth * num_blocks) for depth in _OUTPUT_DEPTHS]
         self.standardize = ImageNetInputs(num_inputs, dimensions=2)
         self.embeddings = _Embeddings(num_inputs)
-        blocks = nn.ModuleList(_Block() for _ in range(DINOV2_NUM_BLOCKS))
+        blocks = nn.ModuleList(_Block() for _ in range(num_blocks))
         self.encoder = nn.ModuleDict({"layer": blocks})
         self.embeddings.requires_grad_(num_frozen_blocks == 0)
         blocks[:num_frozen_blocks].requires_grad_(False)
@@ -53,9 +57,9 @@ class Dinov2(nn.Module):
         image = functional.interpolate(image, size, mode="bilinear")
         tokens = self.embeddings(self.standardize(image))
         outputs = []
-        for number, block in enumerate(self._blocks):
+        for number, block in enumerate(self._blocks, start=1):
             tokens = block(tokens)
-            if number in _OUTPUT_BLOCKS:
+            if number in self._output_blocks:
                 # The first token is the class token, which belongs to no patch.
                 outputs.append(functional.layer_norm(tokens[:, 1:], (_WIDTH,)))
         return torch.cat(outputs, dim=2).transpose(1, 2).unflatten(2, grid)

@@ -32,7 +32,7 @@ class Dinov2Config(NetworkConfig):
     dimensions: Dimensions = 2
     """Number of spatial dimensions; only 2."""
     num_frozen_blocks: int = Field(default=0, ge=0, le=DINOV2_NUM_BLOCKS)
-    """How many of its 12 blocks keep their pretrained weights, counted from the first."""
+    """How many of its blocks keep their pretrained weights, counted from the first."""
 
 
 def multiply_strides(strides: Sequence[Stride]) -> Shape:

@@ -4,7 +4,11 @@ from pydantic import Field
 
 from quorum.config.network import NETWORKS
 from quorum.config.types import Shape
-from quorum.learning.networks.blocks.settings import DINOV2_PATCH_PX, Dinov2Config
+from quorum.learning.networks.blocks.settings import (
+    DINOV2_NUM_BLOCKS,
+    DINOV2_PATCH_PX,
+    Dinov2Config,
+)
 
 # ASSUME: the images grow between these shares of the steps (choice; tried on a part of
 # Kvasir-SEG's training images).
@@ -21,6 +25,8 @@ class Dinov2SegmenterConfig(Dinov2Config):
 
     title = "DINOv2 segmenter"
 
+    num_blocks: int = Field(default=DINOV2_NUM_BLOCKS, ge=3, le=DINOV2_NUM_BLOCKS)
+    """How many of the 12 blocks it uses, counted from the first. Fewer make steps cheaper."""
     initial_scale: float = Field(default=1.0, gt=0, le=1)
     """The relative side of the images at the start of the training; 1 for no progressive resizing.
 

@@ -22,7 +22,7 @@ class Dinov2Segmenter(nn.Module):
     def __init__(self, config: Dinov2SegmenterConfig, num_inputs: int, num_outputs: int) -> None:
         super().__init__()
         block = Layers(dimensions=2).conv_block
-        self.features = Dinov2(num_inputs, config.num_frozen_blocks)
+        self.features = Dinov2(num_inputs, config.num_frozen_blocks, config.num_blocks)
         self.narrow = block(NUM_FEATURES, _PATCH_CHANNELS, kernel=1, norm="batch")
         self.coarse = block(_PATCH_CHANNELS, _DECODER_CHANNELS, norm="batch")
         self.detail = nn.Sequential(
