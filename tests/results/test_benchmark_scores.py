@@ -57,10 +57,11 @@ def test_a_second_box_on_an_object_is_false_and_a_missed_object_limits_the_recal
     assert measure(scores, "AP50") == pytest.approx((34 * 1 + 33 * 2 / 3) / 101)
 
 
-def table_of(published, name, **scores):
-    folder = published / f"{name}_budget1_seed0"
+def table_of(published, name, seed=0, **scores):
+    folder = published / f"{name}_budget1_seed{seed}"
     folder.mkdir()
-    (folder / "run.json").write_text(json.dumps({"budget": 1, "seed": 0, "training_cpu_s": 120}))
+    record = {"budget": 1, "has_uncommitted_changes": False, "training_cpu_s": 120 * (seed + 1)}
+    (folder / "run.json").write_text(json.dumps(record))
     pd.DataFrame(scores).to_csv(folder / "scores.csv")
     return format_table(read_runs(published))
 
@@ -69,6 +70,14 @@ def test_the_table_resamples_patients_and_not_their_cases(tmp_path):
     cases = np.arange(20)
     table = table_of(tmp_path, "acdc", case=cases, patient=cases // 2, value=[0.6, 1.0] * 10)
     assert "| 1 | 2 | 20 | Dice 0.800 (0.800\N{EN DASH}0.800) |" in table
+
+
+def test_seeds_share_a_row_and_resample_the_same_patients(tmp_path):
+    cases = {"case": range(20), "patient": range(20)}
+    table_of(tmp_path, "kvasir", **cases, value=[0.4, 0.8] * 10)
+    table = table_of(tmp_path, "kvasir", seed=1, **cases, value=[1.0, 0.6] * 10)
+    mean = "Dice 0.700 (0.700\N{EN DASH}0.700); mean of 2 seeds, 0.600 to 0.800"
+    assert table.splitlines()[2:] == [f"| Kvasir-SEG, polyps | 1 | 3 | 20 | {mean} | PraNet 0.90 |"]
 
 
 def test_the_table_counts_the_false_positives_that_the_dice_leaves_out(tmp_path):

@@ -1,8 +1,10 @@
-"""Write the tables of the README and of benchmarks.md, and their figure, from results/published."""
+"""Write the tables and figures of the README and of benchmarks.md from results/published."""
 
 import json
 import re
+from collections.abc import Sequence
 from pathlib import Path
+from typing import Any
 
 import matplotlib
 import numpy as np
@@ -13,12 +15,14 @@ from sklearn.metrics import roc_auc_score
 
 PROJECT = Path(__file__).resolve().parents[2]
 PUBLISHED = PROJECT / "results/published"
+RECIPES = PUBLISHED / "recipes"
 SETS = yaml.safe_load(Path(__file__).with_name("sets.yaml").read_text(encoding="utf-8"))
 NUM_RESAMPLES = 1000
 MIN_PATIENTS = 10
 RECALLS = np.linspace(0, 1, 101)
-# A document's generated table is the one with this column.
-_TABLE = re.compile(r"^\|.*\| Published, on a GPU \|\n(\|.*\n)+", re.MULTILINE)
+RECIPE_TITLES = {
+    "recipe2021_cpu": "our first recipe",
+}
 
 
 def main() -> None:
@@ -27,40 +31,37 @@ def main() -> None:
     for path, text in with_current_tables(runs).items():
         path.write_text(text, encoding="utf-8")
     _draw(runs, PROJECT / "docs/images/score_by_time.svg")
+    _draw_validation(PROJECT / "docs/images/recipes.svg")
     print(format_table(runs))
 
 
 def read_runs(published: Path) -> pd.DataFrame:
-    """Return a row per run: its set's entry, its record, and a summary of its cases' scores."""
-    runs = []
+    """Return a row per set and budget: the set's entry, and a summary of its seeds' runs."""
+    rows = []
     for name, entry in SETS.items():
+        by_budget: dict[int, list[Path]] = {}
         for path in sorted(published.glob(f"{name}_*/run.json")):
-            run = entry | json.loads(path.read_text())
-            scores = pd.read_csv(path.with_name("scores.csv"))
-            run["details"] = _details(scores, counts_lesions=entry.get("counts_lesions", False))
-            if run["measure"] in ("Dice", "AJI"):
-                scores = scores.groupby(["patient", "case"])["value"].mean().dropna().reset_index()
-            run["value"] = measure(scores, run["measure"])
-            run["interval"] = _interval(scores, run["measure"])
-            run["num_cases"] = scores["case"].nunique()
-            run["cpu_minutes"] = (run["training_cpu_s"] or np.nan) / 60
-            runs.append(run)
-    if not runs:
+            by_budget.setdefault(json.loads(path.read_text())["budget"], []).append(path)
+        for budget, paths in sorted(by_budget.items()):
+            rows.append(entry | {"set": name, "budget": budget} | _summarize_seeds(paths, entry))
+    if not rows:
         raise SystemExit(f"{published} has no runs; to get ours back, run: git restore results")
-    return pd.DataFrame(runs)
+    return pd.DataFrame(rows)
 
 
 def with_current_tables(runs: pd.DataFrame) -> dict[Path, str]:
     """Return the text of each document, with its table made from the result of `read_runs`."""
     tables = {
-        PROJECT / "README.md": _format_first_runs(runs),
-        PROJECT / "docs/explanations/benchmarks.md": format_table(runs),
+        PROJECT / "README.md": [_format_first_runs(runs)],
+        PROJECT / "docs/explanations/benchmarks.md": [format_table(runs), _format_recipes()],
     }
-    texts = {}
-    for path, table in tables.items():
-        texts[path], num_tables = _TABLE.subn(table, path.read_text(encoding="utf-8"))
-        if num_tables != 1:
-            raise SystemExit(f"{path} must have one table that ends in 'Published, on a GPU'")
+    texts = {path: path.read_text(encoding="utf-8") for path in tables}
+    for path in tables:
+        for table in tables[path]:
+            header = table.partition("\n")[0]
+            texts[path], count = re.subn(rf"{re.escape(header)}\n(\|.*\n)+", table, texts[path])
+            if count != 1:
+                raise SystemExit(f"{path} must have one table with the header {header}")
     return texts
 
 
@@ -79,7 +80,7 @@ def format_table(runs: pd.DataFrame) -> str:
     """Return the result of `read_runs` as Markdown."""
     rows = [
         {
-            "Data set": f"{run.title}, with seed {run.seed}" if run.seed else run.title,
+            "Data set": run.title,
             "Budget": run.budget,
             "CPU minutes": "unknown" if pd.isna(run.cpu_minutes) else f"{run.cpu_minutes:.0f}",
             "Held-out cases": run.num_cases,
@@ -91,8 +92,30 @@ def format_table(runs: pd.DataFrame) -> str:
     return _markdown(rows)
 
 
+def _summarize_seeds(records: Sequence[Path], entry: dict[str, Any]) -> dict[str, object]:
+    """Return the mean score and CPU time of some runs that differ only in their seeds."""
+    name = entry["measure"]
+    runs = pd.DataFrame(json.loads(path.read_text()) for path in records)
+    by_seed = [pd.read_csv(path.with_name("scores.csv")) for path in records]
+    details = _details(by_seed, counts_lesions=entry.get("counts_lesions", False))
+    if name in ("Dice", "AJI"):
+        by_case = (scores.groupby(["patient", "case"])["value"] for scores in by_seed)
+        by_seed = [values.mean().dropna().reset_index() for values in by_case]
+    values = [measure(scores, name) for scores in by_seed]
+    if len(values) > 1:
+        details = f"; mean of {len(values)} seeds, {min(values):.3f} to {max(values):.3f}{details}"
+    return {
+        "value": np.mean(values),
+        "interval": _interval(by_seed, name),
+        "details": details,
+        "num_cases": by_seed[0]["case"].nunique(),
+        "cpu_minutes": runs["training_cpu_s"].astype(float).mean() / 60,
+        "has_uncommitted_changes": runs["has_uncommitted_changes"].any(),
+    }
+
+
 def _format_first_runs(runs: pd.DataFrame) -> str:
-    shown = runs.query("budget == 1 and seed == 0").dropna(subset="readme_task")
+    shown = runs.query("budget == 1").dropna(subset="readme_task")
     rows = [
         {
             "Task": run.readme_task,
@@ -102,6 +125,26 @@ def _format_first_runs(runs: pd.DataFrame) -> str:
         }
         for _, run in shown.iterrows()
     ]
+    return _markdown(rows)
+
+
+def _format_recipes() -> str:
+    rows = []
+    for name, title in RECIPE_TITLES.items():
+        run = json.loads((RECIPES / name / "run.json").read_text())
+        scores = pd.read_csv(RECIPES / name / "scores.csv")
+        value, interval = measure(scores, "Dice"), _interval([scores], "Dice")
+        score = pd.Series({"measure": "Dice", "value": value, "interval": interval})
+        rows.append(
+            {
+                "Recipe": title,
+                "Training crops": f"{run['num_steps'] * run['batch_size']:,}",
+                "CPU minutes": f"{run['training_cpu_s'] / 60:.0f}",
+                "Nodules": len(scores),
+                "Model (95 % interval)": _format_score(score, digits=3),
+                "Radiologist": f"{scores['reader_value'].mean():.3f}",
+            }
+        )
     return _markdown(rows)
 
 
@@ -116,29 +159,38 @@ def _markdown(rows: list[dict[str, object]]) -> str:
     return "\n".join(lines) + "\n"
 
 
-def _interval(scores: pd.DataFrame, name: str) -> list[float]:
-    """Return the ends of a 95 % bootstrap interval over patients; none for fewer than ten."""
-    patients = list(scores.groupby("patient").indices.values())
-    if len(patients) < MIN_PATIENTS:
+def _interval(by_seed: Sequence[pd.DataFrame], name: str) -> list[float]:
+    """Return a 95 % bootstrap interval of the seeds' mean, over at least ten patients, or none."""
+    num_patients = by_seed[0]["patient"].nunique()
+    if num_patients < MIN_PATIENTS:
         return []
-    draws = np.random.default_rng(0).choice(len(patients), (NUM_RESAMPLES, len(patients)))
-    resamples = (np.concatenate([patients[number] for number in draw]) for draw in draws)
-    measured = scores.filter(["label", "value", "is_true"])
-    values = [measure(measured.iloc[rows], name) for rows in resamples]
+    draws = np.random.default_rng(0).choice(num_patients, (NUM_RESAMPLES, num_patients))
+    values = np.mean([_measure_resamples(scores, name, draws) for scores in by_seed], axis=0)
     return list(np.nanpercentile(values, (2.5, 97.5)))
 
 
-def _details(scores: pd.DataFrame, *, counts_lesions: bool) -> str:
-    """Return what a mean Dice doesn't show, as clauses that follow it."""
+def _measure_resamples(scores: pd.DataFrame, name: str, draws: np.ndarray) -> list[float]:
+    """Return the measure for each row of `draws`, which numbers the patients in sorted order."""
+    patients = list(scores.groupby("patient").indices.values())
+    resamples = (np.concatenate([patients[number] for number in draw]) for draw in draws)
+    measured = scores.filter(["label", "value", "is_true"])
+    return [measure(measured.iloc[rows], name) for rows in resamples]
+
+
+def _details(by_seed: Sequence[pd.DataFrame], *, counts_lesions: bool) -> str:
+    """Return what a mean Dice doesn't show, as clauses that follow it. Counts are per seed."""
+    scores = pd.concat(by_seed)
     if "reader_value" in scores:
         return f"; a radiologist has {scores['reader_value'].mean():.3f}"
     if not counts_lesions:
         return ""
-    found = f"; finds {scores['num_found'].sum()} of {scores['num_components'].sum()} lesions"
+    num_found, num_lesions = scores[["num_found", "num_components"]].sum() / len(by_seed)
+    found = f"; finds {num_found:.0f} of {num_lesions:.0f} lesions"
     is_marked = scores.query("num_components == 0")["num_false"] > 0
     if is_marked.empty:
         return f"{found}, with {scores['num_false'].mean():.1f} false positives per case"
-    return f"{found}, and marks {is_marked.sum()} of {len(is_marked)} healthy cases"
+    num_marked, num_healthy = is_marked.agg(["sum", "size"]) / len(by_seed)
+    return f"{found}, and marks {num_marked:.0f} of {num_healthy:.0f} healthy cases"
 
 
 def _average_precision(confidences: np.ndarray, is_true: np.ndarray) -> float:
@@ -159,11 +211,26 @@ def _draw(runs: pd.DataFrame, path: Path) -> None:
     # The legend has the order of the first runs' scores.
     ranked = runs.sort_values(["budget", "value"], ascending=[True, False])
     for (title, name), rows in ranked.groupby(["title", "measure"], sort=False):
-        means = rows.groupby("budget")[["cpu_minutes", "value"]].mean()
         label = f"{title.partition(',')[0]} ({name})"
-        axes.plot(means["cpu_minutes"], means["value"], "o-", label=label)
+        axes.plot(rows["cpu_minutes"], rows["value"], "o-", label=label)
     axes.set(xlabel="CPU minutes from the folder to the report", ylabel="held-out score", xlim=0)
     figure.legend(loc="outside right center", frameon=False)
+    _save(figure, path)
+
+
+def _draw_validation(path: Path) -> None:
+    figure = Figure(figsize=(6, 3.5), layout="constrained")
+    axes = figure.subplots()
+    for table in sorted(RECIPES.glob("*/validation.csv"), reverse=True):
+        rows = pd.read_csv(table)
+        num_crops = rows["step"] * json.loads(table.with_name("run.json").read_text())["batch_size"]
+        axes.plot(num_crops, rows["validation_dice"], "o-", label=RECIPE_TITLES[table.parent.name])
+    axes.set(xlabel="training crops", ylabel="Dice on the validation fold", xlim=0)
+    axes.legend(frameon=False)
+    _save(figure, path)
+
+
+def _save(figure: Figure, path: Path) -> None:
     with matplotlib.rc_context({"svg.hashsalt": "", "svg.fonttype": "none"}):
         figure.savefig(path, metadata={"Date": None})
 
