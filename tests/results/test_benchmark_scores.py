@@ -92,7 +92,7 @@ def test_the_documents_tables_show_the_published_scores():
     """If this fails, run `make docs`."""
     runs = read_runs(PUBLISHED)
     for name, entry in SETS.items():
-        assert set(entry["budgets"]) <= set(runs.loc[runs["set"] == name, "budget"]), name
+        assert set(entry["seeds"]) <= set(runs.loc[runs["set"] == name, "budget"]), name
     assert not runs["has_uncommitted_changes"].any()
     for path, text in with_current_tables(runs).items():
         assert path.read_text(encoding="utf-8") == text

@@ -1,6 +1,6 @@
 # The data sets of `make benchmark SETS=folder`.
 #   sources         the folders that SETS must have, and where their files are published
-#   budgets         one run each; 1 is a first run
+#   seeds           of each budget, one run each; a budget of 1 is a first run
 #   config          what `quorum train` is told. With `run_folds=[]`, it holds out no further cases
 #   published       a figure from a GPU, mostly on another split
 #   readme_task     the first cell of its row, if the README shows the set
@@ -8,7 +8,7 @@
 breast:
   title: BrEaST, cancer in ultrasound, at an unseen hospital
   measure: AUROC
-  budgets: [1]
+  seeds: {1: [0]}
   config: []
   published: ""
   readme_task: "[Classification](docs/guides/classifier.md)"
@@ -18,7 +18,7 @@ breast:
 btcv:
   title: BTCV, 13 organs in CT
   measure: Dice
-  budgets: [1]
+  seeds: {1: [0]}
   config: []
   published: nnU-Net 0.83
   readme_task: Segmentation
@@ -27,7 +27,7 @@ btcv:
 lgg:
   title: LGG, gliomas in MR, at two unseen hospitals
   measure: Dice
-  budgets: [1]
+  seeds: {1: [0]}
   config: []
   published: 0.84, without that split
   readme_task: ""
@@ -36,7 +36,7 @@ lgg:
 kvasir:
   title: Kvasir-SEG, polyps
   measure: Dice
-  budgets: [1]
+  seeds: {1: [0, 1, 2], 6: [0]}
   config: ["run_folds=[]"]
   published: PraNet 0.90
   readme_task: ""
@@ -45,7 +45,7 @@ kvasir:
 busi:
   title: BUSI, lesions in ultrasound
   measure: Dice
-  budgets: [1, 6]
+  seeds: {1: [0, 1, 2], 6: [0]}
   config: ["run_folds=[]"]
   published: U-Net 0.77
   readme_task: ""
@@ -55,7 +55,7 @@ busi:
 bccd:
   title: BCCD, blood cells
   measure: AP50
-  budgets: [1, 6]
+  seeds: {1: [0], 6: [0]}
   config: ["run_folds=[]"]
   published: YOLOv7 0.90
   readme_task: "[Detection](docs/guides/objects.md)"
@@ -64,7 +64,7 @@ bccd:
 monuseg:
   title: MoNuSeg, nuclei
   measure: AJI
-  budgets: [1, 6]
+  seeds: {1: [0], 6: [0]}
   config: ["source={instances: true}"]
   published: best entry 0.69
   readme_task: "[Instance segmentation](docs/guides/objects.md)"
@@ -74,7 +74,7 @@ monuseg:
 hippocampus:
   title: Hippocampus in MR
   measure: Dice
-  budgets: [1]
+  seeds: {1: [0]}
   config: ["run_folds=[]"]
   published: nnU-Net 0.89
   sources:
@@ -82,7 +82,7 @@ hippocampus:
 acdc:
   title: ACDC, the heart in MR
   measure: Dice
-  budgets: [1]
+  seeds: {1: [0]}
   config: ["run_folds=[]"]
   published: nnU-Net 0.92
   sources:
@@ -90,7 +90,7 @@ acdc:
 metastases:
   title: Pasted metastases, in chest CT
   measure: Dice
-  budgets: [1]
+  seeds: {1: [0]}
   config: []
   published: ""
   counts_lesions: true
@@ -101,7 +101,7 @@ nodules:
   title: LIDC-IDRI's nodules, in five folds
   measure: Dice
   # The study has a fixed recipe, and no budget to raise.
-  budgets: [1]
+  seeds: {1: [0]}
   config: ["run_folds=all"]
   published: ""
   sources:

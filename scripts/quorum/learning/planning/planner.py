@@ -264,9 +264,9 @@ def _choose_optimizer(draft: Draft) -> None:
         )
 
     name = draft.settings.optimizer.name
-    if name == "muon" and _has_only_new_convolutions(settings):
-        name = "adamw"  # most weights are pretrained, and would suffer from Muon's higher rate
-    learning_rate, weight_decay = _OPTIMIZERS[name]
+    is_fine_tuning = name == "muon" and _has_only_new_convolutions(settings)
+    learning_rate, weight_decay = _OPTIMIZERS["adamw" if is_fine_tuning else name]
+    suited = "pretrained weights" if is_fine_tuning else name
     draft.choose(
         {
             "optimizer.learning_rate": learning_rate,
@@ -274,7 +274,7 @@ def _choose_optimizer(draft: Draft) -> None:
             "schedule.name": "polynomial",
             "ema_decay": 0.0,
         },
-        f"these suit {name}; as the rate falls to zero, the last weights need no averaging",
+        f"these suit {suited}; as the rate falls to zero, the last weights need no averaging",
     )
 
 
