@@ -257,11 +257,12 @@ def test_without_the_hub_the_error_says_how_to_give_a_file_or_train_from_scratch
 
 
 @pytest.mark.integration
-def test_dinov2_loads_from_the_hub_and_its_features_tell_a_disc_from_its_background(tmp_path):
+@pytest.mark.parametrize("num_blocks", [9, 12])
+def test_dinov2_loads_from_the_hub_and_tells_a_disc_from_its_background(tmp_path, num_blocks):
     """With wrong layers or names, a patch inside wouldn't be most like the others inside."""
     path = tmp_path / "weights"
     download_weights(weights=DINOV2_WEIGHTS, sha256=DINOV2_SHA256, out_weights=path)
-    network = build("dinov2_segmenter").eval()
+    network = build("dinov2_segmenter", num_blocks=num_blocks).eval()
     load_pretrained(network, starting_from(path))
     assert not inspect_start(starting_from(path)).may_have_seen_patients
 
