@@ -8,7 +8,17 @@ import pandas as pd
 import pytest
 from image_folders import write
 from score import score_boxes, score_instances, score_masks
-from summarize import PUBLISHED, SETS, format_table, measure, read_runs, with_current_tables
+from summarize import (
+    FIFTH_READER,
+    NEW_PATIENTS,
+    PROJECT,
+    PUBLISHED,
+    SETS,
+    format_table,
+    measure,
+    read_runs,
+    with_current_tables,
+)
 
 from quorum.cli.workflow import clean
 from quorum.core.output_folders import check_rule_folders, file_digests
@@ -61,6 +71,7 @@ def table_of(published, name, seed=0, **scores):
     folder = published / f"{name}_budget1_seed{seed}"
     folder.mkdir()
     record = {"budget": 1, "has_uncommitted_changes": False, "training_cpu_s": 120 * (seed + 1)}
+    record["processor"] = "Xeon, without bf16"
     (folder / "run.json").write_text(json.dumps(record))
     pd.DataFrame(scores).to_csv(folder / "scores.csv")
     return format_table(read_runs(published))
@@ -96,6 +107,22 @@ def test_the_documents_tables_show_the_published_scores():
     assert not runs["has_uncommitted_changes"].any()
     for path, text in with_current_tables(runs).items():
         assert path.read_text(encoding="utf-8") == text
+
+
+@pytest.mark.parametrize("part", ["test", NEW_PATIENTS])
+def test_the_main_result_is_the_mean_of_the_published_nodules_scores(part):
+    scores = pd.read_csv(FIFTH_READER / "scores.csv")
+    if part == NEW_PATIENTS:
+        scores = scores[scores["is_new"]]
+    endpoints = pd.read_csv(FIFTH_READER / "endpoints.csv", index_col=["part", "endpoint"])
+    means = scores.groupby("endpoint")[["model", "reader"]].mean()
+    pd.testing.assert_frame_equal(means, endpoints.loc[part][["model", "reader"]], atol=1e-5)
+
+
+def test_the_readme_gives_the_published_time_of_a_fold():
+    trainings = pd.read_json(FIFTH_READER / "trainings.json", orient="index")
+    minutes = trainings["training_cpu_s"].mean() / 60
+    assert f"trains in **{minutes:.1f} minutes" in (PROJECT / "README.md").read_text("utf-8")
 
 
 def test_the_published_results_are_small_and_have_no_images():

@@ -9,8 +9,8 @@ import argparse
 import json
 from pathlib import Path
 
+import numpy as np
 import pandas as pd
-from score import nodule_scores
 from summarize import RECIPE_TITLES, RECIPES
 
 _RUN = "fold0_seed0"
@@ -23,7 +23,7 @@ def main() -> None:
     parser.add_argument("experiments", nargs="+", choices=RECIPE_TITLES)
     options = parser.parse_args()
     for name in options.experiments:
-        scores = nodule_scores([options.results / "score_segmentations" / name / f"{_RUN}.csv"])
+        scores = _nodule_scores(options.results / "score_segmentations" / name / f"{_RUN}.csv")
         out = RECIPES / name
         out.mkdir(parents=True, exist_ok=True)
         if name.startswith("nnunet"):
@@ -51,6 +51,15 @@ def describe_training(folder: Path) -> dict[str, object]:
         "training_cpu_s": round(earlier_s + record["hardware"]["cpu_s"]),
         "was_resumed": earlier_s > 0,
     }
+
+
+def _nodule_scores(path: Path) -> pd.DataFrame:
+    """Return the study's own Dice against the other readers: the model's, and a reader's."""
+    rows = pd.read_csv(path).query("offset_mm == 0 and not is_truncated")
+    rows = rows[rows["reference"].str.startswith("others")]
+    rows = rows.assign(column=np.where(rows["subject"] == "model", "value", "reader_value"))
+    means = rows.pivot_table("dice", ["sample_id", "patient_id"], "column")
+    return means.reset_index(names=["case", "patient"])
 
 
 def _describe_nnunet(path: Path) -> dict[str, object]:

@@ -19,7 +19,7 @@ def main() -> None:
     sets = yaml.safe_load((HERE / "sets.yaml").read_text(encoding="utf-8"))
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("name", choices=sets)
-    parser.add_argument("data", type=Path, help="the output of lay_out.py, or NODE21's cubes")
+    parser.add_argument("data", type=Path, help="the output of lay_out.py")
     parser.add_argument("out_record", type=Path)
     parser.add_argument("--budget", type=int, default=1)
     parser.add_argument("--seed", type=int, default=0)
@@ -33,16 +33,10 @@ def main() -> None:
     changes = _output_of("git", "status", "--porcelain", "--", ":/", *outputs)
 
     settings = ["pathvars={results: results}", f"seeds=[{options.seed}]", *entry["config"]]
-    flags = ["--cores", "1", "--config", *settings]
-    if options.name == "nodules":
-        source = f"source={json.dumps({'root': str(data)})}"
-        training_s = _quorum(folder, "train", "--study", "nodules", *flags, source)
-        prediction_s = None
-    else:
-        budget = f"train_model={{budget: {options.budget}}}"
-        training_s = _quorum(folder, "train", "--data", data / "training", *flags, budget)
-        paths = ["--models", "results", "--out-folder", "predictions"]
-        prediction_s = _quorum(folder, "predict", data / "held_out/images", *paths)
+    flags = ["--cores", "1", "--config", *settings, f"train_model={{budget: {options.budget}}}"]
+    training_s = _quorum(folder, "train", "--data", data / "training", *flags)
+    paths = ["--models", "results", "--out-folder", "predictions"]
+    prediction_s = _quorum(folder, "predict", data / "held_out/images", *paths)
 
     plans = sorted(folder.glob("results/plan_experiment/*.yaml"))
     record = {

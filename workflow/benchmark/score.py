@@ -40,14 +40,10 @@ def main() -> None:
     parser.add_argument("out_scores", type=Path)
     options = parser.parse_args()
     record = json.loads(options.record.read_text())
-    if record["set"] == "nodules":
-        folder = options.record.parent / "results/score_segmentations/unet"
-        scores = nodule_scores(sorted(folder.glob("fold*[0-9].csv")))
-    else:
-        scorer = SCORERS[record["measure"]]
-        scores = pd.DataFrame(scorer(options.held_out, options.record.parent / "predictions"))
-        # Only ACDC says which images share a patient: those of diastole and systole.
-        scores.insert(1, "patient", [re.sub("_E[DS]$", "", case) for case in scores["case"]])
+    scorer = SCORERS[record["measure"]]
+    scores = pd.DataFrame(scorer(options.held_out, options.record.parent / "predictions"))
+    # Only ACDC says which images share a patient: those of diastole and systole.
+    scores.insert(1, "patient", [re.sub("_E[DS]$", "", case) for case in scores["case"]])
     scores.to_csv(options.out_scores, index=False, float_format="%.6g")
 
 
@@ -118,15 +114,6 @@ def score_boxes(held_out: Path, predictions: Path) -> Rows:
 
 
 SCORERS = {"Dice": score_masks, "AJI": score_instances, "AUROC": score_classes, "AP50": score_boxes}
-
-
-def nodule_scores(paths: list[Path]) -> pd.DataFrame:
-    """Return the study's own Dice against the other readers: the model's, and a reader's."""
-    rows = pd.concat(map(pd.read_csv, paths)).query("offset_mm == 0 and not is_truncated")
-    rows = rows[rows["reference"].str.startswith("others")]
-    rows = rows.assign(column=np.where(rows["subject"] == "model", "value", "reader_value"))
-    means = rows.pivot_table("dice", ["sample_id", "patient_id"], "column")
-    return means.reset_index(names=["case", "patient"])
 
 
 def _mask_pairs(references: Path, predictions: Path) -> Iterator[tuple[str, Array, Array]]:

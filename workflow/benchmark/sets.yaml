@@ -97,12 +97,3 @@ metastases:
   sources:
     lidc: a folder of DICOM files, such as LIDC-IDRI-0001, for each patient in metastases.py, from https://doi.org/10.7937/k9/tcia.2015.lo9ql9sx
     lidc-vois: the folder of that name that `make test-data` downloads
-nodules:
-  title: LIDC-IDRI's nodules, in five folds
-  measure: Dice
-  # The study has a fixed recipe, and no budget to raise.
-  seeds: {1: [0]}
-  config: ["run_folds=all"]
-  published: ""
-  sources:
-    node21: the folder nodule_patches of https://github.com/node21challenge/node21_generation_baseline

@@ -13,16 +13,30 @@ import yaml
 from matplotlib.figure import Figure
 from sklearn.metrics import roc_auc_score
 
+from quorum.agreement.fifth_reader.wording import format_advantage, format_value
+from quorum.pages.formatting import python_rows
+
 PROJECT = Path(__file__).resolve().parents[2]
 PUBLISHED = PROJECT / "results/published"
 RECIPES = PUBLISHED / "recipes"
+FIFTH_READER = PUBLISHED / "fifth_reader"
 SETS = yaml.safe_load(Path(__file__).with_name("sets.yaml").read_text(encoding="utf-8"))
 NUM_RESAMPLES = 1000
 MIN_PATIENTS = 10
 RECALLS = np.linspace(0, 1, 101)
 RECIPE_TITLES = {
-    "recipe2021_cpu": "our first recipe",
+    "unet": "today's default",
+    "recipe2021_cpu": "our first recipe, on an older processor",
+    "nnunet_small": "nnU-Net's own trainer",
 }
+ENDPOINT_TITLES = {
+    "others": "Dice with the majority of the other three radiologists",
+    "readers": "Dice with single radiologists",
+    "volume": "Relative volume error",
+}
+NEW_PATIENTS = "new_patients"
+"""The part of the test set that had no share in the recipe's development."""
+_BF16_MARK = " (bf16)"
 
 
 def main() -> None:
@@ -52,8 +66,14 @@ def read_runs(published: Path) -> pd.DataFrame:
 def with_current_tables(runs: pd.DataFrame) -> dict[Path, str]:
     """Return the text of each document, with its table made from the result of `read_runs`."""
     tables = {
-        PROJECT / "README.md": [_format_first_runs(runs)],
-        PROJECT / "docs/explanations/benchmarks.md": [format_table(runs), _format_recipes()],
+        PROJECT / "README.md": [_format_endpoints("test"), _format_first_runs(runs)],
+        PROJECT / "docs/explanations/benchmarks.md": [
+            format_table(runs),
+            _format_endpoints("test"),
+            _format_endpoints(NEW_PATIENTS),
+            _format_endpoints("cross_validation"),
+            _format_recipes(),
+        ],
     }
     texts = {path: path.read_text(encoding="utf-8") for path in tables}
     for path in tables:
@@ -82,7 +102,7 @@ def format_table(runs: pd.DataFrame) -> str:
         {
             "Data set": run.title,
             "Budget": run.budget,
-            "CPU minutes": "unknown" if pd.isna(run.cpu_minutes) else f"{run.cpu_minutes:.0f}",
+            "CPU minutes": _format_minutes(run),
             "Held-out cases": run.num_cases,
             "Score (95 % interval)": _format_score(run, digits=3) + run.details,
             "Published, on a GPU": run.published,
@@ -97,7 +117,7 @@ def _summarize_seeds(records: Sequence[Path], entry: dict[str, Any]) -> dict[str
     name = entry["measure"]
     runs = pd.DataFrame(json.loads(path.read_text()) for path in records)
     by_seed = [pd.read_csv(path.with_name("scores.csv")) for path in records]
-    details = _details(by_seed, counts_lesions=entry.get("counts_lesions", False))
+    details = _count_lesions(by_seed) if entry.get("counts_lesions") else ""
     if name in ("Dice", "AJI"):
         by_case = (scores.groupby(["patient", "case"])["value"] for scores in by_seed)
         by_seed = [values.mean().dropna().reset_index() for values in by_case]
@@ -110,6 +130,7 @@ def _summarize_seeds(records: Sequence[Path], entry: dict[str, Any]) -> dict[str
         "details": details,
         "num_cases": by_seed[0]["case"].nunique(),
         "cpu_minutes": runs["training_cpu_s"].astype(float).mean() / 60,
+        "has_bf16": runs["processor"].str.endswith("with bf16").any(),
         "has_uncommitted_changes": runs["has_uncommitted_changes"].any(),
     }
 
@@ -125,6 +146,25 @@ def _format_first_runs(runs: pd.DataFrame) -> str:
         }
         for _, run in shown.iterrows()
     ]
+    return _markdown(rows)
+
+
+def _format_endpoints(part: str) -> str:
+    endpoints = pd.read_csv(FIFTH_READER / "endpoints.csv")
+    kind = "training" if part == "cross_validation" else "test"
+    rows = []
+    for row in python_rows(endpoints[endpoints["part"] == part]):
+        name = row["endpoint"]
+        cohort = f"{row['num_samples']} {kind} nodules of {row['num_patients']} patients"
+        cells: dict[str, object] = {
+            cohort: ENDPOINT_TITLES[name],
+            "Model": format_value(name, row["model"]),
+            "Radiologist": format_value(name, row["reader"]),
+            "Model's advantage (95 % interval)": format_advantage(row),
+        }
+        if row["verdict"] != "none":
+            cells["Non-inferiority margin"] = format_value(name, -row["margin"], has_sign=True)
+        rows.append(cells)
     return _markdown(rows)
 
 
@@ -146,6 +186,12 @@ def _format_recipes() -> str:
             }
         )
     return _markdown(rows)
+
+
+def _format_minutes(run: pd.Series) -> str:
+    if pd.isna(run.cpu_minutes):
+        return "unknown"
+    return f"{run.cpu_minutes:.0f}{_BF16_MARK if run.has_bf16 else ''}"
 
 
 def _format_score(run: pd.Series, *, digits: int) -> str:
@@ -177,13 +223,9 @@ def _measure_resamples(scores: pd.DataFrame, name: str, draws: np.ndarray) -> li
     return [measure(measured.iloc[rows], name) for rows in resamples]
 
 
-def _details(by_seed: Sequence[pd.DataFrame], *, counts_lesions: bool) -> str:
+def _count_lesions(by_seed: Sequence[pd.DataFrame]) -> str:
     """Return what a mean Dice doesn't show, as clauses that follow it. Counts are per seed."""
     scores = pd.concat(by_seed)
-    if "reader_value" in scores:
-        return f"; a radiologist has {scores['reader_value'].mean():.3f}"
-    if not counts_lesions:
-        return ""
     num_found, num_lesions = scores[["num_found", "num_components"]].sum() / len(by_seed)
     found = f"; finds {num_found:.0f} of {num_lesions:.0f} lesions"
     is_marked = scores.query("num_components == 0")["num_false"] > 0
@@ -211,7 +253,7 @@ def _draw(runs: pd.DataFrame, path: Path) -> None:
     # The legend has the order of the first runs' scores.
     ranked = runs.sort_values(["budget", "value"], ascending=[True, False])
     for (title, name), rows in ranked.groupby(["title", "measure"], sort=False):
-        label = f"{title.partition(',')[0]} ({name})"
+        label = f"{title.partition(',')[0]}, {name}{_BF16_MARK if rows['has_bf16'].any() else ''}"
         axes.plot(rows["cpu_minutes"], rows["value"], "o-", label=label)
     axes.set(xlabel="CPU minutes from the folder to the report", ylabel="held-out score", xlim=0)
     figure.legend(loc="outside right center", frameon=False)
@@ -224,7 +266,8 @@ def _draw_validation(path: Path) -> None:
     for table in sorted(RECIPES.glob("*/validation.csv"), reverse=True):
         rows = pd.read_csv(table)
         num_crops = rows["step"] * json.loads(table.with_name("run.json").read_text())["batch_size"]
-        axes.plot(num_crops, rows["validation_dice"], "o-", label=RECIPE_TITLES[table.parent.name])
+        label = RECIPE_TITLES[table.parent.name].partition(",")[0]
+        axes.plot(num_crops, rows["validation_dice"], "o-", label=label)
     axes.set(xlabel="training crops", ylabel="Dice on the validation fold", xlim=0)
     axes.legend(frameon=False)
     _save(figure, path)

@@ -1,4 +1,4 @@
-# recipe2021 for an hour on a CPU: 3,000 of its 20,000 steps, which are 24,000 crops.
+# recipe2021 for a few hours on a CPU: 3,000 of its 20,000 steps, which are 24,000 crops.
 network: {name: strided_unet, channels: [32, 64, 128, 256], strides: [2, 2, 2], num_res_units: 2, norm: instance}
 target: majority
 crop_vox: [32, 64, 64]
