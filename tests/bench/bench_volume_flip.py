@@ -3,7 +3,8 @@
     python tests/bench/bench_volume_flip.py my_sets acdc
 
 workflow/benchmark/sets.yaml says what my_sets must hold. One model learns from three quarters of
-the set's training patients, and predicts the others twice. The run resumes if repeated.
+the set's training patients, and predicts the others twice. Nothing is post-processed, because the
+thresholds for that were chosen for only one of the two ways. The run resumes if repeated.
 """
 
 import argparse
@@ -67,7 +68,7 @@ def main() -> None:
         calibration = model.calibration.replace(is_flipped=is_flipped)
         replace(model, calibration=calibration).save(work / f"{name}.pt")
         paths = ["--models", f"{name}.pt", "--out-folder", name]
-        cpu_s = quorum(work, "predict", "validation/images", *paths)
+        cpu_s = quorum(work, "predict", "validation/images", *paths, "--keep-all")
         scores = pd.DataFrame(score_masks(work / "validation", work / name))
         dice = scores.groupby("case")["value"].mean()
         print(f"{name}: Dice {dice.mean():.4f} on {len(dice)} volumes, in {cpu_s:.0f} CPU s")

@@ -45,7 +45,8 @@ def main() -> None:
 
     plan = read_frozen_plan(results / "freeze_plan/plan.json").plan
     paths = sorted(results.glob(f"score_segmentations/{plan.network}/*.votes.parquet"))
-    votes = read_tables(paths, "votes").query("part == @TEST_PART")
+    votes = read_tables(paths, "votes")
+    votes = votes[votes["part"] == TEST_PART]
     if votes.empty:
         raise SystemExit(f"{results} has no scores of the test set; first open it")
     (test,) = StructureTest.all_of(votes, plan)

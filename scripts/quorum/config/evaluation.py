@@ -18,7 +18,7 @@ class PredictionConfig(Settings):
     )
     """Distances of a simulated click from the nodule's centre [mm]."""
     flips: bool = True
-    """Whether to average predictions of cubes and 2D images over flips (test-time augmentation).
+    """Whether to average predicted masks over flips (test-time augmentation).
 
     Instances and boxes always get one flip.
     """

@@ -59,10 +59,12 @@ def test_a_model_of_an_earlier_version_gets_no_flip(photographs):
     assert asymmetry(older) > 1e-4
 
 
-def test_the_slices_of_a_volume_get_no_flip(tmp_path):
+@pytest.mark.parametrize("flip_axes", [["x"], []])
+def test_a_volume_is_predicted_with_a_flip_only_if_it_was_trained_with_one(tmp_path, flip_axes):
     volumes = make_images(tmp_path)
-    path = volumes.train(volumes.write_experiment(**SLICES), tmp_path / "run")
-    assert asymmetry(load_model(path)) > 1e-4
+    experiment = volumes.write_experiment(**SLICES | {"flip_axes": flip_axes})
+    path = volumes.train(experiment, tmp_path / "run")
+    assert (asymmetry(load_model(path)) < 1e-6) == bool(flip_axes)
 
 
 def test_a_study_can_turn_the_flip_off_for_new_images_too(photographs, tmp_path):

@@ -13,8 +13,8 @@ _DIFFERENCES = {
     ),
     "crop_vox": (
         f"the memory includes the loss, and a margin of {100 * MEMORY_MARGIN:.0f} % as no real GPU "
-        "has confirmed it; and to save time, images are resampled linearly, and predicted without "
-        "mirroring, large ones in windows that overlap by a quarter"
+        "has confirmed it; and to save time, images are resampled linearly, and predicted with "
+        "at most one mirrored copy, large ones in windows that overlap by a quarter"
     ),
     "max_shift_vox": (
         "more of the crops are near a structure if there are many structures, so that rare ones "

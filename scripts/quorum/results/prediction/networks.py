@@ -119,8 +119,8 @@ class SegmenterGraph(RunGraph):
     def forward(self, crops: Tensor) -> Tensor:
         """Return the `structure_probabilities` (batch, label, z, y, x).
 
-        For objects and 2D images, they are the mean with those of the crop flipped along all axes
-        that training flips. That added 0.006 to the AJI on a quarter of MoNuSeg's training images.
+        They are the mean with those of the crop flipped along all axes that training flips, unless
+        the calibration turns that off. See "A flip in prediction" in docs/explanations/trials.md.
         """
         inputs = self.network_inputs(crops)
         probabilities = structure_probabilities(self.network(inputs), self.run)

@@ -348,12 +348,11 @@ class WholeImageTask(SegmentationTask[WholeImageCalibration]):
         return WholeImageCalibration
 
     def calibrate(self, predict: Predict, stores: Stores) -> WholeImageCalibration:
-        """Choose each structure's threshold. 2D images will be predicted with a flip."""
+        """Choose each structure's threshold. Predictions will use a flip if the training did."""
         calibration = calibrate_whole_images(predict, stores.validation, self.run)
-        is_2d = stores.train.shape_vox[0] == 1
         return calibration.replace(
             largest_component=self.settings.largest_component,
-            is_flipped=is_2d and bool(self.settings.flip_axes),
+            is_flipped=bool(self.settings.flip_axes),
         )
 
 
