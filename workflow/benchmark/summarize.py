@@ -36,7 +36,6 @@ ENDPOINT_TITLES = {
 }
 NEW_PATIENTS = "new_patients"
 """The part of the test set that had no share in the recipe's development."""
-_BF16_MARK = " (bf16)"
 
 
 def main() -> None:
@@ -191,7 +190,7 @@ def _format_recipes() -> str:
 def _format_minutes(run: pd.Series) -> str:
     if pd.isna(run.cpu_minutes):
         return "unknown"
-    return f"{run.cpu_minutes:.0f}{_BF16_MARK if run.has_bf16 else ''}"
+    return f"{run.cpu_minutes:.0f}{' (bf16)' if run.has_bf16 else ''}"
 
 
 def _format_score(run: pd.Series, *, digits: int) -> str:
@@ -253,9 +252,12 @@ def _draw(runs: pd.DataFrame, path: Path) -> None:
     # The legend has the order of the first runs' scores.
     ranked = runs.sort_values(["budget", "value"], ascending=[True, False])
     for (title, name), rows in ranked.groupby(["title", "measure"], sort=False):
-        label = f"{title.partition(',')[0]}, {name}{_BF16_MARK if rows['has_bf16'].any() else ''}"
+        label = f"{title.partition(',')[0]}, {name}"
         axes.plot(rows["cpu_minutes"], rows["value"], "o-", label=label)
-    axes.set(xlabel="CPU minutes from the folder to the report", ylabel="held-out score", xlim=0)
+    slower = runs[~runs["has_bf16"]]
+    axes.plot(slower["cpu_minutes"], slower["value"], "w.")
+    time_label = "CPU minutes from the folder to the report; hollow points are without bf16"
+    axes.set(xlabel=time_label, ylabel="held-out score", xlim=0)
     figure.legend(loc="outside right center", frameon=False)
     _save(figure, path)
 
