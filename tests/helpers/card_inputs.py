@@ -233,12 +233,16 @@ def _write_fifth_reader(folder: Path, cubes: SampleSet) -> Path:
     return write_filled(folder / "fifth_reader.csv", "fifth_reader", rows)
 
 
-def write_record(folder: Path, experiment: Experiment, data_kind: str) -> Path:
+def write_record(
+    folder: Path, experiment: Experiment, data_kind: str, *, is_flipped: bool = False
+) -> Path:
     """Write an invented record of an experiment's run, and return its path."""
     record = RunRecord(
         run=RunSpec(experiment=experiment, data_kind=data_kind),
         training=TrainingStatistics(num_parameters=1234567, num_steps=100),
-        calibration=CalibrationSummary(threshold=0.75, postprocess="component"),
+        calibration=CalibrationSummary(
+            threshold=0.75, postprocess="component", is_flipped=is_flipped
+        ),
         num_patients=2,
         duration_s=12.0,
         hardware=HardwareUsage(

@@ -10,6 +10,7 @@ from card_inputs import make_card_inputs, write_record
 from image_tables import write_filled
 from model_factory import make_photographs
 
+from quorum.config.evaluation import PredictionConfig
 from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError
@@ -208,6 +209,18 @@ def test_the_methods_describe_every_networks_augmentation(cohort_inputs, tmp_pat
     sentences = methods.split("Augmentation and regularisation of ")[1:]
     has_gibbs = {sentence.partition(":")[0]: gibbs in sentence for sentence in sentences}
     assert has_gibbs == {"mine": True, "unet, wide": False}
+
+
+@pytest.mark.parametrize("flips", [True, False])
+def test_the_methods_name_the_networks_that_predict_with_flips(cohort_inputs, tmp_path, flips):
+    records = []
+    for name in ("unet", "wide"):
+        experiment = Experiment(name=name, consensus="majority", settings=TrainingConfig())
+        records.append(write_record(tmp_path, experiment, "cut_out", is_flipped=name == "wide"))
+    study = cohort_inputs["study"].replace(predict_samples=PredictionConfig(flips=flips))
+    cards = write(tmp_path, cohort_inputs | {"records": records, "study": study})
+    sentence = "Predictions of wide were averaged over flips"
+    assert (sentence in (cards / "methods.md").read_text()) == flips
 
 
 def network_settings(experiments: list[Experiment]) -> list[TrainingConfig]:

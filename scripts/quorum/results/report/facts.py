@@ -76,6 +76,11 @@ class ExperimentFacts:
         return self.records[0].training.num_steps
 
     @property
+    def predicts_with_flips(self) -> bool:
+        """Whether any run's calibration asks for test-time flips."""
+        return any(record.calibration.is_flipped for record in self.records)
+
+    @property
     def operating_points(self) -> list[str]:
         """Each run's threshold and post-processing."""
         calibrations = [record.calibration for record in self.records]
