@@ -54,7 +54,7 @@ def main() -> None:
     # The recipe was developed on the patients that the pretrained models learned from.
     known = read_table(PRETRAINED / "patients.csv", "pretrained_patients")["patient_id"]
     (new_test,) = StructureTest.all_of(votes[~votes["patient_id"].isin(known)], plan)
-    new_rows, _ = new_test.judge("this subgroup is not part of the analysis plan")
+    new_rows, _ = new_test.judge(obstacle="this subgroup is not part of the analysis plan")
 
     judged = read_table(results / "judge_fifth_reader/fifth_reader.csv", "fifth_reader")
     parts = [
@@ -78,7 +78,8 @@ def _score_cases(test: StructureTest) -> pd.DataFrame:
     cases = ScoredCases.of(read_cases(test.votes), test.plan.criteria.ties)
     tables = []
     for endpoint in ENDPOINT_TITLES:
-        model, reader, _ = cases.terms[:, ENDPOINTS.index(endpoint)].T
+        terms = cases.terms[:, ENDPOINTS.index(endpoint)]  # (cases, 3), see `case_terms`
+        model, reader, _ = terms.T
         names = {"case": cases.names, "patient": cases.patients, "endpoint": endpoint}
         tables.append(pd.DataFrame({**names, "model": model, "reader": reader}))
     return pd.concat(tables)

@@ -54,7 +54,11 @@ def describe_training(folder: Path) -> dict[str, object]:
 
 
 def _nodule_scores(path: Path) -> pd.DataFrame:
-    """Return the study's own Dice against the other readers: the model's, and a reader's."""
+    """Return the study's own Dice against the other readers: the model's, and a reader's.
+
+    Each is the mean over the left-out readers, for a click at the centre of a nodule that fits
+    into its cube.
+    """
     rows = pd.read_csv(path).query("offset_mm == 0 and not is_truncated")
     rows = rows[rows["reference"].str.startswith("others")]
     rows = rows.assign(column=np.where(rows["subject"] == "model", "value", "reader_value"))

@@ -29,7 +29,7 @@ lgg:
   measure: Dice
   seeds: {1: [0]}
   config: []
-  published: 0.84, without that split
+  published: 0.84, not split by hospital
   readme_task: ""
   sources:
     lgg: the folder kaggle_3m of https://www.kaggle.com/datasets/mateuszbuda/lgg-mri-segmentation

@@ -27,7 +27,7 @@ RECALLS = np.linspace(0, 1, 101)
 RECIPE_TITLES = {
     "unet": "today's default",
     "recipe2021_cpu": "our first recipe, on an older processor",
-    "nnunet_small": "nnU-Net's own trainer",
+    "nnunet_small": "nnU-Net's own trainer, cut short",
 }
 ENDPOINT_TITLES = {
     "others": "Dice with the majority of the other three radiologists",
@@ -254,8 +254,9 @@ def _draw(runs: pd.DataFrame, path: Path) -> None:
     for (title, name), rows in ranked.groupby(["title", "measure"], sort=False):
         label = f"{title.partition(',')[0]}, {name}"
         axes.plot(rows["cpu_minutes"], rows["value"], "o-", label=label)
-    slower = runs[~runs["has_bf16"]]
-    axes.plot(slower["cpu_minutes"], slower["value"], "w.")
+    # A white dot makes a point look hollow.
+    hollow = runs[~runs["has_bf16"]]
+    axes.plot(hollow["cpu_minutes"], hollow["value"], "w.")
     time_label = "CPU minutes from the folder to the report; hollow points are without bf16"
     axes.set(xlabel=time_label, ylabel="held-out score", xlim=0)
     figure.legend(loc="outside right center", frameon=False)
