@@ -139,16 +139,18 @@ def test_the_counted_activations_are_what_a_real_forward_pass_keeps():
     assert counted_bytes == pytest.approx(kept_bytes, rel=0.05)
 
 
-@pytest.mark.parametrize(("num_stained", "is_colour"), [(1, False), (3, True)])
-def test_grey_images_that_are_stored_as_rgb_arent_colour_images(tmp_path, num_stained, is_colour):
+@pytest.mark.parametrize(
+    ("num_stained", "lightest", "expected"), [(1, 200, False), (3, 200, True), (3, 20, False)]
+)
+def test_grey_or_dark_images_arent_bright_colour_images(tmp_path, num_stained, lightest, expected):
     for folder in ("images", "masks"):
         (tmp_path / "data" / folder).mkdir(parents=True)
     mask = np.pad(np.full((16, 16), 255, np.uint8), 8)
     for number in range(4):
-        grey = np.random.default_rng(number).integers(0, 200, (32, 32, 1))
+        grey = np.random.default_rng(number).integers(0, lightest, (32, 32, 1))
         image = grey + ((40, 0, 20) if number < num_stained else (0, 0, 0))
         Image.fromarray(image.astype(np.uint8)).save(tmp_path / f"data/images/p{number}.png")
         Image.fromarray(mask).save(tmp_path / f"data/masks/p{number}.png")
     samples = make_single_shard(tmp_path / "out", kind="folder", root=tmp_path / "data")
     fingerprint = extract_fingerprint(samples, range(4), (0, 255))
-    assert (fingerprint.num_channels, fingerprint.is_colour) == (3, is_colour)
+    assert (fingerprint.num_channels, fingerprint.is_bright_colour) == (3, expected)

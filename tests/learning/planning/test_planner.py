@@ -132,13 +132,14 @@ def test_a_small_budget_gives_dinov2s_segmenter_nine_blocks_and_muon_at_adamws_r
 
 
 def test_only_a_segmenter_of_colour_images_is_trained_for_other_stains():
-    colour = IMAGES_2D.replace(is_colour=True)
+    colour = IMAGES_2D.replace(is_bright_colour=True)
     stained = plan(colour).settings
     assert stained.intensity.max_shift > 40
     assert stained.channel_contrast in stained.random_transforms()
     assert plan(colour, **CLASSES).settings == plan(IMAGES_2D, **CLASSES).settings
     grey = plan(IMAGES_2D).settings
     assert (grey.intensity.max_shift, grey.channel_contrast.probability) == (9.18, 0)
+    assert plan(colour, intensity_window=[0, 60]).settings.intensity.max_shift < 3
 
 
 def test_three_small_volumes_get_the_whole_budget():

@@ -97,9 +97,10 @@ def choose_intensity_augmentation(draft: Draft) -> None:
             {"intensity.max_scale": _STRONG_CONTRAST_CHANGE},
             f"{why_scarce}, and without a unit, a tissue's brightness differs between patients",
         )
-    if data.is_colour and is_eight_bit and draft.settings.task.predicts_masks:
-        draft.choose(_OTHER_STAINS, "colour images differ in their stain or their lighting")
     lower, upper = draft.settings.intensity_window
+    has_whole_range = is_eight_bit and (lower, upper) == _EIGHT_BIT_WINDOW
+    if data.is_bright_colour and has_whole_range and draft.settings.task.predicts_masks:
+        draft.choose(_OTHER_STAINS, "colour images differ in their stain or their lighting")
     noise_std = 0.0 if is_eight_bit else round(_NOISE_SHARE * (upper - lower), 4)
     has_unit = not (is_eight_bit or data.is_scaled_per_image)
     draft.choose(

@@ -70,6 +70,9 @@ _MIN_SEVERAL_LESIONS = 1.5
 # ASSUME: in a grey image that is stored as RGB, JPEG and a few coloured marks move the channels
 # apart by less than this, on average (choice).
 _MIN_CHROMA = 5
+# ASSUME: in a dark image, such as one of fluorescence, a pixel's brightest channel is below this
+# on average, so that the augmentation for other stains would often turn it black (choice).
+_MIN_BRIGHTNESS = 100
 _LARGE_IMAGE_PERCENTILE = 90
 _DECIMALS = 4
 
@@ -147,8 +150,8 @@ class Fingerprint(Settings):
     window: tuple[float, float]
     """Range of intensities that holds every structure, each by its median over the images."""
     num_channels: int = 1
-    is_colour: bool = False
-    """Whether the channels are red, green and blue, and most images aren't grey."""
+    is_bright_colour: bool = False
+    """Whether the channels are red, green and blue, and most images are neither grey nor dark."""
     is_scaled_per_image: bool = False
     """Whether the intensities have no unit, as in MR, and were scaled in each image."""
     are_cubes: bool = False
@@ -226,7 +229,7 @@ def extract_fingerprint(
         largest_vox=samples.shape_vox,
         window=np.asarray(window).tolist(),
         num_channels=samples.arrays["image"][0],
-        is_colour=_is_colour(samples, indices),
+        is_bright_colour=_is_bright_colour(samples, indices),
         is_scaled_per_image=units == {RELATIVE},
         mixes_planes=len(planes) > 1,
         left_right_axes=tuple(sorted({_left_right_axis(plane) for plane in planes})),
@@ -245,11 +248,13 @@ def has_both_kinds(samples: "SampleSet", indices: list[int]) -> BoolArray:
     return are_enough
 
 
-def _is_colour(samples: "SampleSet", indices: Sequence[int]) -> bool:
+def _is_bright_colour(samples: "SampleSet", indices: Sequence[int]) -> bool:
     if tuple(channel.name for channel in samples.legend.channels) != COLOURS:
         return False
-    chromas = [np.ptp(samples.image(index), axis=0).mean() for index in spread_out(indices)]
-    return bool(np.median(chromas) >= _MIN_CHROMA)
+    images = map(samples.image, spread_out(indices))
+    means = [(np.ptp(image, axis=0).mean(), image.max(axis=0).mean()) for image in images]
+    chroma, brightness = np.median(means, axis=0)
+    return bool(chroma >= _MIN_CHROMA and brightness >= _MIN_BRIGHTNESS)
 
 
 def _with_lesion_sizes(
