@@ -101,3 +101,7 @@ def test_the_images_grow_and_a_resumed_run_is_exact(photographs, tmp_path, monke
         photographs.train(experiment, tmp_path / "ended")
     photographs.train(experiment, tmp_path / "ended")
     assert_same_run(tmp_path / "calm", tmp_path / "ended")
+
+    sizes.clear()
+    photographs.train(experiment, tmp_path / "trial", find_batch_size=True)
+    assert set(sizes) == {(56, 42)}, "a batch has to fit at the largest size"

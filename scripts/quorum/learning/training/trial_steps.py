@@ -131,12 +131,13 @@ def _step_fits(trainer: Trainer, batch_size: int) -> bool:
     num_batches = min(trainer.settings.accumulate_batches, 2)
     task = trainer.task.with_settings(batch_size=batch_size, accumulate_batches=num_batches)
     steps = Steps(task, trainer.stores.train, trainer.seed)
+    # The last step has the largest images and no frozen layers.
+    trainer.state.step = len(steps) - 1
     fits = True
     try:
-        # The last step has the largest images and no frozen layers. It is taken twice, since the
-        # optimizer's state only exists afterwards.
+        # The optimizer's state only exists after a first step.
         for _ in range(2):
-            trainer.training_step(*steps[len(steps) - 1])
+            trainer.training_step(*steps[trainer.step])
     except (MemoryError, RuntimeError) as error:
         if not is_out_of_memory(error):
             raise
