@@ -203,6 +203,13 @@ def test_any_network_gets_the_features_of_the_pretrained_segmentation_model(coho
     model.load_network()  # raises if the saved weights don't fit the network
 
 
+def test_layers_that_a_network_freezes_itself_are_never_unfrozen():
+    layers = [torch.nn.Linear(1, 1) for _ in range(3)]
+    layers[0].requires_grad_(False)
+    settings = tiny_settings(start_from={"weights": "pretrained", "frozen_steps": 1})
+    assert transfer.initially_frozen_layers(torch.nn.Sequential(*layers), settings) == [layers[1]]
+
+
 @pytest.mark.slow
 def test_frozen_features_stay_unchanged_and_the_run_resumes_exactly(cohort, tmp_path):
     first = cohort.write_experiment("first", max_steps=2, validate_every_steps=2)

@@ -34,7 +34,7 @@ from quorum.learning.training.state import Checkpoint, TrainerState
 from quorum.learning.training.step_sequence import Step, Steps
 from quorum.learning.training.store import Store, Stores
 from quorum.learning.training.task import AnyTask, BatchT, Metrics, TrainingContext
-from quorum.learning.training.transfer import freeze_layers
+from quorum.learning.training.transfer import initially_frozen_layers, set_trainable
 
 # ASSUME: a loss this many times that of the first step (or 1, if that is more) has exploded.
 _EXPLOSION_FACTOR = 1000.0
@@ -112,8 +112,8 @@ class Trainer:
         self.state = TrainerState()
         if checkpoint is not None:
             self.load_state_dict(checkpoint)
-        # DDP must know all weights that will ever be trained. Each step freezes what it has to.
-        freeze_layers(self.network, self.settings, self.settings.start_from.frozen_steps)
+        # DDP must know all weights that will ever be trained, so only a step freezes these.
+        self._initially_frozen = initially_frozen_layers(self.network, self.settings)
         self._replica = Replica(nn.ModuleList([self.network, self._loss_modules]), group)
         self.compile_trial: CompileTrial | None = None
         self.got_sigterm = False
@@ -198,7 +198,8 @@ class Trainer:
             specs: For each of its batches, the result of `Task.read_batch`.
         """
         self._current_step = Step(number, specs)
-        freeze_layers(self.network, self.settings, number)
+        is_unfrozen = number >= self.settings.start_from.frozen_steps
+        set_trainable(self._initially_frozen, is_trainable=is_unfrozen)
         rate = learning_rate(self.settings, number)
         for optimizer in self.optimizers:
             for group in optimizer.param_groups:

@@ -165,21 +165,27 @@ def load_pretrained(
     LOG.info("starting from %d of %d weights in %s", len(loaded), len(initial), origin)
 
 
-def freeze_layers(network: nn.Module, settings: TrainingConfig, step: int) -> None:
-    """Freeze the pretrained backbone during the first `frozen_steps`, and unfreeze it later.
+def initially_frozen_layers(network: nn.Module, settings: TrainingConfig) -> list[nn.Module]:
+    """Return the pretrained layers that only learn after the first `frozen_steps`.
 
-    Frozen layers are in evaluation mode, so that their batch statistics don't change either.
+    Those that the network itself has frozen never learn, so they aren't among them.
     """
-    start_from = settings.start_from
-    if not start_from.weights or not start_from.frozen_steps:
-        return
-    is_trainable = step >= start_from.frozen_steps
-    modules = dict(network.named_modules())
-    for name in backbone_names(network.state_dict()):
-        module = modules[_layer_of(name)]
-        module.train(is_trainable)
-        for parameter in module.parameters(recurse=False):
-            parameter.requires_grad_(is_trainable)
+    if not settings.start_from.weights or not settings.start_from.frozen_steps:
+        return []
+    names = dict.fromkeys(map(_layer_of, backbone_names(network.state_dict())))
+    return [
+        layer
+        for layer in map(network.get_submodule, names)
+        if all(weight.requires_grad for weight in layer.parameters(recurse=False))
+    ]
+
+
+def set_trainable(layers: Iterable[nn.Module], *, is_trainable: bool) -> None:
+    """Freeze or unfreeze some layers' own weights, and their batch statistics."""
+    for layer in layers:
+        layer.train(is_trainable)
+        for weight in layer.parameters(recurse=False):
+            weight.requires_grad_(is_trainable)
 
 
 def backbone_names(weight_names: Iterable[str]) -> list[str]:
