@@ -12,7 +12,7 @@ columns:
   - {name: num_patients, nullable: true, meaning: patients that it was trained on}
   - {name: num_steps, dtype: integer, unit: null, nullable: false, meaning: optimizer steps done}
   - {name: best_step, dtype: integer, unit: null, nullable: true, meaning: the step whose weights were kept}
-  - {name: validation_dice, dtype: number, unit: null, nullable: true, meaning: "mean Dice on the validation fold, with the chosen threshold, flips and post-processing"}
+  - {name: validation_dice, dtype: number, unit: null, nullable: true, meaning: "mean Dice on the validation fold, with the chosen threshold; for cubes, also with the chosen flips and post-processing"}
   - {name: threshold, dtype: number, unit: null, nullable: true, meaning: minimum probability for a voxel to be inside}
   - {name: postprocess, dtype: string, unit: null, nullable: true, meaning: post-processing steps}
   - {name: temperature, dtype: number, unit: null, nullable: true, meaning: temperature that logits are divided by}
