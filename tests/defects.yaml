@@ -81,7 +81,7 @@
 
 # Shards and splits
 - name: Nodules that can't be cut out vanish without a reason
-  file: scripts/quorum/steps/samples/make_samples.py
+  file: scripts/samples/make_samples.py
   old: dropped_rows.append(dropped_row(entry, dropped, source))
   new: continue
   tests: [tests/data/datasets/test_nodules.py::test_no_nodule_vanishes_without_a_reason]
@@ -106,7 +106,7 @@
     - tests/data/splits/test_run_parts.py::test_parts_of_a_run_cover_all_folds_once_and_never_the_test_part
 
 - name: The locked test set is scored without a frozen analysis plan
-  file: scripts/quorum/steps/evaluate/score_segmentations.py
+  file: scripts/evaluate/score_segmentations.py
   old: 'if run.part == TEST_PART:'
   new: 'if run.part == TEST_PART and frozen_plan:'
   tests:

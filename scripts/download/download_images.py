@@ -11,8 +11,96 @@ Example:
         --out-manifest out/manifest.csv
 """
 
+from pathlib import Path
+
+import pandas as pd
+
 from quorum.core.command_line import run_step
-from quorum.steps.download.download_images import download_images
+from quorum.core.errors import InputError
+from quorum.core.provenance import step
+from quorum.core.tables import read_table, table_of
+from quorum.data.download.public_series import remote_series
+from quorum.data.download.series import DownloadConfig
+from quorum.data.download.shard_download import ShardPaths, download_shard
+from quorum.data.download.transfers import RemoteSeries
+from quorum.data.download.verified import keep_verified
+from quorum.data.samples.listing import read_listing
+
+
+@step
+def download_images(
+    *,
+    assignment: Path,
+    series: Path,
+    shards: Path | None = None,
+    partial: Path,
+    out_folder: Path,
+    out_files: Path,
+    out_manifest: Path,
+    config: DownloadConfig,
+    concurrent_shards: int = 1,
+    disk_budget_gb: float | None = None,
+    is_kept: bool = False,
+) -> None:
+    """Download and verify one shard of series.
+
+    A series is complete if the numbers of files and bytes match the index, every file has the right
+    SeriesInstanceUID and the source's MD5, and SOPInstanceUIDs are unique. Missing or wrong files
+    are downloaded again, with growing pauses. One rename publishes the finished shard.
+
+    Source: Imaging Data Commons, https://portal.imaging.datacommons.cancer.gov (public S3 buckets).
+
+    Args:
+        assignment: Table `listed_samples`: the shard's samples.
+        series: Table `series` or `dataset_series`: where each series is, and its size.
+        shards: Table `shard_sizes`, to check the disk space for all shards instead of this one.
+        partial: Folder for unfinished downloads. No rule declares it, so a killed job can resume.
+        out_folder: Folder to write, `<series_uid>/<file>.dcm`. Its name is the shard's.
+        out_files: Table `files` to write.
+        out_manifest: Table `manifest` to write, with each file's SHA-256.
+        config: Where to download from.
+        concurrent_shards: Number of shards that have their images on the disk at a time.
+        disk_budget_gb: Maximum disk space for all shards [GB]; by default all free space.
+        is_kept: Whether the images stay on the disk. If so, a repeated job only verifies them.
+
+    Raises:
+        InputError: If the disk is too small, or a series can't be completed.
+    """
+    wanted = _wanted_series(assignment, read_table(series, table_of(series)))
+    paths = ShardPaths(partial=partial, folder=out_folder, files=out_files, manifest=out_manifest)
+    all_shards = read_table(shards, "shard_sizes") if shards else _only_shard(paths.name, wanted)
+    download_shard(
+        wanted,
+        all_shards,
+        paths,
+        config,
+        concurrent_shards=concurrent_shards,
+        budget_gb=disk_budget_gb,
+    )
+    if is_kept:
+        keep_verified(out_folder)
+
+
+def _wanted_series(assignment: Path, index: pd.DataFrame) -> list[RemoteSeries]:
+    """Return the series of a shard's images and masks, sorted by UID."""
+    wanted_uids: set[str] = set()
+    for sample in read_listing(assignment):
+        wanted_uids.update(sample.series_uids, sample.mask_uids)
+    if unknown := sorted(wanted_uids - set(index["series_uid"])):
+        raise InputError(
+            f"{len(unknown)} series of {assignment} are not in the index, the first {unknown[0]}",
+            "series that list_series found in the public index",
+            "recreate both tables with the same release of the index",
+        )
+    return remote_series(index[index["series_uid"].isin(wanted_uids)].sort_values("series_uid"))
+
+
+def _only_shard(name: str, wanted: list[RemoteSeries]) -> pd.DataFrame:
+    """Return the table `shard_sizes` of a download that consists of this shard."""
+    num_bytes = sum(series.num_bytes for series in wanted)
+    row = {"shard": name, "num_series": len(wanted), "num_bytes": num_bytes, "samples_mb": 0}
+    return pd.DataFrame([row])
+
 
 if __name__ == "__main__":
     run_step(download_images)

@@ -7,8 +7,82 @@ Example:
         --out-plan out/plan.json
 """
 
+import datetime
+from pathlib import Path
+
 from quorum.core.command_line import run_step
-from quorum.steps.evaluate.freeze_plan import freeze_plan
+from quorum.core.errors import InputError
+from quorum.core.logs import LOG
+from quorum.core.provenance import current_provenance, step
+from quorum.results.evaluation.analysis_plan import (
+    FIRST_PLAN,
+    AnalysisPlan,
+    FrozenPlan,
+    read_test_set_accesses,
+)
+
+
+@step
+def freeze_plan(
+    *, analysis_plan: Path, network: str = "", access_log: Path, out_plan: Path
+) -> None:
+    """Store the analysis plan and its digest before anything is predicted on the test set.
+
+    The digest covers the plan's content, not its comments. Once the test set has been used, only
+    the plan in force at that time can be stored again. If that is version 1 of Quorum's own plan,
+    or version 2 or 3 of the given one, it is stored instead; version 2 also without the question
+    about the boundary. So an upgrade changes no study's endpoints. Likewise, the reference stays.
+
+    Source: non-inferiority with a predefined margin, as in the CONSORT extension (Piaggio 2012, doi
+    10.1001/jama.2012.87802).
+
+    Args:
+        analysis_plan: A file like config/analysis_plan.yaml.
+        network: The study's reference, which replaces the plan's if the study doesn't run that.
+        access_log: The folder that logs each access to the test set. It need not exist yet.
+        out_plan: JSON file to write: the plan, its digest, and the time.
+
+    Raises:
+        InputError: If the plan is invalid, or the test set was used under another one.
+    """
+    plan = AnalysisPlan.read(analysis_plan)
+    accesses = read_test_set_accesses(access_log)
+    second_version = plan.replace(version=2)
+    earlier_plans = {
+        FIRST_PLAN.name: AnalysisPlan.read(FIRST_PLAN),
+        "version 2 of the plan": second_version,
+        "a plan without the boundary": second_version.replace(
+            margin_boundary=None, margin_boundary_reason=None
+        ),
+    }
+    if plan.has_reference:
+        for used in {plan.network, network or plan.network, *accesses["experiment"]}:
+            earlier_plans[f"a plan with the reference {used}"] = plan.replace(network=used)
+            third_version = plan.replace(version=3, network=used)
+            earlier_plans[f"version 3 of the plan, with the reference {used}"] = third_version
+        plan = plan.replace(network=network or plan.network)
+    for name, earlier in earlier_plans.items():
+        if earlier != plan and set(accesses["plan_sha256"]) == {earlier.sha256}:
+            LOG.warning("warning: the test set was used under %s, which stays in force", name)
+            plan = earlier
+    under_other_plans = accesses[accesses["plan_sha256"] != plan.sha256]
+    if len(under_other_plans):
+        first = under_other_plans.iloc[0]
+        raise InputError(
+            f"the test set was used {len(under_other_plans)} times under another analysis plan "
+            f"(first {first['time_utc']}, {first['plan_sha256'][:12]})",
+            "the plan that was stored before the first use",
+            "restore config/analysis_plan.yaml, or start a new results folder and report this",
+        )
+    frozen = FrozenPlan(
+        plan=plan,
+        plan_sha256=plan.sha256,
+        frozen_utc=datetime.datetime.now(datetime.UTC).isoformat(timespec="seconds"),
+        made_by=current_provenance(),
+    )
+    frozen.save(out_plan)
+    LOG.info("the plan %s is frozen", plan.sha256[:12])
+
 
 if __name__ == "__main__":
     run_step(freeze_plan)

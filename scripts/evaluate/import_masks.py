@@ -10,8 +10,201 @@ Example:
         --out-predictions out/fold0_seed0.h5
 """
 
+from collections.abc import Mapping
+from pathlib import Path
+
+import pandas as pd
+from pydantic import ValidationError
+
 from quorum.core.command_line import run_step
-from quorum.steps.evaluate.import_masks import import_masks
+from quorum.core.errors import InputError, reading
+from quorum.core.files import atomic_file
+from quorum.core.logs import LOG, log_counts, progress
+from quorum.core.provenance import current_provenance, step
+from quorum.core.tables import read_table
+from quorum.core.walking import is_hidden
+from quorum.data.datasets.folder import FolderSource
+from quorum.data.datasets.folder.splits_file import SPLITS_FILE, case_names
+from quorum.data.samples.description import read_description
+from quorum.data.samples.listing import read_listing
+from quorum.data.samples.mask_files import ExternalMasks, MaskFile, mask_sources
+from quorum.data.samples.sample import ListedSample
+from quorum.data.samples.shards import SampleSet, open_shards
+from quorum.data.samples.source import SourceConfig
+from quorum.data.splits.split import TEST_PART, samples_of
+from quorum.folders.cases import Case, MaskSource
+from quorum.folders.files.pairing import find_case
+from quorum.folders.names import image_stem, plain_name
+from quorum.folders.settings import OpenQuestionError, read_settings
+from quorum.images.image_files import read_header
+from quorum.images.volume_files import is_nifti
+from quorum.results.evaluation.analysis_plan import read_frozen_plan
+from quorum.results.prediction.prediction_files import (
+    ENSEMBLE,
+    EXTERNAL,
+    PredictionAttributes,
+    PredictionsWriter,
+)
+
+
+@step
+def import_masks(
+    *,
+    masks: Path,
+    listed: Path,
+    description: Path | None = None,
+    splits: Path,
+    shards: list[Path],
+    frozen_plan: Path | None = None,
+    out_predictions: Path,
+    name: str,
+) -> None:
+    """Store an external model's masks of a held-out fold, or of the test set, as predictions.
+
+    They are placed by their world coordinates, and aren't post-processed. A mask is named after its
+    sample, its case or its image's file. So a whole scan's mask serves all its cubes. Labels, names
+    and probabilities are read as in `quorum compare`, with `structures_of` and `scale_of`.
+
+    Args:
+        masks: The folder, named after its part of the split: `fold0` and so on, or `test`.
+            nnU-Net's `fold_0/validation` works too.
+        listed: Table `listed_samples`, for the cases' names.
+        description: The JSON file of list_samples; by default, the one beside `listed`.
+        splits: Table `splits`.
+        shards: The samples, from make_samples.
+        frozen_plan: The file of freeze_plan. The test set needs it.
+        out_predictions: HDF5 file to write, like that of predict_samples.
+        name: What the tables call the model.
+
+    Raises:
+        InputError: If a mask is missing, is of another part's case, or doesn't fit its image.
+    """
+    samples = open_shards(shards)
+    split_table = read_table(splits, "splits")
+    part = masks.parent.name.replace("_", "") if masks.name == "validation" else masks.name
+    indices = samples_of(samples, split_table, [part])
+    scored = [k for k in indices if samples.num_readers[k] and not samples.is_sparse[k]]
+    is_test = part == TEST_PART
+    attributes = PredictionAttributes(
+        experiment=name,
+        fold=ENSEMBLE if is_test else int(part.removeprefix("fold")),
+        seed=ENSEMBLE if is_test else 0,
+        part=part,
+        data_kind=samples.data_kind,
+        method=EXTERNAL,
+        made_by=current_provenance(),
+        threshold=None,
+    )
+    if is_test:
+        attributes["analysis_plan_sha256"] = read_frozen_plan(frozen_plan).plan_sha256
+
+    listing = {sample.sample_id: sample for sample in read_listing(listed)}
+    names_of = {sample_id: case_names(sample) for sample_id, sample in listing.items()}
+    case_of = {sample_id: names[0] for sample_id, names in names_of.items()}
+    # Images in different folders may have one name, which then stands for no case.
+    stems = pd.Series({names[0]: names[-1] for names in names_of.values()})
+    case_of_stem = {stem: case for case, stem in stems.drop_duplicates(keep=False).items()}
+    patient_of = {case_of[sample_id]: sample.patient_id for sample_id, sample in listing.items()}
+    patient_of.update(zip(samples.sample_id, samples.patient_id, strict=True))
+    part_of = pd.Series(patient_of).map(split_table.set_index("patient_id")["part"])
+    files = _list_masks(masks, part, part_of.to_dict(), case_of_stem)
+    sample_ids = samples.sample_id[scored].tolist()
+    if not scored:
+        fix = "label some of its cases fully"
+        raise InputError(f"{part} has no fully labelled case", "cases to score on", fix)
+    names = [each if each in files else case_of.get(each, each) for each in sample_ids]
+    if missing := sorted(set(names) - set(files)):
+        raise InputError(
+            f"{masks} lacks {len(missing)} of {len(set(names))} masks, such as {missing[0]}.nii.gz",
+            f"a mask of every labelled case of {part}",
+            "add or rename them; if the model found nothing, write an empty mask",
+        )
+
+    file_of = {
+        index: _mask_file(files[case], case, listing.get(samples.sample_id[index]))
+        for index, case in zip(scored, names, strict=True)
+    }
+    source = read_description(description or listed.with_name("description.json")).source
+    model = _open_model(name, file_of, samples, source, masks)
+    with (
+        atomic_file(out_predictions) as temporary,
+        PredictionsWriter(temporary, attributes, samples, scored) as writer,
+    ):
+        are_all_empty = True
+        for row, index in enumerate(progress(scored, "masks")):
+            predicted = model.of_sample(index)
+            writer.put_image(row, predicted, probabilities=None)
+            are_all_empty &= not predicted.values.any()
+    if are_all_empty:
+        LOG.warning("warning: all masks of %s in %s are empty; check their labels", name, masks)
+    unused = {"of no fully labelled sample": len(set(files) - set(names))}
+    log_counts("masks", came_in=len(files), dropped=unused, went_out=len(set(names)))
+
+
+def _open_model(
+    name: str, files: Mapping[int, MaskFile], samples: SampleSet, source: SourceConfig, masks: Path
+) -> ExternalMasks:
+    """Apply the settings of the user's folder or, for another data set, of the masks' folder."""
+    folder, overrides = masks, None
+    if isinstance(source, FolderSource):
+        folder, overrides = source.require_root(), source
+    try:
+        return ExternalMasks(name, masks, files, samples, read_settings(folder, overrides))
+    except OpenQuestionError as question:
+        raise InputError(question.what, question.expected, f"{question.fix} {folder}") from None
+
+
+def _mask_file(sources: list[MaskSource], name: str, sample: ListedSample | None) -> MaskFile:
+    """Add to a mask's files what its sample's own files say, if they are a user's."""
+    if sample is None:
+        return MaskFile(sources)
+    try:
+        case = sample.recipe_as(Case)
+    except ValidationError:
+        return MaskFile(sources)
+    image = Path(case.images[0])
+    header = read_header(image).geometry if is_nifti(image) and image.is_file() else None
+    return MaskFile(sources, header, scan_legend=None if name == sample.sample_id else case.legend)
+
+
+def _list_masks(
+    folder: Path, part: str, part_of: Mapping[str, str], case_of_stem: Mapping[str, str]
+) -> dict[str, list[MaskSource]]:
+    """Return each case's files. Refuse those that `part_of` puts into another part."""
+    aliases = {**case_of_stem, **{name: name for name in part_of}}
+    path_of: dict[tuple[str, str], Path] = {}
+    files: dict[str, list[MaskSource]] = {}
+    for path, (name, word) in _match_names(folder, aliases).items():
+        if other := path_of.get((name, word)):
+            raise InputError(f"both {other} and {path} exist", "one mask", "remove one")
+        if part_of[name] != part:
+            raise InputError(
+                f"{path} is a case of {part_of[name]}, so the model seems to have another split",
+                f"only cases of {part}, from a model that never trained on them",
+                f"train on this study's folds, which split_patients/{SPLITS_FILE} lists",
+            )
+        path_of[name, word] = path
+        if sources := mask_sources(path, word):
+            files.setdefault(name, []).extend(sources)
+    return files
+
+
+def _match_names(folder: Path, aliases: Mapping[str, str]) -> dict[Path, tuple[str, str]]:
+    """Return the case of each file or folder, and any further word in its name."""
+    with reading(folder, "a folder of masks", "check its permissions"):
+        paths = sorted(folder.iterdir())
+    stems = {path: path.name if path.is_dir() else image_stem(path) for path in paths}
+    stems = {path: stem for path, stem in stems.items() if stem and not is_hidden(stem)}
+    names = {path: stem if stem in aliases else plain_name(stem) for path, stem in stems.items()}
+    matches = {path: (aliases[name], "") for path, name in names.items() if name in aliases}
+    if not matches:
+        # Beside whole names, c2_post would rather be another image than a part of c2.
+        matches = {path: match for path in names if (match := find_case(path.name, aliases))}
+    if unknown := [name for path, name in names.items() if path not in matches]:
+        message = "warning: %d masks in %s are of no case in this study, such as %s"
+        LOG.warning(message, len(unknown), folder, unknown[0])
+    return matches
+
 
 if __name__ == "__main__":
     run_step(import_masks)

@@ -7,8 +7,65 @@ Example:
         --out-preview out/preview
 """
 
-from quorum.core.command_line import run_step
-from quorum.steps.evaluate.preview_masks import preview_masks
+from pathlib import Path
+from typing import Annotated
+
+from quorum.core.command_line import json_flag, run_step
+from quorum.core.errors import DiskError, InputError
+from quorum.core.logs import LOG
+from quorum.core.output_folders import atomic_folder
+from quorum.core.provenance import step
+from quorum.data.datasets.folder import FolderSource
+from quorum.data.samples.source import DATASETS, SourceConfig
+from quorum.inference.predictor import Outputs
+from quorum.learning.planning.fingerprint import spread_out
+from quorum.results.new_images.many_images import load_for_many_images
+
+_NUM_IMAGES = 4
+
+
+@step
+def preview_masks(
+    *,
+    models: list[Path],
+    out_preview: Path,
+    source: Annotated[SourceConfig, json_flag(DATASETS.parse)],
+    threads: int = 1,
+) -> None:
+    """Show a model's masks on a few of the folder's unlabelled images.
+
+    A model that has learned from all labelled cases has no score, so these pictures are the first
+    sign of how good it is.
+
+    Args:
+        models: The `model.pt` of each run of one experiment.
+        out_preview: The folder to write, as `quorum predict` does. It is empty if no unlabelled
+            image can be used.
+        source: The configuration's block `source`.
+        threads: Number of threads.
+    """
+    # A model of cubes needs a point in each lesion, which unlabelled images lack.
+    unlabelled = []
+    if isinstance(source, FolderSource) and not source.cubes:
+        unlabelled = source.unlabelled_cases()
+    LOG.info("%d images are unlabelled", len(unlabelled))
+    if unlabelled:
+        outputs = Outputs(dicom="none", probabilities=False, heat_maps=False)
+        try:
+            loaded = load_for_many_images(models, outputs, threads)
+            cases = spread_out(unlabelled, _NUM_IMAGES)
+            with atomic_folder(out_preview) as folder:
+                loaded.predict(cases, source.require_root(), folder, _NUM_IMAGES)
+        except DiskError:
+            raise
+        except InputError as error:
+            # The model itself is fine, so the run goes on.
+            LOG.warning("warning: no predictions for unlabelled images are shown: %s", error.what)
+        else:
+            return
+    with atomic_folder(out_preview):
+        pass
+
 
 if __name__ == "__main__":
     run_step(preview_masks)

@@ -9,8 +9,77 @@ Example:
         --out-attrition out/attrition.csv
 """
 
+from pathlib import Path
+
+import pandas as pd
+
+from quorum.config.cohort import CohortConfig
 from quorum.core.command_line import run_step
-from quorum.steps.filter.select_nodules import select_nodules
+from quorum.core.errors import InputError
+from quorum.core.logs import log_counts
+from quorum.core.provenance import step
+from quorum.core.tables import read_table, write_table
+from quorum.data.splits.criteria import select_cohort
+
+
+@step
+def select_nodules(
+    *,
+    nodules: Path,
+    series: Path,
+    slices: Path,
+    files: Path | None = None,
+    splits: Path | None = None,
+    out_nodules: Path,
+    out_attrition: Path,
+    config: CohortConfig,
+) -> None:
+    """Select the cohort of nodules, and count what each criterion drops.
+
+    Groups of more than four annotations are dropped first, with the reason. The other criteria
+    follow: number of annotations, mean diameter, slice thickness, list of patients, held out in
+    another study (the patients of its fold 0), available files (for cut-out volumes, those that
+    contain the nodule's centre), and finally a seeded random subset of patients, in which a larger
+    subset includes a smaller one.
+
+    Source: Armato et al. 2011, doi 10.1118/1.3528204: four readers per scan.
+
+    Args:
+        nodules: Table `nodules` with all nodules.
+        series: Table `series`.
+        slices: Table `slices`.
+        files: Table `files`, if the images are your own copy.
+        splits: The table `splits` that `held_out_in` names.
+        out_nodules: Table `nodules` to write, with the cohort.
+        out_attrition: Table `attrition` to write, one row per criterion.
+        config: The criteria.
+
+    Raises:
+        InputError: If no nodule is left, or a listed patient is unknown.
+    """
+    if config.held_out_in and not splits:
+        raise InputError("held_out_in is set without --splits", "both", "pass its file as --splits")
+    all_nodules = read_table(nodules, "nodules")
+    cohort = select_cohort(
+        all_nodules,
+        config,
+        series=read_table(series, "series"),
+        slices=read_table(slices, "slices"),
+        files=read_table(files, "files") if files else None,
+        splits=read_table(splits, "splits") if splits else None,
+    )
+    dropped = {f"not {row.criterion}": row.num_dropped for row in cohort.attrition}
+    log_counts("nodules", came_in=len(all_nodules), dropped=dropped, went_out=len(cohort.nodules))
+    if cohort.nodules.empty:
+        fatal = next(row for row in cohort.attrition if row.num_out == 0)
+        raise InputError(
+            f"no nodule is left after the criterion {fatal.criterion!r} ({fatal.num_in} before it)",
+            "at least one nodule",
+            "loosen select_nodules in the config, or check which files source.root contains",
+        )
+    write_table(pd.DataFrame(cohort.attrition), out_attrition, "attrition")
+    write_table(cohort.nodules.reset_index(drop=True), out_nodules, "nodules")
+
 
 if __name__ == "__main__":
     run_step(select_nodules)

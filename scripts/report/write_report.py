@@ -8,8 +8,104 @@ Example:
         --out-report out/report
 """
 
+import os
+from collections.abc import Sequence
+from pathlib import Path
+
+from quorum.config.evaluation import ReportConfig
 from quorum.core.command_line import run_step
-from quorum.steps.report.write_report import write_report
+from quorum.core.errors import InputError
+from quorum.core.logs import LOG
+from quorum.core.output_folders import atomic_folder
+from quorum.core.provenance import step
+from quorum.data.download.catalog import read_catalog
+from quorum.data.samples.shards import open_shards
+from quorum.results.prediction.explanations.files import Explanations
+from quorum.results.prediction.prediction_files import Predictions
+from quorum.results.report.inputs import Link, ReportInputs, StudyFlag, read_study_tables
+from quorum.results.report.labels import LABELS
+from quorum.results.report.page import report_files
+
+
+@step
+def write_report(
+    *,
+    study: StudyFlag,
+    tables: Sequence[Path] = (),
+    shards: Sequence[Path] = (),
+    predictions: Sequence[Path] = (),
+    explanations: Sequence[Path] = (),
+    documents: Sequence[Path] = (),
+    datasets: Path | None = None,
+    benchmarks: Path | None = None,
+    viewer: Path | None = None,
+    out_report: Path,
+    config: ReportConfig,
+) -> None:
+    """Write the report: HTML pages that work offline.
+
+    Each registered section is shown if its tables exist. All numbers come from the inputs. Results
+    on simulated images are always labelled as such.
+
+    Args:
+        study: The study's settings.
+        tables: Any CSV tables of the pipeline, or folders of them.
+        shards: The samples.
+        predictions: The predictions of every run.
+        explanations: The heat maps of every run.
+        documents: The cards, to link to.
+        datasets: config/datasets.yaml, for citations.
+        benchmarks: The folder of Snakemake's benchmarks.
+        viewer: The script of NiiVue. Without it, the report has no 3D viewer.
+        out_report: The folder to write: index.html, the other pages, and in assets/ every table as
+            CSV and every figure and sample as SVG.
+        config: Settings of the report.
+
+    Raises:
+        InputError: If the inputs are of different studies, or a document is missing.
+    """
+    study_tables = read_study_tables(tables)
+    inputs = ReportInputs(
+        study=study,
+        tables=study_tables.tables,
+        origins=study_tables.origins,
+        samples=open_shards(shards) if shards else None,
+        predictions=[Predictions(path) for path in predictions],
+        explanations=[Explanations(path) for path in explanations],
+        catalog=read_catalog(datasets) if datasets else {},
+        links=_links_to(documents, out_report),
+        benchmarks=benchmarks,
+        niivue=viewer,
+        max_viewer_samples=config.max_viewer_nodules,
+    )
+    inputs.check()
+
+    num_files = 0
+    with atomic_folder(out_report) as folder:
+        for name, content in report_files(inputs):
+            path = Path(folder, name)
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(content if isinstance(content, bytes) else content.encode())
+            num_files += 1
+    LOG.info("%d files written", num_files)
+
+
+def _links_to(documents: Sequence[Path], report: Path) -> list[Link]:
+    """Return links from the report's folder to the documents; an InputError if one is missing."""
+    for path in documents:
+        if not path.is_file():
+            raise InputError(
+                f"{path}, which the report links to, is missing",
+                "a file that write_cards made",
+                "make it with that rule, or remove it from --documents",
+            )
+    paths = {path.name: path.resolve() for path in documents}
+    return [
+        Link(label, os.path.relpath(paths[name], report.resolve()))
+        for name, label in LABELS.documents.items()
+        if name in paths
+    ]
+
 
 if __name__ == "__main__":
     run_step(write_report)

@@ -9,8 +9,59 @@ Example:
         --out-dropped out/dropped.csv
 """
 
+from pathlib import Path
+
 from quorum.core.command_line import run_step
-from quorum.steps.samples.require_samples import require_samples
+from quorum.core.logs import LOG
+from quorum.core.provenance import step
+from quorum.core.tables import read_tables, write_table
+from quorum.data.samples.description import read_description
+from quorum.data.samples.round_trip import (
+    lost_lesion_warnings,
+    lost_object_warnings,
+    poor_rows,
+    require_no_losses,
+)
+from quorum.images.exclusions import no_samples_error
+
+
+@step
+def require_samples(
+    *,
+    description: Path,
+    samples: list[Path],
+    structure_agreement: list[Path],
+    dropped: list[Path],
+    out_dropped: Path,
+) -> None:
+    """Stop the run if every case was excluded, or resampling loses too much of your own data.
+
+    Args:
+        description: The JSON file of list_samples.
+        samples: The tables `samples` of all shards. A single one may well be empty.
+        structure_agreement: Their tables `structure_agreement`.
+        dropped: The tables `dropped_samples` of the list and of all shards.
+        out_dropped: Table `dropped_samples` to write, with all excluded cases.
+
+    Raises:
+        InputError: If there is no sample, or many lose a channel or much of their masks.
+    """
+    dropped_table = read_tables(dropped, "dropped_samples")
+    sample_table = read_tables(samples, "samples")
+    if sample_table.empty:
+        raise no_samples_error(dropped_table)
+    data_set = read_description(description)
+    masks = read_tables(structure_agreement, "structure_agreement")
+    warnings = lost_lesion_warnings(masks, data_set.legend.lesions) + lost_object_warnings(masks)
+    for warning in warnings:
+        LOG.warning("warning: %s", warning)
+    if data_set.source.refuses_losses:
+        require_no_losses(sample_table, masks)
+        for mask in poor_rows(masks).itertuples():
+            message = "warning: after resampling, %s in %s has a Dice of %.2f with its file"
+            LOG.warning(message, mask.structure, mask.sample_id, mask.round_trip_dice)
+    write_table(dropped_table, out_dropped, "dropped_samples")
+
 
 if __name__ == "__main__":
     run_step(require_samples)

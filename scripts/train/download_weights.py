@@ -7,8 +7,55 @@ Example:
         --out-weights out/resnet18.weights
 """
 
+from pathlib import Path
+
+from quorum.config.experiment import Experiment
+from quorum.config.training import PretrainedConfig
 from quorum.core.command_line import run_step
-from quorum.steps.train.download_weights import download_weights
+from quorum.core.files import sha256_file, write_text
+from quorum.core.logs import LOG
+from quorum.core.provenance import step
+from quorum.data.download.weights import fetch_from_hub, fetch_weights
+
+
+@step
+def download_weights(
+    *,
+    experiment: Path | None = None,
+    weights: str | None = None,
+    sha256: str | None = None,
+    out_weights: Path,
+) -> None:
+    """Download and check the weights that an experiment starts from.
+
+    It is a job of its own, since a cluster's compute nodes are often offline.
+
+    Args:
+        experiment: The file of plan_experiment, if the planner has chosen the weights.
+        weights: Otherwise, a name on the Hugging Face hub, such as `timm/resnet18.a1_in1k`, or a
+            URL.
+        sha256: The file's SHA-256. Without one, only a safetensors file is accepted.
+        out_weights: The file to write, as it is published; empty if the plan starts from scratch.
+
+    Raises:
+        InputError: If the transfer fails, or the file is damaged, too large or has another digest.
+    """
+    start = PretrainedConfig(weights=weights, sha256=sha256)
+    if experiment:
+        start = Experiment.read(experiment).settings.start_from
+    if start.weights is None:
+        write_text(out_weights, "")
+        return
+
+    fetch = fetch_from_hub if start.is_hub_name else fetch_weights
+    fetch(start.weights, start.sha256, out_weights)
+    if start.sha256 is None:
+        LOG.warning(
+            "warning: %s can change; to pin it, set start_from.sha256: %s",
+            start.weights,
+            sha256_file(out_weights),
+        )
+
 
 if __name__ == "__main__":
     run_step(download_weights)

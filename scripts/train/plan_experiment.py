@@ -6,8 +6,117 @@ Example:
         --out-experiment out/experiment.yaml
 """
 
-from quorum.core.command_line import run_step
-from quorum.steps.train.plan_experiment import plan_experiment
+import functools
+import json
+import math
+from pathlib import Path
+from typing import Annotated
+
+import yaml
+
+from quorum.config.experiment import Experiment
+from quorum.config.training import TrainingConfig
+from quorum.core.command_line import json_flag, run_step
+from quorum.core.files import write_text
+from quorum.core.logs import LOG
+from quorum.core.provenance import step
+from quorum.learning.networks.dinov2_probe import Dinov2ProbeConfig
+from quorum.learning.planning.fingerprint import Fingerprint
+from quorum.learning.planning.planner import RefusedDraft
+from quorum.learning.tasks.classification import ClassificationConfig
+from quorum.learning.training.experiments import complete_experiment
+
+# ASSUME: a crop that only loses a thin border needs no warning (choice).
+_MIN_SHARE_SEEN = 0.9
+
+_parse_experiment = functools.partial(Experiment.parse, origin="the experiment")
+
+
+@step
+def plan_experiment(
+    *,
+    experiment: Annotated[Experiment, json_flag(_parse_experiment)],
+    fingerprint: Path | None = None,
+    recipe: Path | None = None,
+    out_experiment: Path,
+) -> None:
+    """Write an experiment's full settings, checked before any training.
+
+    The planner chooses the settings that are `auto` from the fingerprint and the budget. The file
+    has each choice with its reason.
+
+    Source: settings written as data before training, as in nnU-Net (Isensee 2021,
+    10.1038/s41592-020-01008-z).
+
+    Args:
+        experiment: Its name, consensus, settings and changes.
+        fingerprint: That of check_samples; needed if a setting is `auto`, and to try a
+            user's classes on the planned batch.
+        recipe: This step's file for the experiment that `recipe_of` names, if any.
+        out_experiment: YAML file to write, with every default filled in.
+
+    Raises:
+        InputError: If the settings contradict each other, such as a crop that the network can't
+            halve often enough.
+    """
+    samples = Fingerprint.read(fingerprint) if fingerprint else None
+    base = Experiment.read(recipe) if recipe else None
+    try:
+        complete = complete_experiment(experiment, samples, base)
+    except RefusedDraft as refusal:
+        # This error names a crop that works, and all else that has to be stated.
+        _check_user_classes(refusal.settings, samples)
+        raise
+    _check_user_classes(complete.settings, samples)
+    is_classifier = isinstance(complete.settings.task, ClassificationConfig)
+    if samples and is_classifier and "crop_vox" in experiment.settings.auto:
+        _warn_of_central_crop(complete, samples)
+    network = complete.settings.network
+    if isinstance(network, Dinov2ProbeConfig):
+        _warn_of_slabs(complete, network.slices_per_slab)
+    elif samples and samples.mixes_planes and complete.settings.train_crop_vox[0] > 1:
+        LOG.warning(
+            "warning: the images' slices are in different planes, but %s can't learn them slice by "
+            "slice, as its task or network needs volumes; consider a folder for each plane",
+            complete.name,
+        )
+    for choice in complete.plan.choices if complete.plan else ():
+        LOG.info("%s: %s", json.dumps(choice.values), choice.reason)
+    write_text(out_experiment, yaml.safe_dump(complete.to_dict(), sort_keys=True))
+
+
+def _check_user_classes(settings: TrainingConfig, samples: Fingerprint | None) -> None:
+    if samples and settings.class_paths():
+        # This imports torch, which most plans don't need.
+        from quorum.learning.tasks.segmentation.user_classes import check_user_classes
+
+        check_user_classes(settings, samples)
+
+
+def _warn_of_slabs(experiment: Experiment, slices_per_slab: int) -> None:
+    if slices_per_slab > 1:
+        LOG.warning(
+            "warning: the classifier %s sees each volume as %d slabs of %d slices; a higher "
+            "train_model.budget makes them thinner",
+            experiment.name,
+            experiment.settings.crop_vox[0] // slices_per_slab,
+            slices_per_slab,
+        )
+
+
+def _warn_of_central_crop(experiment: Experiment, samples: Fingerprint) -> None:
+    crop_vox = experiment.settings.crop_vox
+    sides = zip(crop_vox, samples.largest_vox, strict=True)
+    share_seen = math.prod(min(crop / whole, 1) for crop, whole in sides)
+    if share_seen < _MIN_SHARE_SEEN:
+        LOG.warning(
+            "warning: the classifier %s predicts from a central crop of %s voxels, %.0f %% of the "
+            "largest images; resize these, or set train_model.crop_vox and task.downsampling",
+            experiment.name,
+            list(crop_vox),
+            100 * share_seen,
+        )
+
 
 if __name__ == "__main__":
     run_step(plan_experiment)

@@ -12,7 +12,7 @@ from needs import quick_only
 from playwright.sync_api import Browser, Page
 from report_inputs import make_digits, make_inputs
 
-from quorum.steps.report.write_report import write_report
+from scripts.report.write_report import write_report
 
 DESKTOP = {"width": 1360, "height": 900}
 PHONE = {"width": 390, "height": 844}

@@ -18,7 +18,7 @@ from quorum.config.evaluation import ReportConfig
 from quorum.data.samples.shards import open_shards
 from quorum.results.prediction.explanations.files import write_explanations
 from quorum.results.report import NIIVUE
-from quorum.steps.report.write_report import write_report
+from scripts.report.write_report import write_report
 
 pytestmark = pytest.mark.slow  # WebGL without a graphics card
 SOFTWARE_WEBGL = (

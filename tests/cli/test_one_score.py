@@ -27,9 +27,9 @@ from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.task import create_task
 from quorum.results.prediction.networks import TorchNetworks
 from quorum.results.prediction.prediction_files import PredictionsWriter
-from quorum.steps.evaluate.compare_experiments import compare_experiments
-from quorum.steps.evaluate.judge_fifth_reader import judge_fifth_reader
-from quorum.steps.evaluate.score_segmentations import score_segmentations
+from scripts.evaluate.compare_experiments import compare_experiments
+from scripts.evaluate.judge_fifth_reader import judge_fifth_reader
+from scripts.evaluate.score_segmentations import score_segmentations
 
 SHAPE = (8, 12, 24)
 DIAGONAL_MM = 28

@@ -1,7 +1,7 @@
 """The code digest, which decides whether changed code triggers a rerun."""
 
 import pytest
-from script_files import step_modules
+from script_files import script_files
 
 from quorum.core import code_digest as code
 from quorum.core.errors import InputError
@@ -263,4 +263,4 @@ def test_no_bundled_step_depends_on_the_whole_package(root, monkeypatch):
     """It would if it imported by a computed name, and every upgrade would then repeat it."""
     forget_files()
     monkeypatch.setattr(code, "_whole_package", pytest.fail)
-    code.code_digest(*step_modules(root))
+    code.code_digest(*script_files(root).values())

@@ -21,11 +21,11 @@ from quorum.config.cohort import CohortConfig, GroupingConfig
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import write_table
 from quorum.data.datasets.lidc.annotations import describe_annotations
-from quorum.steps.filter.group_annotations import group_annotations
-from quorum.steps.filter.list_series import list_series
-from quorum.steps.filter.measure_agreement import measure_agreement
-from quorum.steps.filter.read_annotations import read_annotations
-from quorum.steps.filter.select_nodules import select_nodules
+from scripts.filter.group_annotations import group_annotations
+from scripts.filter.list_series import list_series
+from scripts.filter.measure_agreement import measure_agreement
+from scripts.filter.read_annotations import read_annotations
+from scripts.filter.select_nodules import select_nodules
 
 SliceContour = tuple[float, np.ndarray, np.ndarray]
 """z [mm], rows and columns."""

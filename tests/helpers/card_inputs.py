@@ -20,8 +20,8 @@ from quorum.learning.training.records import (
 )
 from quorum.learning.training.run_spec import RunSpec
 from quorum.results.evaluation.comparison import NO_CLAIM
-from quorum.steps.report.describe_splits import describe_splits
 from quorum.study_config import StudyConfig
+from scripts.report.describe_splits import describe_splits
 
 SHAPE = (20, 40, 40)
 # PatientSex and PatientAge, in DICOM's JSON model.

@@ -14,7 +14,7 @@ from quorum.core.output_folders import MANIFEST_NAME
 from quorum.core.tables import Row, read_table, write_table
 from quorum.data.download.series import DownloadConfig
 from quorum.data.samples.listing import write_listing
-from quorum.steps.download.download_images import download_images
+from scripts.download.download_images import download_images
 
 SHARD = "shard00"
 

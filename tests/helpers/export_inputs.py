@@ -19,10 +19,10 @@ from quorum.config.cohort import CohortConfig
 from quorum.core.tables import read_table
 from quorum.data.samples.shards import SampleSet
 from quorum.images.settings import ImageChecksConfig
-from quorum.steps.download.check_images import check_images
-from quorum.steps.download.find_images import find_images
-from quorum.steps.download.simulate_images import simulate_images
-from quorum.steps.filter.select_nodules import select_nodules
+from scripts.download.check_images import check_images
+from scripts.download.find_images import find_images
+from scripts.download.simulate_images import simulate_images
+from scripts.filter.select_nodules import select_nodules
 
 ROTATED = "LIDC-IDRI-0262"
 """A patient whose rows and columns run backwards."""

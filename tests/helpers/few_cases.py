@@ -4,10 +4,10 @@ from sample_steps import make_data_set
 
 from quorum.jobs.study import Study
 from quorum.learning.training.model_files import load_model
-from quorum.steps.train.list_runs import list_runs
-from quorum.steps.train.plan_experiment import plan_experiment
-from quorum.steps.train.split_patients import split_patients
-from quorum.steps.train.train_model import train_model
+from scripts.train.list_runs import list_runs
+from scripts.train.plan_experiment import plan_experiment
+from scripts.train.split_patients import split_patients
+from scripts.train.train_model import train_model
 
 
 def study_of(data, **settings) -> Study:

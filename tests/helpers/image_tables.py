@@ -117,8 +117,8 @@ def run_check(
         The tables `issues`, indexed by series, and `series_slices`.
     """
     # Importing them takes seconds, and most users of this module only fill rows.
-    from quorum.steps.download.check_images import check_images
-    from quorum.steps.download.find_images import find_images
+    from scripts.download.check_images import check_images
+    from scripts.download.find_images import find_images
 
     tables = write_tables(folder, z_by_series)
     write_listing(nodules, folder / "assignment.parquet")

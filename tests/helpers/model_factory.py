@@ -165,7 +165,7 @@ class Cohort:
 
     def train(self, experiment: Path, out: Path, **arguments) -> Path:
         """Run the step train_model, with some arguments replaced; return the model's path."""
-        from quorum.steps.train.train_model import train_model
+        from scripts.train.train_model import train_model
 
         train_model(**self.train_arguments(experiment, out) | arguments)
         return out / "model.pt"
@@ -183,7 +183,7 @@ class Cohort:
 
         `offsets` [mm] and `flips` are its settings, and `arguments` replace any of its arguments.
         """
-        from quorum.steps.evaluate.predict_samples import predict_samples
+        from scripts.evaluate.predict_samples import predict_samples
 
         defaults = {
             "experiment": experiment,

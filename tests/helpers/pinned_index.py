@@ -5,7 +5,7 @@ from made_once import made_once
 
 from quorum.core.paths import CONFIG
 from quorum.core.tables import read_table
-from quorum.steps.download.list_dataset import list_dataset
+from scripts.download.list_dataset import list_dataset
 
 
 def series_of(name: str) -> pd.DataFrame:

@@ -28,9 +28,9 @@ from quorum.inference.diagnostic_measures import (
     confusion_matrix,
     summarize,
 )
-from quorum.steps.evaluate.compare_experiments import compare_experiments
-from quorum.steps.evaluate.score_segmentations import score_segmentations
 from quorum.study_config import StudyConfig
+from scripts.evaluate.compare_experiments import compare_experiments
+from scripts.evaluate.score_segmentations import score_segmentations
 
 EXPERIMENTS = ("threshold", "unet")
 

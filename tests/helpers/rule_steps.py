@@ -15,8 +15,10 @@ SCRIPTS = script_files(ROOT) | {path.stem: path for path in EXTENSION_SCRIPTS}
 
 
 def step_module(rule: str) -> str:
-    """Return the module that a rule's script takes its step from."""
-    return re.search(rf"^from (\S+) import {rule}$", SCRIPTS[rule].read_text(), re.MULTILINE)[1]
+    """Return the name by which a rule's script is imported, such as `scripts.train.train_model`."""
+    script = SCRIPTS[rule]
+    is_of_extension = script.parent.name == "scripts"
+    return f"scripts.{rule}" if is_of_extension else f"scripts.{script.parent.name}.{rule}"
 
 
 def step_of(rule: str):

@@ -24,11 +24,11 @@ from quorum.data.samples.sample import ListedSample, Sample
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.samples.source import DATASETS, SourceConfig
 from quorum.images.contours import contours_by_annotation
-from quorum.steps.filter.list_samples import list_samples
-from quorum.steps.filter.plan_shards import plan_shards, shard_name
-from quorum.steps.samples.check_samples import check_samples
-from quorum.steps.samples.make_samples import make_samples
-from quorum.steps.train.split_patients import split_patients
+from scripts.filter.list_samples import list_samples
+from scripts.filter.plan_shards import plan_shards, shard_name
+from scripts.samples.check_samples import check_samples
+from scripts.samples.make_samples import make_samples
+from scripts.train.split_patients import split_patients
 
 CHECKED_TABLES = ("checks", "volumes", "samples", "structure_agreement", "dropped", "grid")
 

@@ -12,7 +12,7 @@ import yaml
 
 from quorum.core.paths import CONFIG
 from quorum.core.tables import write_table
-from quorum.steps.evaluate.freeze_plan import freeze_plan
+from scripts.evaluate.freeze_plan import freeze_plan
 
 ANALYSIS_PLAN = CONFIG / "analysis_plan.yaml"
 

@@ -19,7 +19,7 @@ from quorum.core.tables import read_table
 from quorum.data.samples.shards import open_shards
 from quorum.learning.tasks.detection.froc import Luna16Tables
 from quorum.learning.training.model_files import load_model
-from quorum.steps.evaluate.score_other_tasks import score_other_tasks
+from scripts.evaluate.score_other_tasks import score_other_tasks
 
 CROP = (16, 24, 24)
 CLASS_MAP = {"name": "class_map", "channels": [4, 8], "strides": [2, 2], "dropout": 0.0}
@@ -171,7 +171,7 @@ def predicting_positive(model_path: Path, out: Path) -> Path:
 
 def explain(runs: TrainedRuns, model: Path, folder: Path, methods: Sequence[str]) -> None:
     """Run the step explain_predictions on two nodules, into a folder."""
-    from quorum.steps.evaluate.explain_predictions import explain_predictions
+    from scripts.evaluate.explain_predictions import explain_predictions
 
     explain_predictions(
         experiment=runs.experiment,

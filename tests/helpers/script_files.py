@@ -1,4 +1,4 @@
-"""Where the scripts and steps of Quorum's own rules are, in the project or in a copy of it."""
+"""Where the scripts of Quorum's own rules are, in the project or in a copy of it."""
 
 from pathlib import Path
 
@@ -7,13 +7,3 @@ def script_files(project: Path) -> dict[str, Path]:
     """Return each rule's script. Unlike the packages beside it, a stage has no __init__.py."""
     paths = sorted(project.glob("scripts/*/*.py"))
     return {path.stem: path for path in paths if not path.with_name("__init__.py").exists()}
-
-
-def step_file(project: Path, rule: str) -> Path:
-    (path,) = project.glob(f"scripts/quorum/steps/*/{rule}.py")
-    return path
-
-
-def step_modules(project: Path) -> list[str]:
-    scripts = script_files(project)
-    return [f"quorum.steps.{path.parent.name}.{rule}" for rule, path in scripts.items()]

@@ -18,8 +18,8 @@ from needs import RealData
 
 from quorum.config.cohort import GroupingConfig
 from quorum.core.tables import write_table
-from quorum.steps.filter.group_annotations import group_annotations
-from quorum.steps.filter.read_xml import read_xml
+from scripts.filter.group_annotations import group_annotations
+from scripts.filter.read_xml import read_xml
 
 NAMESPACE = "http://www.nih.gov"
 RATING_TAGS = (

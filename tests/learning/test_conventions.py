@@ -22,7 +22,7 @@ from quorum.learning.training.batches import BatchKey
 from quorum.learning.training.loop import Trainer
 from quorum.learning.training.processes import launch
 from quorum.learning.training.store import Stores
-from quorum.steps.train.plan_experiment import plan_experiment
+from scripts.train.plan_experiment import plan_experiment
 
 CROP = [8, 16, 16]
 

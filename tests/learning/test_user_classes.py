@@ -38,8 +38,8 @@ from quorum.learning.training.monitoring import extension_states
 from quorum.learning.training.records import load_record
 from quorum.learning.training.saved_models import save_outputs
 from quorum.results.prediction.explanations.heat_maps import PooledLogit, grad_cam
-from quorum.steps.train.plan_experiment import plan_experiment
 from quorum.study_config import StudyConfig
+from scripts.train.plan_experiment import plan_experiment
 
 MY_NET = """
 import torch

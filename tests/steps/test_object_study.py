@@ -20,13 +20,13 @@ from quorum.pages.pictures import View, contour_path, object_path
 from quorum.results.new_images.predictors import load_predictor
 from quorum.results.prediction.prediction_files import PredictionsWriter
 from quorum.results.report import CARD_FILES
-from quorum.steps.evaluate.compare_experiments import compare_experiments
-from quorum.steps.evaluate.freeze_plan import freeze_plan
-from quorum.steps.evaluate.judge_fifth_reader import judge_fifth_reader
-from quorum.steps.evaluate.measure_fit import measure_fit
-from quorum.steps.evaluate.score_segmentations import score_segmentations
-from quorum.steps.report.write_cards import write_cards
-from quorum.steps.report.write_report import write_report
+from scripts.evaluate.compare_experiments import compare_experiments
+from scripts.evaluate.freeze_plan import freeze_plan
+from scripts.evaluate.judge_fifth_reader import judge_fifth_reader
+from scripts.evaluate.measure_fit import measure_fit
+from scripts.evaluate.score_segmentations import score_segmentations
+from scripts.report.write_cards import write_cards
+from scripts.report.write_report import write_report
 
 NUM_CASES = 10
 ONE_STEP = {"max_steps": 1, "batch_size": 2, "schedule": {"warmup_steps": 0}}

@@ -19,8 +19,8 @@ from quorum.results.prediction.prediction_files import (
     PredictionsWriter,
     open_predictions,
 )
-from quorum.steps.evaluate.compare_experiments import compare_experiments
-from quorum.steps.evaluate.score_segmentations import score_segmentations
+from scripts.evaluate.compare_experiments import compare_experiments
+from scripts.evaluate.score_segmentations import score_segmentations
 
 TABLES = ("scores", "distributions", "calibration")
 

@@ -58,7 +58,7 @@ def test_results_of_another_source_are_kept_and_only_another_folder_is_accepted(
 
 
 def test_a_step_with_a_syntax_error_is_named_without_a_traceback(project):
-    (project / "scripts/quorum/steps/samples/make_samples.py").write_text("def main(:\n")
+    (project / "scripts/samples/make_samples.py").write_text("def main(:\n")
     result = snakemake(project, "-n")
     assert result.returncode != 0
     assert "steps/samples/make_samples.py is not valid Python (line 1" in result.stdout

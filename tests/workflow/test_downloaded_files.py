@@ -16,7 +16,7 @@ from workflow_copy import (
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
 from quorum.results.papers.paper import Paper
-from quorum.steps.evaluate.reproduce_papers import reproduce_papers
+from scripts.evaluate.reproduce_papers import reproduce_papers
 
 
 def use_local_server(paper_path: Path, url: str, checksum: dict[str, str]) -> None:

@@ -15,7 +15,7 @@ from quorum.config.samples import ShardsConfig
 from quorum.core.yaml_files import load_yaml
 from quorum.data.samples.listing import read_listing, write_listing
 from quorum.data.samples.sample import ListedSample
-from quorum.steps.filter.plan_shards import plan_shards
+from scripts.filter.plan_shards import plan_shards
 
 FROZEN = load_yaml(Path(__file__).with_name("frozen_rules.yaml"))
 # Loads the rules of each study, and writes what Snakemake would compare with its records.

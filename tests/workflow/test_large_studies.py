@@ -24,7 +24,7 @@ from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.estimate import measure_sizes
 from quorum.jobs.inputs.resources import JobResources
 from quorum.learning.tasks.classification.linear_models import fit_calibrated
-from quorum.steps.filter.list_samples import list_samples
+from scripts.filter.list_samples import list_samples
 
 UNET = SimpleNamespace(experiment="unet")
 
@@ -106,7 +106,7 @@ def test_jobs_hash_a_shard_again_only_if_it_has_changed(tmp_path, monkeypatch):
     def job(shard):
         return provenance.current_provenance()["input_sha256"]["shard:shard00.h5"]
 
-    job.__module__ = "quorum.steps.samples.accept_samples"
+    job.__module__ = "scripts.samples.accept_samples"
     hashing = mock.Mock(side_effect=sha256_file)
     monkeypatch.setattr(content_digests, "sha256_file", hashing)
     monkeypatch.setattr(content_digests, "_TIME_RESOLUTION_S", -1)

@@ -9,7 +9,7 @@ import pandas as pd
 import pytest
 import torch
 from learning import assert_segmenter_learned
-from script_files import step_file
+from script_files import script_files
 from workflow_copy import failed_logs, planned_jobs, tiny
 
 from quorum.core.output_folders import MANIFEST_NAME
@@ -155,7 +155,7 @@ def test_touched_files_and_edited_comments_rerun_at_most_the_report(tiny_copy):
     ],
 )
 def test_changed_code_reruns_its_rule_and_what_follows(tiny_copy, script, jobs):
-    add_a_constant(step_file(tiny_copy, script))
+    add_a_constant(script_files(tiny_copy)[script])
     assert dry_run(tiny_copy) == jobs
 
 

@@ -9,7 +9,7 @@ import yaml
 from dicom_factory import COLUMNS, ROWS, write_series
 from image_folders import make_seg
 from public_collections import public_collection
-from script_files import step_file, step_modules
+from script_files import script_files
 from workflow_copy import call, change, failed_logs, quorum, snakemake
 
 from quorum import __version__
@@ -54,9 +54,13 @@ def edit(project, module: str, old: str, new: str):
 
 def code_digests(project) -> dict[str, str]:
     """Return the digest of each step, and of the modules in the key of a training's checkpoints."""
-    steps = step_modules(project)
-    modules = [*steps, "quorum.learning.training.fit", "quorum.learning.tasks.segmentation.task"]
-    code = f"from quorum.core.code_digest import code_digest; print(*map(code_digest, {modules}))"
+    modules = {name: f"Path('{path}')" for name, path in script_files(project).items()}
+    modules["fit"] = "'quorum.learning.training.fit'"
+    modules["task"] = "'quorum.learning.tasks.segmentation.task'"
+    code = (
+        "from pathlib import Path; from quorum.core.code_digest import code_digest; "
+        f"print(*map(code_digest, [{', '.join(modules.values())}]))"
+    )
     printed = call(project, sys.executable, "-c", code, PYTHONPATH="scripts").stdout
     return dict(zip(modules, printed.split(), strict=True))
 
@@ -66,7 +70,7 @@ def test_a_new_measure_scores_again_and_trains_nothing(project):
     listed = "_COMMON_MEASURES = ("
     edit(project, "agreement/measures.py", listed, listed + 'replace(DICE, name="recall"),')
     after = code_digests(project)
-    changed = {module.rpartition(".")[2] for module in before if after[module] != before[module]}
+    changed = {module for module in before if after[module] != before[module]}
     assert {"score_segmentations", "measure_agreement", "compare_mask_folder"} <= changed
     assert not changed & {"list_samples", "make_samples", "check_samples", "split_patients"}
     assert not changed & {"plan_experiment", "train_model", "fit", "task", "predict_samples"}
@@ -82,8 +86,8 @@ def test_a_new_version_and_new_wording_keep_all_steps_and_checkpoints(project):
     edit(project, "learning/training/checkpoints.py", "_NUM_KEPT = 2", "_NUM_KEPT = 3")
     after = code_digests(project)
     changed = {module for module in before if after[module] != before[module]}
-    assert {"quorum.steps.train.train_model", "quorum.learning.training.fit"} <= changed
-    assert not {"quorum.steps.samples.make_samples", "quorum.steps.report.write_report"} & changed
+    assert {"train_model", "fit"} <= changed
+    assert not {"make_samples", "write_report"} & changed
 
 
 def test_an_upgrade_repeats_what_it_changes_and_needs_no_server(project, server):
@@ -98,7 +102,7 @@ def test_an_upgrade_repeats_what_it_changes_and_needs_no_server(project, server)
     assert "Nothing to be done" in snakemake(project, "samples", "--dry-run", *study).stdout
 
     for step in ("list_dataset", "plan_shards", "download_images", "make_samples"):
-        edit(project, step_file(project, step), "@step", "NEW = 1\n@step")
+        edit(project, script_files(project)[step], "@step", "NEW = 1\n@step")
     edit(project, "images/settings.py", "    max_tilt_deg:", "    new: int = 1\n    max_tilt_deg:")
     printed = make_samples(project, source)
     assert re.search(r"steps done.*: list_dataset$", printed, re.M)

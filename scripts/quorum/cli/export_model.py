@@ -5,6 +5,7 @@ from pathlib import Path
 from quorum.config.user_class import UserClass
 from quorum.core.code_digest import code_digest
 from quorum.core.errors import InputError
+from quorum.core.extensions import find_script
 from quorum.core.logs import LOG
 from quorum.core.output_folders import fill_folder
 from quorum.learning.training.model_files import load_model
@@ -70,7 +71,7 @@ def export_model(
 
 def _require_same_code(record: RunRecord) -> None:
     trained_digest = record.made_by.get("code_digest")
-    current_digest = code_digest("quorum.steps.train.train_model")
+    current_digest = code_digest(find_script("train_model"))
     if trained_digest != current_digest:
         raise InputError(
             "the model was trained with different code "

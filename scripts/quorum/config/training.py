@@ -494,9 +494,10 @@ class TrainingConfig(AugmentationSettings):
         """Return the modules of the user's classes and plugins, with their local imports."""
         return read_user_code((*self.class_paths(), *self.plugin_modules()), Path.cwd())
 
-    def watched_digests(self, step_module: str) -> dict[str, str]:
+    def watched_digests(self, script: Path) -> dict[str, str]:
         """Return the digests of the code and files that a step runs these settings with."""
-        code = {name: code_digest(name) for name in (step_module, *self.plugin_modules())}
+        code = {name: code_digest(name) for name in self.plugin_modules()}
+        code[script.name] = code_digest(script)
         return self.user_code().digests | code | {NAMED_FILES: self.named_files_digest()}
 
     def with_changes(self, changes: Mapping[str, object], origin: str) -> "TrainingConfig":

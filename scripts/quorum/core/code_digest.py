@@ -1,6 +1,6 @@
 """Digest of the code that a step can run. When it changes, Snakemake reruns the step's rule.
 
-It covers a module's functions, classes and constants, and all that these use of Quorum and its
+It covers a script's functions, classes and constants, and all that these use of Quorum and its
 extensions. It is the same after a new version number, a reworded message, a move to another file,
 or a change to a function that the step doesn't use. Where it can't tell what is used, as with an
 import by a computed name, it covers the whole package.
@@ -19,7 +19,7 @@ import itertools
 import json
 import sys
 from pathlib import Path
-from typing import NamedTuple
+from typing import NamedTuple, TypeAlias
 
 from quorum.core import code_summary
 from quorum.core.code_summary import ANYTHING, DATA_FILES, ON_IMPORT, FileSummary
@@ -43,24 +43,27 @@ _DATA_SUFFIXES = (".csv", ".json", ".txt", ".yaml", ".yml")
 
 _unsaved_keys: set[str] = set()
 
+Module: TypeAlias = str | Path
+"""A package's module by its dotted name, or a script by its file: its name would be `__main__`."""
+
 
 class _Definition(NamedTuple):
-    module: str
+    module: Module
     name: str
 
 
 @functools.cache
-def code_digest(*modules: str) -> str:
+def code_digest(*modules: Module) -> str:
     """Return 16 hexadecimal digits that change when the code of these modules changes.
 
     Args:
-        modules: Dotted names, such as `quorum.images.geometry`. No import statement names a
-            plugin, so a rule adds the modules of those that it uses.
+        modules: Scripts, and dotted names such as `quorum.images.geometry`. No import statement
+            names a plugin, so a rule adds the modules of those that it uses.
 
     Raises:
-        InputError: If a file isn't valid Python.
+        InputError: If a module is unknown, or a file isn't valid Python.
     """
-    pending = {definition for module in modules for definition in _resolve(module)}
+    pending = {definition for module in modules for definition in _definitions(module)}
     for module in import_closure(*modules).keys() - set(_BOOKKEEPING):
         pending |= _resolve_in(module, ON_IMPORT)
     descriptions: dict[_Definition, str] = {}
@@ -78,8 +81,8 @@ def package_digest() -> str:
     return hashlib.sha256(sources).hexdigest()[:16]
 
 
-def script_digest(path: Path, source: bytes | None = None) -> str:
-    """Return 8 hexadecimal digits that change with a script's own statements and imports.
+def file_digest(path: Path, source: bytes | None = None) -> str:
+    """Return 8 hexadecimal digits that change with a file's own statements and imports.
 
     If its `source` is given, the path only names it in errors.
 
@@ -89,9 +92,9 @@ def script_digest(path: Path, source: bytes | None = None) -> str:
     return sha256_text(json.dumps(_summarize_file(path, source), sort_keys=True))[:8]
 
 
-def import_closure(*modules: str) -> dict[str, Path]:
+def import_closure(*modules: Module) -> dict[Module, Path]:
     """Return the files of these modules, of their packages, and of all that they import."""
-    files: dict[str, Path] = {}
+    files: dict[Module, Path] = {}
     pending = list(modules)
     while pending:
         module = pending.pop()
@@ -128,9 +131,9 @@ def save_code_summaries() -> None:
 
 
 @functools.cache
-def _imported_modules(module: str) -> list[str]:
+def _imported_modules(module: Module) -> list[str]:
     """Return those of our modules that a module imports, including its package."""
-    names = {module.rpartition(".")[0]}
+    names = {_parent(module)}
     for name in itertools.chain(*_summarize(module).imports.values()):
         # In `from a import b`, b may be a module or a name in the module a.
         names |= {name, name.rpartition(".")[0]}
@@ -158,6 +161,21 @@ def _describe(definition: _Definition) -> tuple[str, set[_Definition]]:
     return " ".join(parts), used
 
 
+def _definitions(module: Module) -> set[_Definition]:
+    if _source_file(module) is None:
+        raise InputError(
+            f"the code of {module} can't be found",
+            "a script's file, or a module of Quorum or of an extension",
+            "correct its name",
+        )
+    return {_Definition(module, name) for name in _summarize(module).digests}
+
+
+def _parent(module: Module) -> str:
+    """Return the package that contains a module; a script is in none."""
+    return "" if isinstance(module, Path) else module.rpartition(".")[0]
+
+
 def _digest_of(definition: _Definition) -> str:
     return _summarize(definition.module).digests[definition.name]
 
@@ -170,9 +188,9 @@ def _resolve(full_name: str) -> set[_Definition]:
         module = module.rpartition(".")[0]
     if not module or module in _BOOKKEEPING:
         return set()
-    summary = _summarize(module)
     if module == full_name:
-        return {_Definition(module, name) for name in summary.digests}
+        return _definitions(module)
+    summary = _summarize(module)
     name = full_name.removeprefix(f"{module}.")
     if name.partition(".")[0] in summary.digests or _imported_as(summary, name):
         return _resolve_in(module, name)
@@ -181,7 +199,7 @@ def _resolve(full_name: str) -> set[_Definition]:
 
 
 @functools.cache
-def _resolve_in(module: str, name: str) -> set[_Definition]:
+def _resolve_in(module: Module, name: str) -> set[_Definition]:
     """Return our definitions that a dotted name stands for in a module's code."""
     if name == ANYTHING:
         return set() if module in _PLUGIN_LOADERS else _whole_package(module)
@@ -191,15 +209,16 @@ def _resolve_in(module: str, name: str) -> set[_Definition]:
     return definitions.union(*map(_resolve, _imported_as(summary, name)))
 
 
-def _whole_package(module: str) -> set[_Definition]:
-    """Return all definitions in a module's top-level package."""
-    folder = _package_folders()[module.partition(".")[0]]
+def _whole_package(module: Module) -> set[_Definition]:
+    """Return all definitions in a module's top-level package; for a script, in Quorum."""
+    package = "quorum" if isinstance(module, Path) else module.partition(".")[0]
+    folder = _package_folders()[package]
     paths = (path.relative_to(folder.parent).with_suffix("") for path in folder.rglob("*.py"))
     modules = (".".join(path.parts).removesuffix(".__init__") for path in paths)
     return set().union(*map(_resolve, modules))
 
 
-def _data_files(module: str) -> list[Path]:
+def _data_files(module: Module) -> list[Path]:
     """Return the tables and settings in the folder of one of our modules."""
     path = _source_file(module)
     assert path is not None
@@ -217,14 +236,16 @@ def _imported_as(summary: FileSummary, name: str) -> list[str]:
 
 
 @functools.cache
-def _source_file(module: str) -> Path | None:
+def _source_file(module: Module) -> Path | None:
     """Return the file of one of our modules; None for other packages and for names in a module."""
+    if isinstance(module, Path):
+        return module if module.is_file() else None
     package, *inner_names = module.split(".")
     package_folder = _package_folders().get(package)
     if package_folder is None:
         return None
     # Most names are those of a module's functions and classes, and need no look at the disk.
-    parent_file = _source_file(module.rpartition(".")[0])
+    parent_file = _source_file(_parent(module))
     if parent_file and parent_file.name != "__init__.py":
         return None
     stem = package_folder.joinpath(*inner_names)
@@ -248,11 +269,11 @@ def _package_folders() -> dict[str, Path]:
 
 
 @functools.cache
-def _summarize(module: str) -> FileSummary:
+def _summarize(module: Module) -> FileSummary:
     """Return the summary of one of our modules, with its relative imports made absolute."""
     path = _source_file(module)
     assert path is not None
-    package = module if path.stem == "__init__" else module.rpartition(".")[0]
+    package = str(module) if path.stem == "__init__" else _parent(module)
     summary = _summarize_file(path)
     imports = {
         name: [importlib.util.resolve_name(origin, package) for origin in origins]

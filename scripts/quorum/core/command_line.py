@@ -43,8 +43,8 @@ _Result = TypeVar("_Result")
 _GC_THRESHOLD_IMPORTING = 1_000_000
 _GC_THRESHOLD_WORKING = 100_000
 
-# Importing torch and pandas creates half a million objects, none of them garbage. A script imports
-# this module before its step, so that the collector doesn't search them.
+# Importing torch and pandas creates half a million objects, none of them garbage. From here on, the
+# collector doesn't search them.
 gc.set_threshold(_GC_THRESHOLD_IMPORTING)
 
 

@@ -20,7 +20,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from quorum.core.errors import InputError
-from quorum.core.paths import WORKFLOW
+from quorum.core.paths import SCRIPTS, WORKFLOW
 
 EXTENSIONS_VARIABLE = "QUORUM_EXTENSIONS"
 
@@ -66,6 +66,21 @@ def extension_files(pattern: str) -> list[Path]:
 def extension_rule_names() -> list[str]:
     """Return the names of all extensions' rules, which are those of their scripts."""
     return [script.stem for script in extension_files("scripts/*.py")]
+
+
+def find_script(rule: str) -> Path:
+    """Return a rule's script, such as scripts/train/train_model.py, or one of an extension.
+
+    Raises:
+        InputError: If there is none of this name.
+    """
+    for script in [*SCRIPTS.glob(f"*/{rule}.py"), *extension_files(f"scripts/{rule}.py")]:
+        return script
+    raise InputError(
+        f"there is no script {rule}.py",
+        "one in a stage's folder in scripts, or in an extension's folder scripts",
+        "name the script like its rule",
+    )
 
 
 def user_folders() -> list[Path]:

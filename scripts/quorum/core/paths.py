@@ -13,6 +13,7 @@ PROJECT = _PACKAGED_PROJECT if _PACKAGED_PROJECT.is_dir() else PACKAGE.parents[1
 """The folder that holds `Snakefile`, `workflow`, `config`, `envs` and `scripts`."""
 
 CONFIG = PROJECT / "config"
+SCRIPTS = PROJECT / "scripts"
 WORKFLOW = PROJECT / "workflow"
 SCHEMAS = WORKFLOW / "schemas"
 THEME = WORKFLOW / "theme"

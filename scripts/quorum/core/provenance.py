@@ -21,6 +21,7 @@ from quorum import __version__
 from quorum.core.code_digest import code_digest, package_digest
 from quorum.core.content_digests import DigestCache
 from quorum.core.files import sha256_file, sha256_text
+from quorum.core.paths import PACKAGE
 from quorum.core.settings import Settings
 
 _Parameters = ParamSpec("_Parameters")
@@ -52,7 +53,7 @@ class Provenance(TypedDict, total=False):
     script: str
     """The step's name."""
     code_digest: str
-    """Digest of the step's module and of all that it uses of Quorum; for a `command`, of all."""
+    """Digest of the step's script and of all that it uses of Quorum; for a `command`, of all."""
     config_digest: str
     """Digest of `flags`."""
     flags: dict[str, JsonValue]
@@ -129,7 +130,8 @@ def _recording(
     def recorded(*args: _Parameters.args, **kwargs: _Parameters.kwargs) -> _Result:
         bound = inspect.signature(function).bind(*args, **kwargs)
         bound.apply_defaults()
-        call = _Call(function.__name__, function.__module__, bound.arguments, is_command)
+        script = Path(inspect.getfile(function)).resolve()
+        call = _Call(function.__name__, script, bound.arguments, is_command)
         token = _running_step.set(call)
         try:
             return function(*args, **kwargs)
@@ -141,10 +143,10 @@ def _recording(
 
 @dataclass
 class _Call:
-    """A running step: its function's name and module, and its arguments by name."""
+    """A running step: its function's name and file, and its arguments by name."""
 
     name: str
-    module: str
+    script: Path
     arguments: Mapping[str, object]
     is_command: bool
     plugins: tuple[str, ...] = ()
@@ -154,17 +156,18 @@ class _Call:
         """What the step's outputs record: its input files' digests, and its other arguments."""
         flags: dict[str, JsonValue] = {}
         input_sha256: dict[str, str] = {}
+        is_job = not self.script.is_relative_to(PACKAGE)
         for name, value in sorted(self.arguments.items()):
             # A cluster's profile sets threads and hardware, and they don't change the result.
             if name.startswith("out_") or name in ("threads", "hardware"):
                 continue
             if files := _existing_files(value):
-                input_sha256 |= _hash_files(name, files, is_job=".steps." in self.module)
+                input_sha256 |= _hash_files(name, files, is_job=is_job)
             elif name == "config" and isinstance(value, Settings):
                 flags |= value.to_dict()
             else:
                 flags[name] = to_jsonable_python(value, fallback=str)
-        digest = package_digest() if self.is_command else code_digest(self.module, *self.plugins)
+        digest = package_digest() if self.is_command else code_digest(self.script, *self.plugins)
         return Provenance(
             script=self.name,
             code_digest=digest,

@@ -15,7 +15,7 @@ from importlib.machinery import ModuleSpec, PathFinder
 from pathlib import Path
 from typing import NamedTuple
 
-from quorum.core.code_digest import imported_names, script_digest
+from quorum.core.code_digest import file_digest, imported_names
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_text
 from quorum.core.paths import PACKAGE, WORKFLOW
@@ -93,7 +93,7 @@ def read_user_code(modules: tuple[str, ...], folder: Path) -> UserCode:
     """
     specs = sorted(_find_modules(modules, folder).items())
     files = {name: path for name, spec in specs if (path := _source_file(spec))}
-    digests = {name: script_digest(path) for name, path in files.items()}
+    digests = {name: file_digest(path) for name, path in files.items()}
     sources = {
         name: importlib.util.decode_source(path.read_bytes()) for name, path in files.items()
     }

@@ -8,9 +8,9 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from quorum.core.code_digest import code_digest, script_digest
+from quorum.core.code_digest import Module, code_digest
 from quorum.core.errors import one_line_errors
-from quorum.core.extensions import extension_files
+from quorum.core.extensions import find_script
 from quorum.core.paths import PROJECT, portable_path
 from quorum.core.registry import Plugin, Registry
 from quorum.core.settings import Settings
@@ -44,34 +44,21 @@ def project_file(path: str | Path, project: Path = PROJECT) -> str:
     return portable_path(project / path)
 
 
-def step_code(rule: str, *other_modules: str) -> str:
+def step_code(rule: str, *plugins: str) -> str:
     """Return the digest of a step's code. As a param, it reruns the rule when the code changes.
 
     Args:
-        rule: One of Quorum's own rules.
-        other_modules: Plugins that the step loads by name.
+        rule: The name of the rule, and so of its script.
+        plugins: Modules that the step loads by name.
     """
-    return module_code(step_module(rule), *other_modules)
-
-
-def step_module(rule: str) -> str:
-    """Return the module of one of Quorum's own rules, such as `quorum.steps.train.train_model`."""
-    stage = _find_script(rule, PROJECT).parent.name
-    return f"quorum.steps.{stage}.{rule}"
-
-
-def module_code(*modules: str) -> str:
-    """Return `step_code` for any modules, such as an extension's step, by their dotted names.
-
-    A step's script, which has the name of its module, counts too.
-    """
-    names = [module.rpartition(".")[2] for module in modules if ".steps." in module]
-    scripts: list[Path] = []
-    for name in names:
-        scripts += PROJECT.glob(f"scripts/*/{name}.py")
-        scripts += extension_files(f"scripts/{name}.py")
     with one_line_errors():
-        return _CODE_LABEL + code_digest(*modules) + "".join(map(script_digest, scripts))
+        return module_code(find_script(rule), *plugins)
+
+
+def module_code(*modules: Module) -> str:
+    """Return `step_code` for any modules, such as an experiment's plugins."""
+    with one_line_errors():
+        return _CODE_LABEL + code_digest(*modules)
 
 
 def plugin_modules(registry: Registry[Plugin]) -> list[str]:

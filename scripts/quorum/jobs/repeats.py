@@ -5,7 +5,7 @@ from pathlib import Path
 
 from quorum.core import advice
 from quorum.core.code_digest import code_digest
-from quorum.jobs.params import step_module
+from quorum.core.extensions import find_script
 from quorum.jobs.study import Study
 
 _MAX_NAMED = 8
@@ -25,7 +25,7 @@ def outdated_shard_warnings(study: Study) -> list[str]:
 
 
 def _outdated_shards(results: Path, rule: str, plugins: list[str]) -> set[str]:
-    current = code_digest(step_module(rule), *plugins)
+    current = code_digest(find_script(rule), *plugins)
     return {
         path.name.partition(".")[0]
         for path in results.glob(f"{rule}/*.csv-metadata.json")

@@ -33,7 +33,7 @@ from quorum.learning.tasks.segmentation.whole_images import validation_dice
 from quorum.learning.training.batches import fixed_spec
 from quorum.learning.training.store import load_store
 from quorum.learning.training.task import create_task
-from quorum.steps.samples.require_samples import require_samples
+from scripts.samples.require_samples import require_samples
 
 SPECK = box(*np.s_[6:7, 30:31, 5:6])
 

@@ -15,7 +15,7 @@ from quorum.data.datasets import hippocampus
 from quorum.data.datasets.hippocampus import HippocampusSource
 from quorum.data.samples.context import ReadContext
 from quorum.jobs.study import Study
-from quorum.steps.download.download_files import download_files
+from scripts.download.download_files import download_files
 
 TASK = "Task04_Hippocampus"
 NAMES = [f"hippocampus_{number:03d}" for number in range(10)]

@@ -25,7 +25,7 @@ from quorum.core.tables import read_table
 from quorum.data.samples.listing import write_listing
 from quorum.data.samples.shard_writer import ShardWriter
 from quorum.data.samples.shards import open_shards
-from quorum.steps.samples.make_samples import make_samples
+from scripts.samples.make_samples import make_samples
 
 
 def make_cubes(inputs):
@@ -186,7 +186,7 @@ def test_a_full_disk_leaves_nothing_behind(tmp_path, monkeypatch):
     inputs = make_inputs(tmp_path)
     require_dev_full()
     monkeypatch.setattr(
-        "quorum.steps.samples.make_samples.ShardWriter",
+        "scripts.samples.make_samples.ShardWriter",
         lambda _, *args, **more: ShardWriter("/dev/full", *args, **more),
     )
     with pytest.raises(InputError, match="disk filled up"):

@@ -32,7 +32,7 @@ from quorum.data.datasets.lidc.marks import make_mark, mark_voxels, measure_over
 from quorum.data.datasets.lidc.reader_grouping import Override, group_readers
 from quorum.data.datasets.lidc.reader_nodules import read_overrides
 from quorum.images.contours import Contour, split_annotation_id
-from quorum.steps.filter.group_annotations import group_annotations
+from scripts.filter.group_annotations import group_annotations
 
 SLICES = LOWEST_Z_MM + SPACING_MM * np.arange(NUM_SLICES)
 

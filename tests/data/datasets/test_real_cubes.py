@@ -20,9 +20,9 @@ from quorum.images.geometry import flip_array
 from quorum.images.resampling import resample_image
 from quorum.images.scans import Scan, choose_scan, scans_of
 from quorum.images.settings import ImageChecksConfig
-from quorum.steps.download.check_images import check_images
-from quorum.steps.download.find_images import find_images
-from quorum.steps.filter.select_nodules import select_nodules
+from scripts.download.check_images import check_images
+from scripts.download.find_images import find_images
+from scripts.filter.select_nodules import select_nodules
 
 
 @dataclass(frozen=True)

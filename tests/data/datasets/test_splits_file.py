@@ -16,8 +16,8 @@ from quorum.core.tables import read_table
 from quorum.data.splits.split import run_samples
 from quorum.jobs.results_folder import claim_results
 from quorum.jobs.study import Study
-from quorum.steps.filter.list_samples import list_samples
-from quorum.steps.train.split_patients import split_patients
+from scripts.filter.list_samples import list_samples
+from scripts.train.split_patients import split_patients
 
 NAMES = [f"c{number}" for number in range(6)]
 RESULTS = Path("results/studies/Dataset001")

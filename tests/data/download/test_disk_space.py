@@ -23,7 +23,7 @@ from quorum.data.download.shard_download import ShardPaths, check_disk
 from quorum.data.samples.expected_size import stored_mb
 from quorum.jobs.call import SnakemakeCall
 from quorum.learning.planning.costs import expected_voxels
-from quorum.steps.filter.plan_shards import shard_of
+from scripts.filter.plan_shards import shard_of
 
 GB = 1_000_000_000
 

@@ -15,8 +15,8 @@ from quorum.data.samples.alignment import (
     shifted,
 )
 from quorum.images.settings import ImageChecksConfig
-from quorum.steps.download.check_images import check_images
-from quorum.steps.download.simulate_images import simulate_images
+from scripts.download.check_images import check_images
+from scripts.download.simulate_images import simulate_images
 
 pytestmark = pytest.mark.integration
 

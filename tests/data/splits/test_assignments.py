@@ -13,7 +13,7 @@ from quorum.core.tables import read_table
 from quorum.data.samples.listing import write_listing
 from quorum.data.samples.pseudonyms import pseudonymize
 from quorum.data.samples.sample import ListedSample
-from quorum.steps.train.split_patients import split_patients
+from scripts.train.split_patients import split_patients
 
 
 def cases(numbers) -> list[ListedSample]:
@@ -217,7 +217,7 @@ def earlier(tmp_path, monkeypatch):
     """The folder and the parts of a study whose model has learned from all its folds."""
     parts = split(tmp_path / "earlier", cases(range(20)))
     record = SimpleNamespace(patients=list(map(patient_digest, parts.keys() - locked(parts))))
-    monkeypatch.setattr("quorum.steps.train.split_patients.load_record", lambda path: record)
+    monkeypatch.setattr("scripts.train.split_patients.load_record", lambda path: record)
     (tmp_path / "earlier/record.json").touch()
     return tmp_path / "earlier", parts
 

@@ -18,7 +18,7 @@ from quorum.learning.training.model_files import load_model
 from quorum.learning.training.run_spec import CategoricalColumn, NumericColumn
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.sections.left_out import InputAblation
-from quorum.steps.evaluate.score_other_tasks import score_other_tasks
+from scripts.evaluate.score_other_tasks import score_other_tasks
 
 
 @pytest.fixture(scope="module")

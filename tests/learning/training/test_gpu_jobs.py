@@ -28,7 +28,7 @@ from quorum.learning.training.devices import CPU
 from quorum.learning.training.hardware import Hardware
 from quorum.learning.training.workers import map_in_workers
 from quorum.results.prediction.explanations.heat_maps import check_sanity
-from quorum.steps.evaluate.explain_predictions import explain_predictions
+from scripts.evaluate.explain_predictions import explain_predictions
 
 pytestmark = pytest.mark.integration
 
@@ -213,7 +213,7 @@ def explained_on(monkeypatch) -> list[torch.device]:
         used.append(inputs.device)
         return check_sanity(network, untrained, inputs, *args, **kwargs)
 
-    monkeypatch.setattr("quorum.steps.evaluate.explain_predictions.check_sanity", check_and_note)
+    monkeypatch.setattr("scripts.evaluate.explain_predictions.check_sanity", check_and_note)
     return used
 
 

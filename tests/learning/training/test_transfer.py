@@ -25,7 +25,7 @@ from quorum.learning.training import transfer
 from quorum.learning.training.checkpoints import load_newest
 from quorum.learning.training.model_files import load_model
 from quorum.learning.training.transfer import inspect_start, load_pretrained
-from quorum.steps.train.download_weights import download_weights
+from scripts.train.download_weights import download_weights
 
 ZIP_DIRECTORY_SIGNATURE = b"PK\x01\x02"
 

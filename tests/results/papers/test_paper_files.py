@@ -10,7 +10,7 @@ from publisher import serve_folder
 from quorum.core.errors import InputError
 from quorum.core.output_folders import MANIFEST_NAME
 from quorum.results.papers.paper import PaperFiles
-from quorum.steps.download.download_files import download_files
+from scripts.download.download_files import download_files
 
 CONTENTS = {"table.csv": b"a,b\n", "digits": b"0123", "eye1.png": b"left", "eye2.png": b"right"}
 

@@ -12,7 +12,7 @@ from quorum.results.evaluation.reader_overlap import AnnotatedNodule, mean_over_
 from quorum.results.papers.measuring import PaperInputs
 from quorum.results.papers.paper import find_paper
 from quorum.results.papers.verdicts import Reproduction
-from quorum.steps.evaluate.run_paper import run_paper
+from scripts.evaluate.run_paper import run_paper
 
 
 def test_a_nodules_overlap_is_the_mean_over_its_pairs():

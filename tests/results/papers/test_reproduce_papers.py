@@ -11,7 +11,7 @@ from quorum.results.papers.measuring import Measurement
 from quorum.results.papers.paper import Figure, Paper, find_paper, paper_paths, select_papers
 from quorum.results.papers.verdicts import Verdict
 from quorum.results.report.reproductions import Axis
-from quorum.steps.evaluate.reproduce_papers import reproduce_papers
+from scripts.evaluate.reproduce_papers import reproduce_papers
 
 WITHOUT_FILES = ["aresta2019", "armato2011", "hancock2016", "quorum_recipe", "setio2017"]
 PAPER = {

@@ -25,9 +25,9 @@ from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
 from quorum.learning.training.model_files import TrainedModel
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.page import report_files
-from quorum.steps.evaluate.measure_fit import measure_fit
-from quorum.steps.report.write_report import write_report
 from quorum.study_config import StudyConfig
+from scripts.evaluate.measure_fit import measure_fit
+from scripts.report.write_report import write_report
 
 ORGANS = [*(f"organ{number}" for number in range(18)), "rare", "absent"]
 LEVELS_HU = 10 * np.arange(1, len(ORGANS) + 1)

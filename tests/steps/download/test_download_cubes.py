@@ -9,7 +9,7 @@ from publisher import serve_folder
 
 from quorum.core.errors import InputError
 from quorum.data.download.node21 import COMMIT
-from quorum.steps.download import download_cubes as step
+from scripts.download import download_cubes as step
 
 CUBES = {"1.1_dcm_0.mha": b"first", "1.1_dcm_1.mha": b"second", "1.2_dcm_0.mha": b"not selected"}
 FIRST, SECOND, THIRD = CUBES

@@ -17,7 +17,7 @@ from quorum.core.walking import walk
 from quorum.images.dicom.files import read_headers, read_identity
 from quorum.images.limits import BadFile
 from quorum.images.local_files import read_index
-from quorum.steps.download.find_images import find_images
+from scripts.download.find_images import find_images
 
 # Headers are damaged on purpose: a warning for each would hide the actual failure.
 pytestmark = pytest.mark.filterwarnings("ignore:::pydicom")

@@ -15,7 +15,7 @@ from quorum.data.download.catalog import (
     read_series_list,
 )
 from quorum.data.download.idc_index import collection_series, index_path, listed_series
-from quorum.steps.download.list_dataset import list_dataset
+from scripts.download.list_dataset import list_dataset
 
 pytestmark = pytest.mark.integration
 

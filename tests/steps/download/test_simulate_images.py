@@ -35,7 +35,7 @@ from quorum.data.datasets.phantom.slab import AXIAL_PIXELS, Slab
 from quorum.data.datasets.phantom.vessels import NO_TUBES, feeding_vessels
 from quorum.data.samples.listing import read_listing
 from quorum.images.contours import annotation_mask, contour_box
-from quorum.steps.download.simulate_images import simulate_images
+from scripts.download.simulate_images import simulate_images
 
 pytestmark = pytest.mark.integration
 

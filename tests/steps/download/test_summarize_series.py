@@ -5,7 +5,7 @@ from image_tables import fill_rows
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
-from quorum.steps.download.summarize_series import summarize_series
+from scripts.download.summarize_series import summarize_series
 
 
 def write_issues(path, rows):

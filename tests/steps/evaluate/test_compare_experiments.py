@@ -19,7 +19,7 @@ from quorum.core.tables import read_table
 from quorum.metrics.bootstrap import Bootstrap
 from quorum.results.evaluation.comparison import read_runs, require_same_cohort
 from quorum.results.evaluation.summary import offset_rows, summary_rows
-from quorum.steps.evaluate.compare_experiments import compare_experiments
+from scripts.evaluate.compare_experiments import compare_experiments
 
 BOOTSTRAP = Bootstrap(resamples=500)
 PLANNED = Bootstrap(resamples=500, seed=1, is_studentised=True)

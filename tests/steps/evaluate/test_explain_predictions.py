@@ -12,7 +12,7 @@ from quorum.config.evaluation import ExplanationConfig
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.results.prediction.explanations.files import Explanations
-from quorum.steps.evaluate.explain_predictions import explain_predictions
+from scripts.evaluate.explain_predictions import explain_predictions
 
 
 @pytest.fixture(scope="module")

@@ -41,9 +41,9 @@ from quorum.jobs.study import Study
 from quorum.learning.planning.resolution import Resolution
 from quorum.results.evaluation.analysis_plan import read_frozen_plan
 from quorum.results.prediction.prediction_files import Predictions
-from quorum.steps.evaluate.import_masks import import_masks
-from quorum.steps.evaluate.score_segmentations import score_segmentations
-from quorum.steps.train.split_patients import split_patients
+from scripts.evaluate.import_masks import import_masks
+from scripts.evaluate.score_segmentations import score_segmentations
+from scripts.train.split_patients import split_patients
 
 CASES = {f"liver_{number:03}" for number in range(6)}
 SWAPPED_LABELS = (7 * ORGAN + 3 * LESION).astype(np.uint8)
@@ -300,9 +300,7 @@ def test_overlapping_structures_have_a_file_each(tmp_path):
 
 def test_2d_images_of_several_sizes_take_masks_on_either_grid(tmp_path, monkeypatch):
     resized = Resolution((1, 2, 2), "for a test", common_size_px=(72, 160))
-    monkeypatch.setattr(
-        "quorum.steps.filter.list_samples.plan_resolution", lambda *_, **__: resized
-    )
+    monkeypatch.setattr("scripts.filter.list_samples.plan_resolution", lambda *_, **__: resized)
 
     def enlarged(image, number):
         return image.repeat(number + 2, axis=0).repeat(number + 2, axis=1)

@@ -34,7 +34,7 @@ from quorum.results.evaluation.subgroups import group_rows, sample_groups, sampl
 from quorum.results.prediction.prediction_files import EXTERNAL, PredictionsWriter
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.sections.verdict import Verdict
-from quorum.steps.evaluate.judge_fifth_reader import judge_fifth_reader
+from scripts.evaluate.judge_fifth_reader import judge_fifth_reader
 
 pytestmark = pytest.mark.integration
 

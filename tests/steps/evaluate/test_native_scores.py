@@ -22,7 +22,7 @@ from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend
 from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
 from quorum.learning.training.model_files import TrainedModel
-from quorum.steps.evaluate.score_segmentations import score_segmentations
+from scripts.evaluate.score_segmentations import score_segmentations
 
 SETTINGS = {"crop_vox": (8, 16, 16), "intensity_window": (-1000, 400), "target": "majority"}
 

@@ -13,7 +13,7 @@ from quorum.core.tables import write_table
 from quorum.jobs.study import Study
 from quorum.learning.training.model_files import load_model, pretrained_path
 from quorum.results.prediction.prediction_files import Predictions
-from quorum.steps.evaluate.predict_external import predict_external
+from scripts.evaluate.predict_external import predict_external
 
 PRETRAINED = load_model(pretrained_path("segmentation"))
 

@@ -16,7 +16,7 @@ from quorum.learning.training.model_files import load_model
 from quorum.results.evaluation.analysis_plan import read_frozen_plan
 from quorum.results.prediction.ensembles import group_runs
 from quorum.results.prediction.prediction_files import Predictions, open_predictions
-from quorum.steps.evaluate.freeze_plan import freeze_plan
+from scripts.evaluate.freeze_plan import freeze_plan
 
 PATIENTS_OF_FOLD_0 = ["TEST-0000", "TEST-0005"]
 

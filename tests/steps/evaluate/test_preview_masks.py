@@ -11,7 +11,7 @@ from quorum.core.tables import read_table
 from quorum.folders.description import describe_folder
 from quorum.folders.voxels.reading import read_masks
 from quorum.inference.predictor import Predictor
-from quorum.steps.evaluate.preview_masks import preview_masks
+from scripts.evaluate.preview_masks import preview_masks
 
 TRAINING = {"network": {"name": "compact_unet", "channels": [8, 8]}, "max_steps": 60}
 # The paths of a labelled image, an unlabelled one and a mask; the image; and the mask.

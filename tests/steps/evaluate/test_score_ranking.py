@@ -15,7 +15,7 @@ from quorum.metrics.bootstrap import Bootstrap
 from quorum.metrics.ranks import risk_coverage_curve
 from quorum.results.evaluation.ranking import compare_rankings, describe_ranking
 from quorum.results.prediction.quality import f1_between_runs
-from quorum.steps.evaluate.score_ranking import score_ranking
+from scripts.evaluate.score_ranking import score_ranking
 
 
 def test_ties_count_as_the_mean_over_their_orders():

@@ -18,7 +18,7 @@ from quorum.data.samples.shards import open_shards
 from quorum.pages.formatting import python_rows
 from quorum.results.evaluation.analysis_plan import read_test_set_accesses
 from quorum.results.evaluation.comparison import sample_values
-from quorum.steps.evaluate.score_segmentations import score_segmentations
+from scripts.evaluate.score_segmentations import score_segmentations
 
 # 2 mm in the median over folds 2 to 4, and 3 mm over all folds.
 READERS_DISTANCE_MM = {"fold0": 9, "fold1": 9, "fold2": 1, "fold3": 2, "fold4": 3, "test": 50}
@@ -192,7 +192,7 @@ def test_a_test_set_that_would_give_no_verdict_stays_locked_until_the_user_decid
     score, of_test_set, tmp_path, monkeypatch
 ):
     # As if these phantoms were real, and could get a verdict.
-    monkeypatch.setattr("quorum.steps.evaluate.score_segmentations.NO_CLAIM", {})
+    monkeypatch.setattr("scripts.evaluate.score_segmentations.NO_CLAIM", {})
     real = shutil.copy(of_test_set, tmp_path / "real.h5")
     with h5py.File(real, "r+") as file:
         file.attrs.update(experiment="unet", seeds=[0, 1, 2])

@@ -18,7 +18,7 @@ from quorum.core.tables import read_table, write_table
 from quorum.data.datasets.lidc.marks import nearest_distances
 from quorum.data.datasets.lidc.nodule_table import sample_id, sort_ids
 from quorum.data.datasets.lidc.pylidc_grouping import group_series
-from quorum.steps.filter.group_annotations import group_annotations
+from scripts.filter.group_annotations import group_annotations
 
 # How many of LIDC-IDRI's nodules have each number of annotations.
 NUM_NODULES_BY_SIZE = {1: 771, 2: 488, 3: 481, 4: 897, 5: 8, 6: 2, 7: 3, 8: 1}

@@ -11,7 +11,7 @@ from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
 from quorum.data.datasets.lidc.diagnoses import read_diagnoses
 from quorum.data.datasets.lidc.ratings import RULES
-from quorum.steps.filter.label_malignancy import label_malignancy
+from scripts.filter.label_malignancy import label_malignancy
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,7 @@ from image_folders import make_seg, write
 from quorum.config.samples import SamplesConfig
 from quorum.data.samples.listing import read_listing
 from quorum.data.samples.source import DATASETS
-from quorum.steps.filter.list_samples import list_samples
+from scripts.filter.list_samples import list_samples
 
 SHAPE = (4, 12, 10)
 

@@ -11,7 +11,7 @@ from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.data.datasets.lidc import pylidc_database
 from quorum.data.download.idc_index import COLUMNS, collection_series, index_path
-from quorum.steps.filter.list_series import join_series, list_series
+from scripts.filter.list_series import join_series, list_series
 
 PATIENTS_WITH_TWO_SERIES = ["0132", "0151", "0315", "0332", "0355", "0365", "0442", "0484"]
 

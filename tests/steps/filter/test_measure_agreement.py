@@ -8,7 +8,7 @@ from quorum.agreement.consensus import majorities_of_others
 from quorum.core.tables import read_table, write_table
 from quorum.images.contours import Contour
 from quorum.results.evaluation.reader_overlap import AnnotatedNodule, overlap_rows
-from quorum.steps.filter.measure_agreement import measure_agreement
+from scripts.filter.measure_agreement import measure_agreement
 
 Z_MM = np.arange(-100.0, -20.0, 2.0)
 

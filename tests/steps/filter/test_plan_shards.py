@@ -13,7 +13,7 @@ from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.data.samples.listing import read_listing, write_listing
 from quorum.data.samples.sample import ListedSample
-from quorum.steps.filter.plan_shards import plan_shards, shard_name, shard_of
+from scripts.filter.plan_shards import plan_shards, shard_name, shard_of
 
 SAMPLE_MB = 28
 

@@ -25,7 +25,7 @@ from quorum.data.datasets.lidc.annotations import (
 from quorum.data.datasets.lidc.pylidc_database import parse_coords
 from quorum.data.datasets.lidc.ratings import is_out_of_range
 from quorum.images.contours import Contour
-from quorum.steps.filter.read_annotations import read_annotations
+from scripts.filter.read_annotations import read_annotations
 
 # Such a contour outlines a nodule, not a hole in it.
 IS_INCLUSION = True
@@ -153,7 +153,7 @@ def test_two_runs_write_the_same_bytes(tmp_path):
 
 
 def test_annotations_of_unlisted_series_are_refused(tmp_path, monkeypatch, contours):
-    monkeypatch.setattr("quorum.steps.filter.read_annotations.read_contours", lambda: contours)
+    monkeypatch.setattr("scripts.filter.read_annotations.read_contours", lambda: contours)
     path = tmp_path / "series.csv"
     series = read_table(real_tables()["series"], "series")
     write_table(series.iloc[:10], path, "series")

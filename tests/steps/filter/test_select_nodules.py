@@ -13,7 +13,7 @@ from quorum.config.cohort import CohortConfig
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
 from quorum.data.splits.criteria import Cohort, inside_volumes, shuffle_patients
-from quorum.steps.filter.select_nodules import select_nodules
+from scripts.filter.select_nodules import select_nodules
 
 ALL_PATIENTS = CohortConfig(num_patients=None)
 

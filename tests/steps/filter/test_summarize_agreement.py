@@ -6,8 +6,8 @@ from annotation_factory import default_tables, real_agreement, real_tables
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum.steps.filter.measure_agreement import measure_agreement
-from quorum.steps.filter.summarize_agreement import summarize_agreement
+from scripts.filter.measure_agreement import measure_agreement
+from scripts.filter.summarize_agreement import summarize_agreement
 
 
 def run_summarize_agreement(tables, cohort, agreement, folder):

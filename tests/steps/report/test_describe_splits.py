@@ -23,7 +23,7 @@ from quorum.images.dicom.headers import (
 )
 from quorum.metrics.bootstrap import Bootstrap
 from quorum.results.evaluation.table_one import bin_numbers, model_dice
-from quorum.steps.report.describe_splits import describe_splits
+from scripts.report.describe_splits import describe_splits
 
 # Patient, series, nodule, diameter [mm], Dice of seed 0 and of seed 1.
 NODULES = [

@@ -20,8 +20,8 @@ from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
 from quorum.results.report import CARD_FILES, CARD_TEMPLATES, CARDS, CHECKLISTS, SECTIONS
 from quorum.results.report.recipe import describe_training
-from quorum.steps.report.write_cards import write_cards
 from quorum.study_config import StudyConfig
+from scripts.report.write_cards import write_cards
 
 CONFIG_FILES = [*sorted(CONFIG.glob("studies/*.yaml")), *extension_files("config/studies/*.yaml")]
 STUDIES = [path for path in CONFIG_FILES if "pathvars" in (load_yaml(path) or {})]

@@ -17,7 +17,7 @@ from quorum.data.samples.shards import open_shards
 from quorum.images.label_map import LabelMap
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.page import report_files
-from quorum.steps.report.write_report import write_report
+from scripts.report.write_report import write_report
 
 pytestmark = pytest.mark.integration
 

@@ -7,7 +7,7 @@ import pytest
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
-from quorum.steps.samples.accept_samples import accept_samples
+from scripts.samples.accept_samples import accept_samples
 
 
 def write_checks(folder, outcomes):

@@ -15,7 +15,7 @@ from quorum.data.samples.listing import write_listing
 from quorum.data.samples.sample import ListedSample
 from quorum.data.samples.shards import open_shards
 from quorum.data.samples.source import DATASETS
-from quorum.steps.samples.check_samples import check_samples
+from scripts.samples.check_samples import check_samples
 
 ENOUGH_TO_ALIGN = (7, 6)
 # Room for the largest nodule and, along x, for its masks beside it.

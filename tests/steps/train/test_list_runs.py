@@ -20,8 +20,8 @@ from quorum.learning.training.records import (
 from quorum.learning.training.run_spec import RunSpec
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.sections.differences import Differences
-from quorum.steps.train.list_runs import list_runs
 from quorum.study_config import StudyConfig
+from scripts.train.list_runs import list_runs
 
 CALIBRATION = NoduleCalibration(
     temperature=1.26,

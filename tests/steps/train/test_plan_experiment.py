@@ -13,8 +13,8 @@ from quorum.core.command_line import call_with_flags
 from quorum.core.errors import InputError
 from quorum.learning.planning.fingerprint import Fingerprint
 from quorum.learning.training.experiments import complete_experiment
-from quorum.steps.train.plan_experiment import plan_experiment
 from quorum.study_config import StudyConfig
+from scripts.train.plan_experiment import plan_experiment
 
 
 def test_the_file_holds_all_settings_and_reads_back(tmp_path):

@@ -26,7 +26,7 @@ from quorum.data.splits.stratification import (
     patient_sites,
     published_parts,
 )
-from quorum.steps.train.split_patients import split_patients
+from scripts.train.split_patients import split_patients
 
 
 @functools.cache

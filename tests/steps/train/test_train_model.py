@@ -10,7 +10,7 @@ from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.learning.training.model_files import load_model
 from quorum.learning.training.records import load_record
-from quorum.steps.train.train_model import train_model
+from scripts.train.train_model import train_model
 
 
 def test_a_network_run_writes_model_history_and_record(cohort, tmp_path):

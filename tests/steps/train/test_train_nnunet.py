@@ -37,8 +37,8 @@ from quorum.learning.baselines.nnunet_inputs import (
 )
 from quorum.learning.baselines.nnunet_runner import run_job
 from quorum.results.prediction.prediction_files import open_predictions
-from quorum.steps.samples.make_samples import make_samples
-from quorum.steps.train.train_nnunet import train_nnunet
+from scripts.samples.make_samples import make_samples
+from scripts.train.train_nnunet import train_nnunet
 
 pytestmark = pytest.mark.integration
 
@@ -185,7 +185,7 @@ def test_nnunet_predicts_with_as_much_of_the_cube_as_keeps_the_click_in_the_midd
         shapes.extend(image.geometry.shape for image in images)
         return run_job(python, folder, training, images, **options)
 
-    monkeypatch.setattr("quorum.steps.train.train_nnunet.run_job", note_shapes)
+    monkeypatch.setattr("scripts.train.train_nnunet.run_job", note_shapes)
     program, _ = fake_nnunet
     train_nnunet(**arguments_of(make_cohort(tmp_path), program))
     with open_predictions(tmp_path / "p.h5") as file:

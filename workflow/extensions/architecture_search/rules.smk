@@ -30,7 +30,7 @@ rule search_skips:
         runtime=SITE.runtime(240),
     params:
         script=script("search_skips", Path(workflow.snakefile).parent),
-        code=module_code("quorum_architecture_search.steps.search_skips"),
+        code=step_code("search_skips"),
         python=python,
         flags=as_flags(SEARCH_SKIPS, num_folds=CONFIG.split_patients.num_folds),
     shell:

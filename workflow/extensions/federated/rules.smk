@@ -24,7 +24,7 @@ rule infer_membership:
         runtime=SITE.runtime(60),
     params:
         script=script("infer_membership", Path(workflow.snakefile).parent),
-        code=module_code("quorum_federated.steps.infer_membership"),
+        code=step_code("infer_membership"),
         optional=optional_inputs("slices"),
         plugins=RUNS.plugins_code,
         python=python,

@@ -19,7 +19,7 @@ rule cut_out_nodules:
         runtime=SITE.runtime(20),
     params:
         script=script("cut_out_nodules", Path(workflow.snakefile).parent),
-        code=module_code("quorum_generation.steps.cut_out_nodules"),
+        code=step_code("cut_out_nodules"),
     shell:
         "python {params.script:q}"
         " --shards {input.shards:q}"
@@ -49,7 +49,7 @@ rule generate_nodules:
         runtime=SITE.runtime(60),
     params:
         script=script("generate_nodules", Path(workflow.snakefile).parent),
-        code=module_code("quorum_generation.steps.generate_nodules"),
+        code=step_code("generate_nodules"),
         plugins=RUNS.plugins_code,
         python=python,
     shell:

@@ -24,7 +24,7 @@ rule export_pretrained:
         "../../../envs/quorum.yaml"
     params:
         script=script("export_pretrained", Path(workflow.snakefile).parent),
-        code=module_code("quorum_pretrained_models.steps.export_pretrained"),
+        code=step_code("export_pretrained"),
         templates=files_digest(PRETRAINED_CARD_TEMPLATES),
     shell:
         "QUORUM_DEVICE=cpu python {params.script:q}"

@@ -16,7 +16,7 @@ rule measure_radiomics:
         runtime=SITE.runtime(120),
     params:
         script=script("measure_radiomics", Path(workflow.snakefile).parent),
-        code=module_code("quorum_radiomics.steps.measure_radiomics"),
+        code=step_code("measure_radiomics"),
     shell:
         "python {params.script:q}"
         " --shard {input.shard:q}"
@@ -43,7 +43,7 @@ rule score_radiomics:
         runtime=SITE.runtime(20),
     params:
         script=script("score_radiomics", Path(workflow.snakefile).parent),
-        code=module_code("quorum_radiomics.steps.score_radiomics"),
+        code=step_code("score_radiomics"),
         flags=as_flags(CONFIG.compare_experiments),
     shell:
         "python {params.script:q}"

@@ -24,7 +24,7 @@ rule export_encoder:
         "../../../envs/quorum.yaml"
     params:
         script=script("export_encoder", Path(workflow.snakefile).parent),
-        code=module_code("quorum_self_supervised.steps.export_encoder"),
+        code=step_code("export_encoder"),
         templates=files_digest(ENCODER_CARD_TEMPLATES),
     shell:
         "python {params.script:q}"

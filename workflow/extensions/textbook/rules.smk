@@ -13,7 +13,7 @@ rule learn_gates:
         "../../../envs/quorum.yaml"
     params:
         script=script("learn_gates", Path(workflow.snakefile).parent),
-        code=module_code("quorum_textbook.steps.learn_gates"),
+        code=step_code("learn_gates"),
     shell:
         "python {params.script:q}"
         " --experiment {input.experiment:q}"

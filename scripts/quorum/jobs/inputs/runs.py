@@ -12,11 +12,12 @@ from quorum.config.nnunet import NNUNET_VARIANTS
 from quorum.config.training import NAMED_FILES, TrainingConfig
 from quorum.core.content_digests import content_digest
 from quorum.core.errors import InputError, one_line_errors
+from quorum.core.extensions import find_script
 from quorum.core.files import sha256_file
 from quorum.core.saved_listings import saved_for_jobs
 from quorum.folders.settings import SETTINGS_FILE
 from quorum.jobs.inputs.paths import Paths, existing_files, expand_paths, optional_path
-from quorum.jobs.params import format_flags, module_code, project_file, step_module
+from quorum.jobs.params import format_flags, module_code, project_file
 from quorum.jobs.study import Study
 
 _RANKED_TASKS = ("classification", "rating", "detection")
@@ -378,7 +379,7 @@ class RunInputs:
     def _watched_digests(self, experiment: str) -> dict[str, str]:
         return saved_for_jobs(
             f"code {self._config.results} {experiment}",
-            lambda: self.settings_of(experiment).watched_digests(step_module("train_model")),
+            lambda: self.settings_of(experiment).watched_digests(find_script("train_model")),
         )
 
     def _segmenters(self) -> list[str]:

@@ -20,7 +20,7 @@ from torch.overrides import TorchFunctionMode
 from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
 from quorum.config.user_class import UserClass
-from quorum.core.code_digest import script_digest
+from quorum.core.code_digest import file_digest
 from quorum.core.data_kinds import check_model_suits
 from quorum.core.errors import InputError, reading
 from quorum.core.files import atomic_file
@@ -221,7 +221,7 @@ class TrainedModel:
         # Version 2.0 kept the code only in the record.
         record = record_beside(self.path)
         sources = record.user_code if record else {}
-        return {name: script_digest(Path(name), text.encode()) for name, text in sources.items()}
+        return {name: file_digest(Path(name), text.encode()) for name, text in sources.items()}
 
 
 def load_model(path: str | Path, task: str | None = None) -> TrainedModel:

@@ -21,14 +21,14 @@ from quorum.learning.training.transfer import find_start
 
 
 def compute_digests(
-    task: AnyTask, data: TrainingData, step_module: str, num_processes: int
+    task: AnyTask, data: TrainingData, script: Path, num_processes: int
 ) -> RunDigests:
     """Return what decides a run's model besides `task.run`. No image is read.
 
     Args:
         task: From `prepare_run`.
         data: From there too.
-        step_module: The dotted name of the step that trains. All code that it uses counts.
+        script: The script that trains. All code that it uses counts.
         num_processes: How many train together.
     """
     settings = task.settings
@@ -49,7 +49,7 @@ def compute_digests(
         data=store_digest(*stores),
         sources=sha256_text(" ".join(sources)),
         start=sha256_file(find_start(settings)) if settings.start_from.weights else "",
-        code=code_digest(step_module, *plugins),
+        code=code_digest(script, *plugins),
         own_code=read_user_code((*settings.class_paths(), *plugins), Path.cwd()).digest,
         named_files=settings.named_files_digest(),
         processes=num_processes,

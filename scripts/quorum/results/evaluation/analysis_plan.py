@@ -20,6 +20,7 @@ from quorum.agreement.rules import ScoringRules
 from quorum.agreement.settings import BOTH_TIES
 from quorum.core.code_digest import code_digest
 from quorum.core.errors import InputError, reading
+from quorum.core.extensions import find_script
 from quorum.core.files import sha256_file, sha256_text, write_text
 from quorum.core.paths import CONFIG
 from quorum.core.settings import Settings, unique
@@ -294,7 +295,7 @@ def log_test_set_access(
         predictions_sha256=sha256_text(" ".join(map(content_digest, predictions))),
         plan_sha256=frozen.plan_sha256,
         frozen_utc=frozen.frozen_utc,
-        code_digest=code_digest("quorum.steps.evaluate.score_segmentations"),
+        code_digest=code_digest(find_script("score_segmentations")),
     )
     path = folder / f"{now:%Y%m%dT%H%M%S%f}_{experiment}.json"
     write_text(path, access.model_dump_json(indent=1) + "\n")

@@ -93,7 +93,7 @@ def _copy_code(model: TrainedModel, folder: Path) -> None:
     """Copy the network's modules, `bundle_parts`, and all that they import from Quorum."""
     files = import_closure(_PARTS_MODULE, *model.settings.network.code_modules())
     for module, source in files.items():
-        stem = folder.joinpath(*module.split("."))
+        stem = folder.joinpath(*str(module).split("."))
         target = stem / source.name if source.name == "__init__.py" else stem.with_suffix(".py")
         target.parent.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(source, target)

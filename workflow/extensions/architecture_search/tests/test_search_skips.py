@@ -15,8 +15,8 @@ from quorum.core.tables import read_table
 from quorum_architecture_search.evolution import Trial, choose_trial, evolve
 from quorum_architecture_search.networks.bixnas import BiXNetConfig, Skip
 from quorum_architecture_search.settings import SearchSkipsConfig
-from quorum_architecture_search.steps.search_skips import choose_nodules, search_skips
 from quorum_architecture_search.supernet import SupernetTask, preferred_skips
+from scripts.search_skips import choose_nodules, search_skips
 
 EXPERIMENTS = Path(__file__).parents[1] / "config" / "experiments"
 NETWORK = {"name": "bixnas", "channels": [4, 8, 8]}

@@ -16,7 +16,7 @@ from quorum.core.tables import read_table
 from quorum.jobs.call import SnakemakeCall
 from quorum.learning.training.batches import BatchKey
 from quorum_federated.privacy import PrivateTrainer, SecureDPOptimizer, poisson_sampler
-from quorum_federated.steps.infer_membership import infer_membership
+from scripts.infer_membership import infer_membership
 
 PRIVATE = {
     "strategy": {"name": "private", "epsilon": 10.0, "delta": 0.01},

@@ -31,7 +31,7 @@ from model_factory import NUM_FOLDS, SITE, weights_of
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum_federated.steps.serve_sites import serve_sites
+from scripts.serve_sites import serve_sites
 
 SERVE_SITES = EXTENSION / "scripts" / "serve_sites.py"
 JOIN_SITES = EXTENSION / "scripts" / "join_sites.py"

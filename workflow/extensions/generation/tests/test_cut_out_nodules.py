@@ -12,7 +12,7 @@ from quorum.images.image_files import read_image
 from quorum.jobs.console import outcome_lines
 from quorum_generation.datasets.pasted_nodules.donors import Donor
 from quorum_generation.datasets.pasted_nodules.patches import make_patch
-from quorum_generation.steps.cut_out_nodules import cut_out_nodules
+from scripts.cut_out_nodules import cut_out_nodules
 
 
 @pytest.fixture

@@ -15,9 +15,9 @@ from quorum.core.tables import read_table
 from quorum.images.image_files import read_image
 from quorum.results.report.inputs import ReportInputs
 from quorum_generation.report.sections.generated import GeneratedNodules
-from quorum_generation.steps.generate_nodules import generate_nodules
 from quorum_generation.tasks.generation.descriptions import ATTRIBUTES, ball_masks
 from quorum_generation.tasks.generation.memorisation import nearest_neighbours, thumbnails
+from scripts.generate_nodules import generate_nodules
 
 GENERATOR = {
     "network": {"name": "inpainting_unet", "channels": [8, 16]},

@@ -17,7 +17,6 @@ from quorum.core.tables import write_table
 from quorum.learning.tasks.detection.calibration import DetectionCalibration
 from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.task import Calibration
-from quorum.steps.report.write_report import write_report
 from quorum_low_dose.tasks.restoration import FULL, LOW, RESTORED
 from quorum_low_dose.tasks.restoration.nodules import (
     FIELD_MM,
@@ -25,6 +24,7 @@ from quorum_low_dose.tasks.restoration.nodules import (
     SuspicionRater,
     cut_nodules,
 )
+from scripts.report.write_report import write_report
 
 
 def read_version(version, num_found):

@@ -12,10 +12,10 @@ from quorum.config.downloads import PublishedFiles
 from quorum.core.errors import InputError
 from quorum.data.samples.context import ReadContext
 from quorum.data.samples.sample import ListedSample
-from quorum.steps.download.download_files import download_files
 from quorum_medmnist.datasets.medmnist import MedMnistSource
 from quorum_medmnist.datasets.medmnist.files import read_part
 from quorum_medmnist.datasets.medmnist.sets import SETS
+from scripts.download.download_files import download_files
 
 pytestmark = pytest.mark.keep_in_ci
 

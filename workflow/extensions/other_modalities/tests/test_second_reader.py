@@ -7,12 +7,12 @@ from quorum.core.tables import read_table
 from quorum.results.papers.measuring import Measurement
 from quorum.results.papers.paper import find_paper
 from quorum.results.papers.verdicts import Verdict
-from quorum.steps.download.download_files import download_files
-from quorum.steps.evaluate.run_paper import run_paper
 from quorum_other_modalities.papers.protocols.second_reader.scoring import (
     field_of_view,
     score_pixels,
 )
+from scripts.download.download_files import download_files
+from scripts.evaluate.run_paper import run_paper
 
 pytestmark = pytest.mark.keep_in_ci
 

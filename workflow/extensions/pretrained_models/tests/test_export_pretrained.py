@@ -9,9 +9,9 @@ from quorum.core.errors import InputError
 from quorum.core.files import sha256_file
 from quorum.core.tables import read_table
 from quorum.learning.training.model_files import PRETRAINED_TASKS, load_model, pretrained_path
-from quorum_pretrained_models.steps.export_pretrained import export_pretrained
+from scripts.export_pretrained import export_pretrained
 
-MODULE = "quorum_pretrained_models.steps.export_pretrained"
+MODULE = "scripts.export_pretrained"
 
 
 def study_tables():

@@ -15,8 +15,8 @@ from quorum.core.tables import read_table, write_table
 from quorum.data.samples.shards import open_shards
 from quorum.images.geometry import tight_box
 from quorum_radiomics.features import texture_features
-from quorum_radiomics.steps.measure_radiomics import measure_radiomics
-from quorum_radiomics.steps.score_radiomics import score_radiomics
+from scripts.measure_radiomics import measure_radiomics
+from scripts.score_radiomics import score_radiomics
 
 # PyRadiomics' family of features, by MIRP's prefix.
 FAMILIES = {"cm": "glcm", "rlm": "glrlm", "szm": "glszm", "ngt": "ngtdm", "stat": "firstorder"}

@@ -8,8 +8,8 @@ from quorum.core.files import sha256_text
 from quorum.core.tables import write_table
 from quorum.learning.training.model_files import load_model
 from quorum.learning.training.transfer import inspect_start, load_pretrained
-from quorum_self_supervised.steps.export_encoder import export_encoder
 from quorum_self_supervised.tasks.features import GAIN, LEARNED
+from scripts.export_encoder import export_encoder
 
 
 def train_encoder(cohort, name, auroc):

@@ -5,8 +5,8 @@ import pytest
 
 from quorum.results.papers.measuring import PaperInputs
 from quorum.results.papers.paper import find_paper
-from quorum.steps.download.download_files import download_files
 from quorum_textbook.papers.protocols.sigmoid_network.training import SigmoidLayers, summarize_runs
+from scripts.download.download_files import download_files
 
 
 def test_a_step_follows_the_numerical_gradient_of_the_quadratic_cost():

@@ -17,10 +17,10 @@ from quorum.core.paths import CONFIG
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
 from quorum.learning.training.experiments import complete_experiment
-from quorum.steps.evaluate.freeze_plan import freeze_plan
-from quorum.steps.report.write_report import write_report
 from quorum.study_config import StudyConfig
-from quorum_textbook.steps.learn_gates import learn_gates
+from scripts.evaluate.freeze_plan import freeze_plan
+from scripts.learn_gates import learn_gates
+from scripts.report.write_report import write_report
 
 DIGITS = Path(__file__).parents[1] / "config/studies/digits.yaml"
 

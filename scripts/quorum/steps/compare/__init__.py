@@ -1,1 +1,0 @@
-"""Compare the masks of any readers and models, shard by shard."""

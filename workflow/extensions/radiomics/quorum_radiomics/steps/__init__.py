@@ -1,1 +1,0 @@
-"""The functions of this extension's rules."""
