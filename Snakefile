@@ -5,17 +5,15 @@
 #   2. download   download_images, check_images
 #                 The CT series that have a selected nodule, in batches.
 #   3. samples    make_samples, check_samples
-#                 Resamples each nodule and its readers' masks to 1 mm, adds their STAPLE
-#                 consensus, cuts a cube, and writes it to an HDF5 shard. Training and scoring compute
-#                 the majority from these masks.
+#                 Resamples each nodule and its readers' masks to 1 mm, cuts a cube, and writes it to
+#                 an HDF5 shard. Then builds each shard's consensus masks.
 #   4. train      split_patients, plan_experiment, train_model
 #   5. evaluate   predict_samples, score_segmentations, compare_experiments, judge_fifth_reader
 #   6. report     write_report
 #
-# Each stage has its rules and scripts, as in workflow/rules/samples.smk and scripts/samples. By default,
-# they run on simulated scans; for the real ones, add `--configfile config/studies/lidc.yaml`. Other
-# images, such as your own, go through the same rules from make_samples on. This file has the targets;
-# workflow/rules/common.smk defines their constants.
+# A stage's rules are in workflow/rules/<stage>.smk, and a rule's code in scripts/<stage>/<rule>.py.
+# By default, they run on simulated scans; for the real ones, add `--configfile config/studies/lidc.yaml`.
+# Other images, such as your own, go through the same rules from make_samples on.
 import sys
 from pathlib import Path
 
@@ -27,6 +25,7 @@ min_version("9.22")
 PROJECT = Path(workflow.snakefile).parent
 sys.path.insert(0, str(PROJECT / "scripts"))
 
+from quorum.core.extensions import extension_files
 from quorum.jobs.hooks import finish_run, load_study, prepare_jobs, start_run, study_warnings
 
 # The settings are in config/config.yaml, unless `--configfile` names another study. The directive
@@ -36,22 +35,26 @@ prepare_jobs(workflow, STUDY)
 for warning in study_warnings(workflow, STUDY):
     logger.warning(warning)
 
-# Reproducing a paper (config/papers) can need a study of its own. Its rules are imported with the
-# paper's name as a prefix, as in `luna16_train_model`.
-for paper_name, paper_study in STUDY.paper_studies.ready.items():
-    rule_prefix = f"{paper_name}_"
 
-    module:
-        name: rule_prefix
-        snakefile:
-            "workflow/rules/paper_study.smk"
-        config:
-            paper_study.as_module_config()
-
-    use rule * from rule_prefix exclude reproduce_papers as rule_prefix*
+# With `--sdm conda apptainer`, the rules' conda environment is built inside this image.
+container: "docker://condaforge/miniforge3:25.3.1-0"
 
 
-include: "workflow/rules/study.smk"
+include: "workflow/rules/common.smk"
+include: "workflow/rules/filter.smk"
+include: "workflow/rules/download.smk"
+include: "workflow/rules/samples.smk"
+include: "workflow/rules/train.smk"
+include: "workflow/rules/evaluate.smk"
+
+
+# Other topics, such as nnU-Net or papers, and the extensions. The report follows, as they add to it.
+for topic in [*sorted(PROJECT.glob("workflow/rules/topics/*.smk")), *extension_files("rules.smk")]:
+
+    include: str(topic)
+
+
+include: "workflow/rules/report.smk"
 
 
 onstart:
@@ -67,10 +70,9 @@ rule all:
     """Train, evaluate and report the study's experiments."""
     default_target: True
     input:
-        # A study that lists masks only compares them.
-        branch(CONFIG.list_masks.has_masks, "<results>/write_comparison", "<results>/write_report"),
+        rules.write_report.output.report,
         # Without a held-out fold there is no score, so the predicted masks are shown.
-        branch(RUNS.previewed_models() and not CONFIG.run_folds, "<results>/preview_masks"),
+        branch(RUNS.previewed_models() and not CONFIG.run_folds, rules.preview_masks.output.preview),
         FINAL_MODELS,
         EXTENSION_TARGETS,
 

@@ -323,7 +323,7 @@
   tests: [tests/slurm/test_profile.py::test_only_networks_ask_for_gpus_and_set_resources_overrides_a_trainings_request]
 
 - name: "Studies: a detector is scored without the cluster's GPU"
-  file: workflow/rules/evaluate.smk
+  file: workflow/rules/topics/other_tasks.smk
   old: "**ON_GPU,\n        # Measured: 2.0 GB and 14 minutes"
   new: '# Measured: 2.0 GB and 14 minutes'
   tests: [tests/slurm/test_profile.py::test_the_rules_that_count_against_gpus_are_those_that_start_python_for_one]
@@ -335,9 +335,9 @@
   tests: [tests/cli/test_doctor.py::test_the_rules_own_times_must_fit_the_partitions]
 
 - name: "Studies: a rule passes a flag that its step doesn't have"
-  file: workflow/rules/evaluate.smk
-  old: ' --judges '
-  new: ' --judge-models '
+  file: workflow/rules/topics/other_tasks.smk
+  old: ' judges='
+  new: ' judge_models='
   tests: ["tests/workflow/test_studies.py::test_a_study_that_gets_its_own_data_plans_beside_the_default_run[ladder]"]
 
 - name: "Studies: the ladder names an experiment that doesn't exist"

@@ -10,6 +10,7 @@ Example:
         --out-page out/page.html
 """
 
+from collections.abc import Sequence
 from pathlib import Path
 
 from quorum.config.published import read_published_file
@@ -29,7 +30,7 @@ from quorum.results.report.reproductions import render_page
 def reproduce_papers(
     *,
     papers: list[Path],
-    measurements: list[Path],
+    measurements: Sequence[Path] = (),
     published: list[Path],
     out_results: Path,
     out_caveats: Path,

@@ -53,7 +53,7 @@ def list_samples(
     out_description: Path,
     out_names: Path,
     out_summary: Path | None = None,
-    out_size: Path | None = None,
+    out_data_size: Path | None = None,
     source: Annotated[SourceConfig, json_flag(DATASETS.parse)],
     config: SamplesConfig,
     budget: float | None = None,
@@ -76,7 +76,7 @@ def list_samples(
         out_description: JSON to write: the source, its structures and fields, and the voxel size.
         out_names: Table `names` to write, which says whose each pseudonym is.
         out_summary: YAML to write: how your own files were understood.
-        out_size: JSON to write: the data set's size, from which later jobs' requests follow.
+        out_data_size: JSON to write: the data set's size, from which later jobs' requests follow.
         source: The configuration's block `source`.
         config: The samples' voxel size.
         budget: The study's `train_model.budget`, which limits the resolution that is chosen.
@@ -131,10 +131,10 @@ def list_samples(
         write_table(name_rows, out_names, "names")
     write_table(dropped_rows, out_dropped, "dropped_samples")
     write_description(description, out_description)
-    if out_size:
+    if out_data_size:
         classes = {name for sample in usable for name in split_findings(sample.category or "")}
         size = DataSetSize.of(sizes.values(), description, len(classes))
-        write_text(out_size, size.model_dump_json(indent=1))
+        write_text(out_data_size, size.model_dump_json(indent=1))
     if out_summary:
         write_text(out_summary, source.summary())
 

@@ -39,7 +39,7 @@ def describe_splits(
     headers: Sequence[Path] = (),
     series: Path | None = None,
     dropped: Path | None = None,
-    scores: list[Path],
+    scores: Sequence[Path] = (),
     out_table1: Path,
     out_performance: Path,
     config: BootstrapConfig,

@@ -11,6 +11,7 @@ Example:
             out/checklists.csv out/references.bib
 """
 
+from collections.abc import Sequence
 from pathlib import Path
 
 from quorum.core.command_line import run_step
@@ -30,7 +31,7 @@ def write_cards(
     study: StudyFlag,
     tables: list[Path],
     shards: list[Path],
-    records: list[Path],
+    records: Sequence[Path] = (),
     datasets: Path,
     out_files: list[Path],
 ) -> None:

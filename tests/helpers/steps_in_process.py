@@ -58,8 +58,7 @@ def call_steps(flags: list[str], skipped_rules: tuple[str, ...]) -> None:
             is_ready = not any("<TBD>" in flag for flag in command.flags)
             if is_ready and command.rule not in skipped_rules:
                 _call(command)
-            # No command depends on the digest, so the dry run has listed them all.
-            if command.rule in checkpoints and command.rule != "digest_samples":
+            if command.rule in checkpoints:
                 break
         else:
             return

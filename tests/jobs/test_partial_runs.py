@@ -12,7 +12,7 @@ mend_partial_runs(workflow)
 
 
 def digest(wildcards):
-    return checkpoints.digest_samples.get().output
+    return checkpoints.late.get().output
 
 
 rule all:
@@ -25,7 +25,7 @@ rule samples:
     input: "images_0",
     output: touch("samples"),
 
-checkpoint digest_samples:
+checkpoint late:
     input: "samples",
     output: touch("digest"),
 

@@ -57,7 +57,7 @@ Path("described.json").write_text(json.dumps(described))
 
 def describe_rules(project: Path, rules_by_study: dict[str, list[str]], folder: Path) -> dict:
     """Return the commands, tracked params and files of some of a project's rules."""
-    config = {"rules": rules_by_study, "module": str(project / "workflow/rules/paper_study.smk")}
+    config = {"rules": rules_by_study, "module": str(project / "Snakefile")}
     (folder / "Snakefile").write_text(SNAKEFILE)
     (folder / "config.json").write_text(json.dumps(config))
     flags = ["--list-rules", "--configfile", "config.json"]

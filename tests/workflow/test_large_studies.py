@@ -134,7 +134,7 @@ def test_findings_count_for_the_requests_and_not_their_combinations(tmp_path):
         out_dropped=tmp_path / "dropped.csv",
         out_description=tmp_path / "description.json",
         out_names=tmp_path / "names.csv",
-        out_size=tmp_path / "size.json",
+        out_data_size=tmp_path / "size.json",
     )
     size = DataSetSize.read_if_known(tmp_path / "size.json")
     assert (size.num_samples, size.num_classes, size.total_file_vox) == (6, 2, 6 * 32 * 32)

@@ -97,7 +97,7 @@ def commands(tmp_path_factory) -> list[Command]:
         assert not uses_own_images or images.name in result.stdout
     xml = "read_annotations={xml: annotations.xml}"
     jobs += planned_commands(snakemake(folder, "-n", "-p", "read_xml", "--config", xml))
-    for name in ("nlst501", "medmnist_xray", "interobserver", "nodules"):
+    for name in ("nlst501", "medmnist_xray", "nodules"):
         jobs += planned_commands(shared_dry_run(name))
     return jobs
 

@@ -81,7 +81,7 @@ def test_an_edited_command_or_script_repeats_its_rule_but_no_download(project):
     assert "download_images" in rules_run(project)
 
     rules = project / "workflow" / "rules"
-    edit(rules / "train.smk", '" --out-splits ', '" --edited --out-splits ')
+    edit(rules / "train.smk", '" --out-assignments ', '" --edited --out-assignments ')
     # The commands of these rules are frozen; see test_frozen_rules.py.
     for script in ("download/download_images", "download/check_images", "samples/make_samples"):
         edit(project / f"scripts/{script}.py", "0.03", "0.02")
@@ -93,17 +93,10 @@ def test_an_edited_command_or_script_repeats_its_rule_but_no_download(project):
     assert rules_run(project) == ["split_patients"]
 
 
-def test_until_makes_a_folders_model_and_keeps_it_while_the_samples_stay(project):
+def test_until_makes_a_folders_model(project):
     folder_per_class(project / "mine")
     flags = ["train", "--data", "mine", "--until", "train_model", "--config", "run_folds=[0]"]
     succeed(quorum(project, *flags), project)
     results = project / "results/studies/mine"
     assert (results / "train_model/classes/fold0_seed0/model.pt").is_file()
     assert "predict_samples" not in rules_run(project)
-
-    # The substitute left this record empty, and a folder's next run would read it.
-    (results / "split_patients/assignments.json").unlink()
-    (results / "accept_samples/accepted.csv").unlink()
-    (results / "digest_samples/samples.sha256").unlink()
-    succeed(quorum(project, *flags), project)
-    assert rules_run(project) == ["accept_samples", "digest_samples"]

@@ -1,50 +1,38 @@
-# The names that all rules share. Their input functions are in scripts/quorum/jobs/inputs.
-from pathlib import Path
-
-from quorum.config.nnunet import NNUNET_VARIANTS
-from quorum.config.published import PUBLISHED
+# The names that several files of rules share. Input functions are in scripts/quorum/jobs/inputs.
 from quorum.config.sweeps import EXPERIMENT_NAME
 from quorum.core.errors import one_line_errors
 from quorum.core.paths import THEME
-from quorum.learning.planning.costs import expected_voxels
-from quorum.data.samples.expected_size import stored_mb
 from quorum.jobs.gpus import count_gpus
 from quorum.jobs.inputs.data import DataInputs
-from quorum.jobs.inputs.papers import PaperInputs
 from quorum.jobs.inputs.paths import config_file, one_of, optional_path
 from quorum.jobs.inputs.resources import JobResources
 from quorum.jobs.inputs.runs import RunInputs
 from quorum.jobs.params import (
     as_flags,
+    file_flags,
     files_digest,
-    hardware_flags,
-    module_code,
-    optional_inputs,
     per_attempt,
-    plugin_modules,
-    project_file,
     python,
-    script,
+    scripts_beside,
     share_among,
     step_code,
     untracked_flags,
 )
 from quorum.jobs.profiles import Site
 from quorum.jobs.snakemake_internals import default_resources, untracked
-from quorum.results.report import (
-    CARD_FILES,
-    CARD_TEMPLATES,
-    NIIVUE,
-    SECTIONS,
-    SUMMARIES,
-)
-from quorum.results.report.folders import REPORT_TEMPLATES, report_template_folders
+from quorum.learning.planning.costs import expected_voxels
+from quorum.results.report.folders import REPORT_TEMPLATES
 
 CONFIG = STUDY.config
 SITE = Site.parse(default_resources(workflow))
 DATA = DataInputs(STUDY, checkpoints)
 RUNS = RunInputs(STUDY)
-PAPERS = PaperInputs(STUDY)
+
+# Every rule has these params:
+#   scripts=SCRIPTS         the folder `scripts`; Snakemake's linter allows no constant in `shell`
+#   files=file_flags        a flag for each named input and output: `--shards a.h5 --out-model b.pt`
+#   code=step_code(...)     a digest of the script and of all that it uses, so that an edit reruns it
+SCRIPTS = scripts_beside(PROJECT / "Snakefile")
 
 # Snakemake fills in <results> in inputs and outputs by itself. In params, this does.
 resolve = CONFIG.pathvars.resolve
@@ -61,38 +49,22 @@ IS_LOCAL = SERIES_RULE == "find_images"
 IS_PHANTOM = SERIES_RULE == "simulate_images"
 IS_XML = bool(CONFIG.read_annotations.xml)
 LIDC_PAGE = "https://doi.org/10.7937/k9/tcia.2015.lo9ql9sx"
-
 ROOT = DATA.root
-XML_FILES = optional_path(CONFIG.read_annotations.xml, "read_annotations.xml", LIDC_PAGE)
-DIAGNOSES = optional_path(
-    CONFIG.label_malignancy.diagnosis, "label_malignancy.diagnosis", LIDC_PAGE
-)
 
-SHARDS = DATA.shards
-SHARD_FILES = expand("<results>/make_samples/{shard}.h5", shard=SHARDS)
-SHARD_LISTS = DATA.all_shards("<results>/plan_shards/{shard}.parquet")
-# plan_shards keeps the lists that haven't changed. Snakemake can only update files on a local disk.
-if not workflow.storage_settings.default_storage_provider:
-    SHARD_LISTS = [update(path) for path in SHARD_LISTS]
-LISTING_TABLES = [f"<results>/{path}" for path in SOURCE.listing_tables.values()]
+SHARD_FILES = DATA.all_shards("<results>/make_samples/{shard}.h5")
 COHORT_TABLES = {name: f"<results>/{path}" for name, path in SOURCE.cohort_tables.items()}
+SAMPLE_VOXELS = expected_voxels(SOURCE, CONFIG.make_samples, CONFIG.train_model.budget)
 
 if COLLECTION:
     SERIES_INDEX = f"<results>/list_dataset/{COLLECTION}.csv"
 else:
     SERIES_INDEX = "<results>/list_series/series.csv"
 
-# One shard's images, if a rule writes them, and the table that lists them.
+# One shard's images, if a rule writes them.
 if SERIES_RULE in ("simulate_images", "download_images"):
     IMAGE_FOLDER = f"<results>/{SERIES_RULE}/{{shard}}"
-    IMAGE_FILES = f"{IMAGE_FOLDER}.csv"
 else:
     IMAGE_FOLDER = []
-    IMAGE_FILES = "<results>/find_images/files.csv"
-
-# The samples stay when their images are deleted, so a download's budget has to hold them too.
-SAMPLE_VOXELS = expected_voxels(SOURCE, CONFIG.make_samples, CONFIG.train_model.budget)
-SAMPLE_MB = stored_mb(SOURCE, SAMPLE_VOXELS) if SERIES_RULE else 0
 
 SHARD_SHARE = share_among(SOURCE.concurrent_shards)
 # A streamed shard holds its `image_share` from its download until its samples are
@@ -112,9 +84,6 @@ if workflow.resource_settings.nodes or workflow.remote_exec or "slurm_partition"
 else:
     RESOURCES = JobResources(STUDY, workflow.resource_settings.cores or 1, NUM_GPUS)
 EXPERIMENTS = RUNS.experiments
-SEGMENTATIONS = RUNS.segmentations
-SCORES_MASKS = bool(RUNS.scored_runs("{run}"))
-OTHER_TASKS = [name for name in RUNS.scored if name not in SEGMENTATIONS]
 BASELINES = [name for name in EXPERIMENTS if RUNS.settings_of(name).method != "network"]
 FINAL_MODELS = STUDY.final_models()
 ACCESS_LOG = resolve("<results>/freeze_plan/test_set_accesses")
@@ -124,3 +93,12 @@ REPORT_TABLES = []
 REPORT_DOCUMENTS = []
 # What the target `all` also makes.
 EXTENSION_TARGETS = []
+
+
+wildcard_constraints:
+    shard=r"shard\d{2,4}",
+    dataset=r"[a-z0-9_]+",
+    paper=r"\w+",
+    experiment=EXPERIMENT_NAME,
+    fold=r"\d+",
+    seed=r"\d+",

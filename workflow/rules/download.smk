@@ -1,37 +1,12 @@
-# Download, simulate or find the images, one shard at a time, and check them.
-
-
-rule list_dataset:
-    """List the series of a registered collection with size, licence and location in the bucket."""
-    input:
-        datasets=config_file("config/datasets.yaml"),
-    output:
-        series="<results>/list_dataset/{dataset}.csv",
-    log:
-        "<logs>/list_dataset/{dataset}.log",
-    benchmark:
-        "<benchmarks>/list_dataset/{dataset}.tsv"
-    localrule: True
-    conda:
-        "../../envs/quorum.yaml"
-    params:
-        script=script("list_dataset"),
-        code=step_code("list_dataset"),
-        flags=as_flags(index=SOURCE.index),
-    shell:
-        "python {params.script:q}"
-        " --datasets {input.datasets:q}"
-        " --out-series {output.series:q}"
-        " --dataset {wildcards.dataset}"
-        " {params.flags}"
-        " > {log:q} 2>&1"
+# Download or simulate the images, one shard at a time, and check them.
 
 
 # Frozen: another command, param or input would download deleted scans again. See CONTRIBUTING.md.
 rule download_images:
     """Download and verify one shard of series."""
     input:
-        assignment=DATA.shard_assignment,
+        DATA.wait_for_shard_lists,
+        assignment="<results>/plan_shards/{shard}.parquet",
         # A new index or estimate of disk space is no reason to download a shard again, nor is new code.
         series=ancient(SERIES_INDEX),
         shards=ancient("<results>/plan_shards/shards.csv"),
@@ -58,9 +33,9 @@ rule download_images:
         # Limits concurrent downloads even when the images are kept.
         download_share=SHARD_SHARE,
     params:
-        script=script("download_images"),
-        optional=optional_inputs("shards"),
-        flags=as_flags(
+        scripts=SCRIPTS,
+        files=file_flags,
+        settings=as_flags(
             source="tcia" if SOURCE.kind == "tcia" else "idc",
             partial=resolve("<results>/.partial"),
         ),
@@ -71,42 +46,8 @@ rule download_images:
             is_kept=SOURCE.keep_dicom,
         ),
     shell:
-        "python {params.script:q}"
-        " --assignment {input.assignment:q}"
-        " --series {input.series:q}"
-        " {params.optional}"
-        " --out-files {output.files:q}"
-        " --out-manifest {output.manifest:q}"
-        " --out-folder {output.folder:q}"
-        " {params.server}"
-        " {params.flags}"
-        " 2>&1 | tee {log:q}"
-
-
-rule download_files:
-    """Download the files of the data set or of a paper, or take them from a copy, and verify them."""
-    output:
-        folder=directory("<results>/download_files/{publication}"),
-    log:
-        "<logs>/download_files/{publication}.log",
-    benchmark:
-        "<benchmarks>/download_files/{publication}.tsv"
-    wildcard_constraints:
-        publication=r"\w+",
-    localrule: True
-    conda:
-        "../../envs/quorum.yaml"
-    params:
-        # No digest of the code: the checksums say what the folder holds, whatever its origin.
-        script=script("download_files"),
-        flags=DATA.published_files_flag,
-        local_copy=untracked(DATA.local_copy_flags),
-    shell:
-        "python {params.script:q}"
-        " --out-folder {output.folder:q}"
-        " {params.local_copy}"
-        " {params.flags}"
-        " > {log:q} 2>&1"
+        "python {params.scripts:q}/download/download_images.py {params.files} {params.server}"
+        " {params.settings} 2>&1 | tee {log:q}"
 
 
 rule download_cubes:
@@ -126,22 +67,20 @@ rule download_cubes:
         "../../envs/quorum.yaml"
     params:
         # No digest of the code: the checksums say what the folder holds.
-        script=script("download_cubes"),
+        scripts=SCRIPTS,
+        files=file_flags,
         # If series are downloaded too, the endpoint is their bucket's.
         server=untracked_flags(endpoint=None if COLLECTION else SOURCE.endpoint),
     shell:
-        "python {params.script:q}"
-        " --nodules {input.nodules:q}"
-        " --checksums {input.checksums:q}"
-        " --out-folder {output.folder:q}"
-        " {params.server}"
+        "python {params.scripts:q}/download/download_cubes.py {params.files} {params.server}"
         " > {log:q} 2>&1"
 
 
 rule simulate_images:
     """Simulate one shard of phantom DICOM series from the real readers' contours."""
     input:
-        assignment=DATA.shard_assignment,
+        DATA.wait_for_shard_lists,
+        assignment="<results>/plan_shards/{shard}.parquet",
         series=rules.list_series.output.series,
         slices=rules.list_series.output.slices,
     output:
@@ -160,52 +99,12 @@ rule simulate_images:
         mem_mb=per_attempt(1100),
         runtime=SITE.runtime(20),
     params:
-        script=script("simulate_images"),
+        scripts=SCRIPTS,
+        files=file_flags,
         code=step_code("simulate_images"),
-        flags=as_flags(cube_mm=STUDY.simulated_cube_mm),
+        settings=as_flags(cube_mm=STUDY.simulated_cube_mm),
     shell:
-        "python {params.script:q}"
-        " --assignment {input.assignment:q}"
-        " --series {input.series:q}"
-        " --slices {input.slices:q}"
-        " --out-files {output.files:q}"
-        " --out-folder {output.folder:q}"
-        " {params.flags}"
-        " > {log:q} 2>&1"
-
-
-rule find_images:
-    """Index your own image files: DICOM in any layout, or volumes listed in a CSV file."""
-    input:
-        series=rules.list_series.output.series,
-    output:
-        files="<results>/find_images/files.csv",
-        unused="<results>/find_images/unused.csv",
-    log:
-        "<logs>/find_images/find_images.log",
-    benchmark:
-        "<benchmarks>/find_images/find_images.tsv"
-    conda:
-        "../../envs/quorum.yaml"
-    # One core reads 1,700 headers per second: 244,000 files in 2.5 minutes. Slow disks take longer,
-    # but the threads wait in parallel. 236 MB for 1,064 files; a row takes under 1 kB.
-    threads: 2
-    resources:
-        mem_mb=per_attempt(1500),
-        runtime=SITE.runtime(60),
-    params:
-        script=script("find_images"),
-        code=step_code("find_images"),
-        optional=optional_inputs("series"),
-        files=DATA.source_files_digest,
-        flags=as_flags(root=ROOT, volumes=SOURCE.volumes),
-    shell:
-        "python {params.script:q}"
-        " {params.optional}"
-        " --out-files {output.files:q}"
-        " --out-unused {output.unused:q}"
-        " --threads {threads}"
-        " {params.flags}"
+        "python {params.scripts:q}/download/simulate_images.py {params.files} {params.settings}"
         " > {log:q} 2>&1"
 
 
@@ -213,9 +112,10 @@ rule find_images:
 rule check_images:
     """Check the geometry and completeness of one shard's series: accept, repair or exclude them."""
     input:
+        DATA.wait_for_shard_lists,
         IMAGE_FOLDER,
-        assignment=DATA.shard_assignment,
-        files=IMAGE_FILES,
+        assignment="<results>/plan_shards/{shard}.parquet",
+        files=f"{IMAGE_FOLDER}.csv" if IMAGE_FOLDER else "<results>/find_images/files.csv",
         series=DATA.ancient_if_streamed(SERIES_INDEX),
         slices=branch(
             COLLECTION, otherwise=DATA.ancient_if_streamed("<results>/list_series/slices.parquet")
@@ -238,20 +138,12 @@ rule check_images:
         mem_mb=per_attempt(1500),
         runtime=SITE.runtime(20),
     params:
-        script=script("check_images"),
+        scripts=SCRIPTS,
+        files=file_flags,
         code=DATA.code_unless_streamed("check_images"),
-        optional=optional_inputs("slices"),
-        flags=as_flags(**CONFIG.check_images.non_defaults(), root=ROOT),
+        settings=as_flags(**CONFIG.check_images.non_defaults(), root=ROOT),
     shell:
-        "python {params.script:q}"
-        " --assignment {input.assignment:q}"
-        " --files {input.files:q}"
-        " --series {input.series:q}"
-        " {params.optional}"
-        " --out-issues {output.issues:q}"
-        " --out-slices {output.slices:q}"
-        " --out-headers {output.headers:q}"
-        " {params.flags}"
+        "python {params.scripts:q}/download/check_images.py {params.files} {params.settings}"
         " > {log:q} 2>&1"
 
 
@@ -271,12 +163,8 @@ rule summarize_series:
     conda:
         "../../envs/quorum.yaml"
     params:
-        script=script("summarize_series"),
+        scripts=SCRIPTS,
+        files=file_flags,
         code=step_code("summarize_series"),
-        optional=optional_inputs("files", "series"),
     shell:
-        "python {params.script:q}"
-        " --issues {input.issues:q}"
-        " {params.optional}"
-        " --out-series {output.series:q}"
-        " > {log:q} 2>&1"
+        "python {params.scripts:q}/download/summarize_series.py {params.files} > {log:q} 2>&1"

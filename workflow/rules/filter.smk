@@ -1,4 +1,5 @@
 # Choose the cases from their annotations, and divide them into shards. No image is needed yet.
+from quorum.data.samples.expected_size import stored_mb
 
 
 rule list_series:
@@ -14,14 +15,12 @@ rule list_series:
     conda:
         "../../envs/quorum.yaml"
     params:
-        script=script("list_series"),
+        scripts=SCRIPTS,
+        files=file_flags,
         code=step_code("list_series"),
-        flags=as_flags(index=SOURCE.index),
+        settings=as_flags(index=SOURCE.index),
     shell:
-        "python {params.script:q}"
-        " --out-series {output.series:q}"
-        " --out-slices {output.slices:q}"
-        " {params.flags}"
+        "python {params.scripts:q}/filter/list_series.py {params.files} {params.settings}"
         " > {log:q} 2>&1"
 
 
@@ -42,53 +41,11 @@ rule read_annotations:
     conda:
         "../../envs/quorum.yaml"
     params:
-        script=script("read_annotations"),
+        scripts=SCRIPTS,
+        files=file_flags,
         code=step_code("read_annotations"),
-        optional=optional_inputs("xml_annotations", "xml_contours"),
     shell:
-        "python {params.script:q}"
-        " --series {input.series:q}"
-        " {params.optional}"
-        " --out-annotations {output.annotations:q}"
-        " --out-contours {output.contours:q}"
-        " > {log:q} 2>&1"
-
-
-rule read_xml:
-    """Read the sessions, contours and points of the original XML files."""
-    input:
-        xml=XML_FILES or [],
-        series=rules.list_series.output.series,
-        slices=rules.list_series.output.slices,
-    output:
-        annotations="<results>/read_xml/annotations.csv",
-        contours="<results>/read_xml/contours.parquet",
-        points="<results>/read_xml/points.csv",
-        sessions="<results>/read_xml/sessions.csv",
-        files="<results>/read_xml/files.csv",
-        remarks="<results>/read_xml/remarks.csv",
-    log:
-        "<logs>/read_xml/read_xml.log",
-    benchmark:
-        "<benchmarks>/read_xml/read_xml.tsv"
-    localrule: True
-    conda:
-        "../../envs/quorum.yaml"
-    params:
-        script=script("read_xml"),
-        code=step_code("read_xml"),
-    shell:
-        "python {params.script:q}"
-        " --xml {input.xml:q}"
-        " --series {input.series:q}"
-        " --slices {input.slices:q}"
-        " --out-annotations {output.annotations:q}"
-        " --out-contours {output.contours:q}"
-        " --out-points {output.points:q}"
-        " --out-sessions {output.sessions:q}"
-        " --out-files {output.files:q}"
-        " --out-remarks {output.remarks:q}"
-        " > {log:q} 2>&1"
+        "python {params.scripts:q}/filter/read_annotations.py {params.files} > {log:q} 2>&1"
 
 
 rule group_annotations:
@@ -112,20 +69,12 @@ rule group_annotations:
     conda:
         "../../envs/quorum.yaml"
     params:
-        script=script("group_annotations"),
+        scripts=SCRIPTS,
+        files=file_flags,
         code=step_code("group_annotations"),
-        optional=optional_inputs("sessions", "points", "overrides"),
-        flags=as_flags(CONFIG.group_annotations),
+        settings=as_flags(CONFIG.group_annotations),
     shell:
-        "python {params.script:q}"
-        " --series {input.series:q}"
-        " --slices {input.slices:q}"
-        " --annotations {input.annotations:q}"
-        " --contours {input.contours:q}"
-        " {params.optional}"
-        " --out-nodules {output.nodules:q}"
-        " --out-decisions {output.decisions:q}"
-        " {params.flags}"
+        "python {params.scripts:q}/filter/group_annotations.py {params.files} {params.settings}"
         " > {log:q} 2>&1"
 
 
@@ -153,19 +102,12 @@ rule select_nodules:
     conda:
         "../../envs/quorum.yaml"
     params:
-        script=script("select_nodules"),
+        scripts=SCRIPTS,
+        files=file_flags,
         code=step_code("select_nodules"),
-        optional=optional_inputs("files", "splits"),
-        flags=as_flags(CONFIG.select_nodules),
+        settings=as_flags(CONFIG.select_nodules),
     shell:
-        "python {params.script:q}"
-        " --nodules {input.nodules:q}"
-        " --series {input.series:q}"
-        " --slices {input.slices:q}"
-        " {params.optional}"
-        " --out-nodules {output.nodules:q}"
-        " --out-attrition {output.attrition:q}"
-        " {params.flags}"
+        "python {params.scripts:q}/filter/select_nodules.py {params.files} {params.settings}"
         " > {log:q} 2>&1"
 
 
@@ -187,16 +129,11 @@ rule measure_agreement:
         "../../envs/quorum.yaml"
     threads: 1
     params:
-        script=script("measure_agreement"),
+        scripts=SCRIPTS,
+        files=file_flags,
         code=step_code("measure_agreement"),
     shell:
-        "python {params.script:q}"
-        " --nodules {input.nodules:q}"
-        " --series {input.series:q}"
-        " --slices {input.slices:q}"
-        " --contours {input.contours:q}"
-        " --out-agreement {output.agreement:q}"
-        " --threads {threads}"
+        "python {params.scripts:q}/filter/measure_agreement.py {params.files} --threads {threads}"
         " > {log:q} 2>&1"
 
 
@@ -224,19 +161,16 @@ rule summarize_agreement:
     conda:
         "../../envs/quorum.yaml"
     params:
-        script=script("summarize_agreement"),
+        scripts=SCRIPTS,
+        files=file_flags,
         code=step_code("summarize_agreement"),
     shell:
-        "python {params.script:q}"
-        " --nodules {input.nodules:q}"
-        " --all-nodules {input.all_nodules:q}"
-        " --agreement {input.agreement:q}"
-        " --annotations {input.annotations:q}"
-        " --contours {input.contours:q}"
-        " --series {input.series:q}"
-        " --out-summary {output.summary:q}"
-        " --out-extremes {output.extremes:q}"
-        " > {log:q} 2>&1"
+        "python {params.scripts:q}/filter/summarize_agreement.py {params.files} > {log:q} 2>&1"
+
+
+DIAGNOSES = optional_path(
+    CONFIG.label_malignancy.diagnosis, "label_malignancy.diagnosis", LIDC_PAGE
+)
 
 
 rule label_malignancy:
@@ -256,19 +190,14 @@ rule label_malignancy:
     conda:
         "../../envs/quorum.yaml"
     params:
-        script=script("label_malignancy"),
+        scripts=SCRIPTS,
+        files=file_flags,
         code=step_code("label_malignancy"),
-        optional=optional_inputs("diagnosis"),
     shell:
-        "python {params.script:q}"
-        " --nodules {input.nodules:q}"
-        " {params.optional}"
-        " --out-labels {output.labels:q}"
-        " --out-counts {output.counts:q}"
-        " --out-diagnoses {output.diagnoses:q}"
-        " > {log:q} 2>&1"
+        "python {params.scripts:q}/filter/label_malignancy.py {params.files} > {log:q} 2>&1"
 
 
+LISTING_TABLES = [f"<results>/{path}" for path in SOURCE.listing_tables.values()]
 READS_NO_IMAGES = COLLECTION or (CONFIG.make_samples.shape_vox and SOURCE.kind != "folder")
 
 
@@ -299,27 +228,27 @@ rule list_samples:
         mem_mb=RESOURCES.for_listing(2000 if READS_NO_IMAGES else 8000),
         runtime=SITE.runtime(60, RESOURCES.listing_minutes),
     params:
-        script=script("list_samples"),
+        scripts=SCRIPTS,
+        files=file_flags,
         code=step_code("list_samples", SOURCE_MODULE),
-        files=DATA.source_files_digest,
-        flags=as_flags(
+        contents=DATA.source_files_digest,
+        settings=as_flags(
             CONFIG.make_samples,
             source=SOURCE,
             budget=None if CONFIG.make_samples.spacing_mm else CONFIG.train_model.budget,
             has_linear_probe=bool(RUNS.linear_probes),
         ),
     shell:
-        "python {params.script:q}"
-        " --tables {input.tables:q}"
-        " --out-samples {output.samples:q}"
-        " --out-dropped {output.dropped:q}"
-        " --out-description {output.description:q}"
-        " --out-names {output.names:q}"
-        " --out-summary {output.summary:q}"
-        " --out-size {output.data_size:q}"
-        " --threads {threads}"
-        " {params.flags}"
-        " > {log:q} 2>&1"
+        "python {params.scripts:q}/filter/list_samples.py {params.files} --threads {threads}"
+        " {params.settings} > {log:q} 2>&1"
+
+
+SHARD_LISTS = DATA.all_shards("<results>/plan_shards/{shard}.parquet")
+# plan_shards keeps the lists that haven't changed. Snakemake can only update files on a local disk.
+if not workflow.storage_settings.default_storage_provider:
+    SHARD_LISTS = [update(path) for path in SHARD_LISTS]
+# The samples stay when their images are deleted, so a download's budget has to hold them too.
+SAMPLE_MB = stored_mb(SOURCE, SAMPLE_VOXELS) if SERIES_RULE else 0
 
 
 checkpoint plan_shards:
@@ -338,15 +267,10 @@ checkpoint plan_shards:
     conda:
         "../../envs/quorum.yaml"
     params:
-        script=script("plan_shards"),
+        scripts=SCRIPTS,
+        files=file_flags,
         code=step_code("plan_shards"),
-        optional=optional_inputs("series"),
-        flags=as_flags(CONFIG.plan_shards, sample_mb=SAMPLE_MB),
+        settings=as_flags(CONFIG.plan_shards, sample_mb=SAMPLE_MB),
     shell:
-        "python {params.script:q}"
-        " --samples {input.samples:q}"
-        " {params.optional}"
-        " --out-shards {output.shards:q}"
-        " --out-summary {output.summary:q}"
-        " {params.flags}"
+        "python {params.scripts:q}/filter/plan_shards.py {params.files} {params.settings}"
         " > {log:q} 2>&1"

@@ -1,4 +1,11 @@
 # Write what is shared: Table 1, the cards, and the HTML report.
+from quorum.config.published import PUBLISHED
+from quorum.jobs.params import plugin_modules
+from quorum.results.report import CARD_FILES, CARD_TEMPLATES, NIIVUE, SECTIONS, SUMMARIES
+from quorum.results.report.folders import report_template_folders
+
+SCORES_MASKS = bool(RUNS.scored_runs("{run}"))
+OTHER_TASKS = [name for name in RUNS.scored if name not in RUNS.segmentations]
 
 
 rule describe_splits:
@@ -27,19 +34,12 @@ rule describe_splits:
         mem_mb=per_attempt(1500),
         runtime=SITE.runtime(10),
     params:
-        script=script("describe_splits"),
+        scripts=SCRIPTS,
+        files=file_flags,
         code=step_code("describe_splits"),
-        optional=optional_inputs("series", "dropped", "issues", "headers"),
-        flags=as_flags(CONFIG.compare_experiments),
+        settings=as_flags(CONFIG.compare_experiments),
     shell:
-        "python {params.script:q}"
-        " --nodules {input.nodules:q}"
-        " --splits {input.splits:q}"
-        " {params.optional}"
-        " --scores {input.scores:q}"
-        " --out-table1 {output.table1:q}"
-        " --out-performance {output.performance:q}"
-        " {params.flags}"
+        "python {params.scripts:q}/report/describe_splits.py {params.files} {params.settings}"
         " > {log:q} 2>&1"
 
 
@@ -114,18 +114,13 @@ rule write_cards:
         mem_mb=RESOURCES.for_samples(2000, kb_per_image=20),
         runtime=SITE.runtime(10, RESOURCES.minutes(ms_per_image=5)),
     params:
-        script=script("write_cards"),
+        scripts=SCRIPTS,
+        files=file_flags,
         code=step_code("write_cards", *plugin_modules(SUMMARIES)),
         templates=files_digest(CARD_TEMPLATES, REPORT_TEMPLATES),
-        flags=as_flags(study=STUDY.shareable_config()),
+        settings=as_flags(study=STUDY.shareable_config()),
     shell:
-        "python {params.script:q}"
-        " --tables {input.tables:q}"
-        " --shards {input.shards:q}"
-        " --records {input.records:q}"
-        " --datasets {input.datasets:q}"
-        " --out-files {output.files:q}"
-        " {params.flags}"
+        "python {params.scripts:q}/report/write_cards.py {params.files} {params.settings}"
         " > {log:q} 2>&1"
 
 
@@ -161,23 +156,16 @@ rule write_report:
         mem_mb=RESOURCES.for_samples(2000, bytes_per_vox=25, kb_per_image=30),
         runtime=SITE.runtime(20, RESOURCES.minutes(ms_per_image=10, ns_per_sample_vox=160)),
     params:
-        script=script("write_report"),
+        scripts=SCRIPTS,
+        files=file_flags,
         code=step_code("write_report", *plugin_modules(SECTIONS), *plugin_modules(SUMMARIES)),
         templates=files_digest(THEME, PUBLISHED, *report_template_folders()),
-        flags=as_flags(
+        settings=as_flags(
             CONFIG.write_report,
             study=STUDY.shareable_config(),
             viewer=NIIVUE if NIIVUE.is_file() else None,
             benchmarks=resolve("<benchmarks>"),
         ),
     shell:
-        "python {params.script:q}"
-        " --tables {input.tables:q}"
-        " --shards {input.shards:q}"
-        " --predictions {input.predictions:q}"
-        " --explanations {input.explanations:q}"
-        " --documents {input.documents:q}"
-        " --datasets {input.datasets:q}"
-        " --out-report {output.report:q}"
-        " {params.flags}"
+        "python {params.scripts:q}/report/write_report.py {params.files} {params.settings}"
         " > {log:q} 2>&1"

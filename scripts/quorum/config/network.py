@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import importlib
+import inspect
 from collections.abc import Sequence
+from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar, Literal, Self, TypeAlias
 
 from pydantic import model_validator
@@ -75,7 +77,9 @@ class NetworkConfig(Settings):
     @classmethod
     def code_modules(cls) -> list[str]:
         """Return the dotted names of its module, and of its package's `model`, if it has one."""
-        return [cls.__module__, f"{cls.__module__}.model"]
+        file = Path(inspect.getfile(cls))
+        has_model = file.name == "__init__.py" and file.with_name("model.py").is_file()
+        return [cls.__module__, f"{cls.__module__}.model"] if has_model else [cls.__module__]
 
     def make_module(self, num_inputs: int, num_outputs: int) -> nn.Module:
         """Return the network's layers, in 2D or 3D as `dimensions` says.

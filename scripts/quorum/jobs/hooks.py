@@ -112,8 +112,7 @@ def study_warnings(workflow: "WorkflowExecutorInterface", study: Study) -> list[
         warnings = command_line_warnings(study, command_line)
         if not has_own_config(workflow):
             warnings += default_study_warnings(study, command_line)
-        for related in study.with_paper_studies():
-            warnings += outdated_shard_warnings(related)
+        warnings += outdated_shard_warnings(study)
     return warnings
 
 

@@ -18,7 +18,7 @@ from quorum.jobs.slurm import requested_gpus
 from quorum.jobs.snakemake_internals import untracked
 
 if TYPE_CHECKING:
-    from snakemake.iocontainers import InputFiles, ResourceList, Wildcards
+    from snakemake.iocontainers import InputFiles, OutputFiles, ResourceList, Wildcards
 
 
 # Starts each param that stands for code. It shows in Snakemake's reason for a rerun.
@@ -27,21 +27,31 @@ _CODE_LABEL = "code_digest="
 _WHOLE_RESOURCE = 1000
 
 
-def script(rule: str, project: Path = PROJECT) -> Callable[["Wildcards", "ResourceList"], str]:
-    """Return a param with the path of a rule's script, in Quorum's folder or in an extension's.
+def file_flags(wildcards: "Wildcards", input: "InputFiles", output: "OutputFiles") -> str:
+    """Return a flag for each named input and output of a job, quoted for the shell.
+
+    The input `samples` becomes `--samples a.csv`, and the output `splits` `--out-splits b.csv`.
+    An input without a name only orders the jobs, and an empty one is left out.
+    """
+    files = dict(input.items()) | {f"out_{name}": paths for name, paths in output.items()}
+    return format_flags(**{name: paths for name, paths in files.items() if paths})
+
+
+def scripts_beside(snakefile: str | Path) -> Callable[["Wildcards", "ResourceList"], str]:
+    """Return a param with the folder `scripts` beside the Snakefile or an extension's rules.smk.
 
     Like `untracked_flags`, it reruns nothing if Quorum is installed in another place.
     """
-    path = project_file(_find_script(rule, project), project)
-    return untracked(lambda wildcards: path)
+    folder = portable_path(Path(snakefile).with_name("scripts"))
+    return untracked(lambda wildcards: folder)
 
 
-def project_file(path: str | Path, project: Path = PROJECT) -> str:
+def project_file(path: str | Path) -> str:
     """Return the path of one of Quorum's own files, as seen from the working directory.
 
     Inside a clone it is relative, so that moving the clone reruns nothing.
     """
-    return portable_path(project / path)
+    return portable_path(PROJECT / path)
 
 
 def step_code(rule: str, *plugins: str) -> str:
@@ -99,16 +109,6 @@ def format_flags(settings: Settings | None = None, /, **values: object) -> str:
     return shlex.join(argv)
 
 
-def optional_inputs(*names: str) -> Callable[["Wildcards", "InputFiles"], str]:
-    """Return a param with a flag for each of these named inputs that the job has."""
-
-    def flags(wildcards: "Wildcards", input: "InputFiles") -> str:
-        files = {name: input.get(name) for name in names}
-        return format_flags(**{name: file for name, file in files.items() if file})
-
-    return flags
-
-
 def untracked_flags(**values: object) -> Callable[["Wildcards", "ResourceList"], str]:
     """Return flags whose change reruns nothing, such as another server with the same files."""
     return untracked(as_flags(**values))
@@ -152,11 +152,6 @@ def per_attempt(amount: int) -> Callable[["Wildcards", int], int]:
 def share_among(num_jobs: int) -> int:
     """Return a job's share of a resource that so many jobs may use at once; 0 sets no limit."""
     return _WHOLE_RESOURCE // num_jobs if num_jobs else 0
-
-
-def _find_script(rule: str, project: Path) -> Path:
-    """Quorum's scripts are in a folder for each stage, and an extension's in one folder."""
-    return next(project.glob(f"scripts/*/{rule}.py"), project / "scripts" / f"{rule}.py")
 
 
 def _gpus_per_node(resources: "ResourceList") -> int:

@@ -9,11 +9,10 @@ with one_line_errors():
 rule search_skips:
     """Search BiX-Net's skip connections on the training folds, and write them as an experiment."""
     input:
-        DATA.samples_digest,
-        DATA.ancient_if_digested("<results>/accept_samples/accepted.csv"),
+        rules.accept_samples.output.accepted,
         experiment="<results>/plan_experiment/bixnas.yaml",
-        splits=DATA.ancient_if_digested("<results>/split_patients/splits.csv"),
-        shards=DATA.ancient_if_digested(SHARD_FILES),
+        splits=rules.split_patients.output.splits,
+        shards=SHARD_FILES,
     output:
         architecture="<results>/search_skips/fold{fold}_seed{seed}.yaml",
         tried="<results>/search_skips/fold{fold}_seed{seed}.csv",
@@ -29,19 +28,11 @@ rule search_skips:
         mem_mb=per_attempt(3000),
         runtime=SITE.runtime(240),
     params:
-        script=script("search_skips", Path(workflow.snakefile).parent),
+        scripts=scripts_beside(workflow.snakefile),
+        files=file_flags,
         code=step_code("search_skips"),
         python=python,
-        flags=as_flags(SEARCH_SKIPS, num_folds=CONFIG.split_patients.num_folds),
+        settings=as_flags(SEARCH_SKIPS, num_folds=CONFIG.split_patients.num_folds),
     shell:
-        "{params.python} {params.script:q}"
-        " --experiment {input.experiment:q}"
-        " --splits {input.splits:q}"
-        " --shards {input.shards:q}"
-        " --out-architecture {output.architecture:q}"
-        " --out-tried {output.tried:q}"
-        " --fold {wildcards.fold}"
-        " --seed {wildcards.seed}"
-        " --threads {threads}"
-        " {params.flags}"
-        " > {log:q} 2>&1"
+        "{params.python} {params.scripts:q}/search_skips.py {params.files} --fold {wildcards.fold}"
+        " --seed {wildcards.seed} --threads {threads} {params.settings} > {log:q} 2>&1"

@@ -23,28 +23,22 @@ rule infer_membership:
         mem_mb=per_attempt(3000),
         runtime=SITE.runtime(60),
     params:
-        script=script("infer_membership", Path(workflow.snakefile).parent),
+        scripts=scripts_beside(workflow.snakefile),
+        files=file_flags,
         code=step_code("infer_membership"),
-        optional=optional_inputs("slices"),
         plugins=RUNS.plugins_code,
         python=python,
-        flags=as_flags(CONFIG.compare_experiments),
+        settings=as_flags(CONFIG.compare_experiments),
     shell:
-        "{params.python} {params.script:q}"
-        " --experiment {input.experiment:q}"
-        " --models {input.models:q}"
-        " --splits {input.splits:q}"
-        " --shards {input.shards:q}"
-        " {params.optional}"
-        " --out-membership {output.membership:q}"
-        " --threads {threads}"
-        " {params.flags}"
-        " > {log:q} 2>&1"
+        "{params.python} {params.scripts:q}/infer_membership.py {params.files} --threads {threads}"
+        " {params.settings} > {log:q} 2>&1"
 
 
 # If one network is trained privately, all are attacked, to show what privacy buys.
-if any(epsilon_of(RUNS.settings_of(name)) for name in SEGMENTATIONS):
+if any(epsilon_of(RUNS.settings_of(name)) for name in RUNS.segmentations):
     REPORT_TABLES += expand(
         "<results>/infer_membership/{experiment}.csv",
-        experiment=[name for name in SEGMENTATIONS if RUNS.settings_of(name).method == "network"],
+        experiment=[
+            name for name in RUNS.segmentations if RUNS.settings_of(name).method == "network"
+        ],
     )

@@ -18,13 +18,11 @@ rule cut_out_nodules:
         mem_mb=per_attempt(1200),
         runtime=SITE.runtime(20),
     params:
-        script=script("cut_out_nodules", Path(workflow.snakefile).parent),
+        scripts=scripts_beside(workflow.snakefile),
+        files=file_flags,
         code=step_code("cut_out_nodules"),
     shell:
-        "python {params.script:q}"
-        " --shards {input.shards:q}"
-        " --out-volumes {output.volumes:q}"
-        " > {log:q} 2>&1"
+        "python {params.scripts:q}/cut_out_nodules.py {params.files} > {log:q} 2>&1"
 
 
 rule generate_nodules:
@@ -48,16 +46,13 @@ rule generate_nodules:
         mem_mb=per_attempt(3000),
         runtime=SITE.runtime(60),
     params:
-        script=script("generate_nodules", Path(workflow.snakefile).parent),
+        scripts=scripts_beside(workflow.snakefile),
+        files=file_flags,
         code=step_code("generate_nodules"),
         plugins=RUNS.plugins_code,
         python=python,
     shell:
-        "{params.python} {params.script:q}"
-        " --model {input.model:q}"
-        " --shards {input.shards:q}"
-        " --out-volumes {output.volumes:q}"
-        " --threads {threads}"
+        "{params.python} {params.scripts:q}/generate_nodules.py {params.files} --threads {threads}"
         " > {log:q} 2>&1"
 
 

@@ -23,13 +23,12 @@ rule export_pretrained:
     conda:
         "../../../envs/quorum.yaml"
     params:
-        script=script("export_pretrained", Path(workflow.snakefile).parent),
+        scripts=scripts_beside(workflow.snakefile),
+        files=file_flags,
         code=step_code("export_pretrained"),
         templates=files_digest(PRETRAINED_CARD_TEMPLATES),
     shell:
-        "QUORUM_DEVICE=cpu python {params.script:q}"
-        " --models {input.models:q}"
-        " --out-pretrained {output.pretrained:q}"
+        "QUORUM_DEVICE=cpu python {params.scripts:q}/export_pretrained.py {params.files}"
         " > {log:q} 2>&1"
 
 

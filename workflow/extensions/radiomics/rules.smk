@@ -15,13 +15,11 @@ rule measure_radiomics:
         mem_mb=per_attempt(2000),
         runtime=SITE.runtime(120),
     params:
-        script=script("measure_radiomics", Path(workflow.snakefile).parent),
+        scripts=scripts_beside(workflow.snakefile),
+        files=file_flags,
         code=step_code("measure_radiomics"),
     shell:
-        "python {params.script:q}"
-        " --shard {input.shard:q}"
-        " --out-features {output.features:q}"
-        " > {log:q} 2>&1"
+        "python {params.scripts:q}/measure_radiomics.py {params.files} > {log:q} 2>&1"
 
 
 rule score_radiomics:
@@ -42,16 +40,12 @@ rule score_radiomics:
         mem_mb=per_attempt(2000),
         runtime=SITE.runtime(20),
     params:
-        script=script("score_radiomics", Path(workflow.snakefile).parent),
+        scripts=scripts_beside(workflow.snakefile),
+        files=file_flags,
         code=step_code("score_radiomics"),
-        flags=as_flags(CONFIG.compare_experiments),
+        settings=as_flags(CONFIG.compare_experiments),
     shell:
-        "python {params.script:q}"
-        " --features {input.features:q}"
-        " --shards {input.shards:q}"
-        " --splits {input.splits:q}"
-        " --out-tables {output.tables:q}"
-        " {params.flags}"
+        "python {params.scripts:q}/score_radiomics.py {params.files} {params.settings}"
         " > {log:q} 2>&1"
 
 

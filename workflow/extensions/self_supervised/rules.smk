@@ -23,17 +23,12 @@ rule export_encoder:
     conda:
         "../../../envs/quorum.yaml"
     params:
-        script=script("export_encoder", Path(workflow.snakefile).parent),
+        scripts=scripts_beside(workflow.snakefile),
+        files=file_flags,
         code=step_code("export_encoder"),
         templates=files_digest(ENCODER_CARD_TEMPLATES),
     shell:
-        "python {params.script:q}"
-        " --summaries {input.summaries:q}"
-        " --models {input.models:q}"
-        " --splits {input.splits:q}"
-        " --out-weights {output.weights:q}"
-        " --out-card {output.card:q}"
-        " > {log:q} 2>&1"
+        "python {params.scripts:q}/export_encoder.py {params.files} > {log:q} 2>&1"
 
 
 if len(ENCODERS) > 1:

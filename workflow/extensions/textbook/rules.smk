@@ -12,13 +12,11 @@ rule learn_gates:
     conda:
         "../../../envs/quorum.yaml"
     params:
-        script=script("learn_gates", Path(workflow.snakefile).parent),
+        scripts=scripts_beside(workflow.snakefile),
+        files=file_flags,
         code=step_code("learn_gates"),
     shell:
-        "python {params.script:q}"
-        " --experiment {input.experiment:q}"
-        " --out-gates {output.gates:q}"
-        " > {log:q} 2>&1"
+        "python {params.scripts:q}/learn_gates.py {params.files} > {log:q} 2>&1"
 
 
 if "perceptron" in EXPERIMENTS:

@@ -11,7 +11,7 @@ from quorum.core.content_digests import content_digest
 from quorum.core.errors import one_line_errors
 from quorum.core.files import sha256_text
 from quorum.core.saved_listings import saved_for_jobs
-from quorum.jobs.inputs.paths import Paths, existing_files, expand_paths, optional_path, study_of
+from quorum.jobs.inputs.paths import existing_files, expand_paths, optional_path, study_of
 from quorum.jobs.params import format_flags, step_code
 from quorum.jobs.results_folder import other_results, recorded_splits
 from quorum.jobs.study import Study
@@ -32,11 +32,11 @@ class DataInputs:
         self._checkpoints = checkpoints
         self.root = optional_path(study.config.source.root, "source.root")
         num_shards = study.config.plan_shards.num_shards
-        self.shards = [f"shard{number:02d}" for number in range(num_shards)]
+        self._shards = [f"shard{number:02d}" for number in range(num_shards)]
 
     def all_shards(self, pattern: str) -> list[str]:
         """Return one path per shard; other wildcards stay open."""
-        return expand_paths(pattern, shard=self.shards)
+        return expand_paths(pattern, shard=self._shards)
 
     def published_files_flag(self, wildcards: Wildcards) -> str:
         """Return the flag that lists the files of the data set or of a paper."""
@@ -98,27 +98,13 @@ class DataInputs:
         """Return a digest of the contents of the data set's own folders."""
         return self._source_files_digest
 
-    def samples_digest(self, wildcards: Wildcards) -> Paths:
-        """Return the digest of the samples, once it is made, if the study has one.
+    def wait_for_shard_lists(self, wildcards: Wildcards) -> list[str]:
+        """Put off the decision to run a job until the checkpoint plan_shards has run.
 
-        After the checkpoint, Snakemake keeps the jobs whose inputs have unchanged contents.
-        """
-        if not self._has_samples_digest:
-            return []
-        self._checkpoints.digest_samples.get()
-        return "<results>/digest_samples/samples.sha256"
-
-    def ancient_if_digested(self, paths: Paths) -> object:
-        """Mark inputs whose times don't matter, because `samples_digest` stands for them."""
-        return ancient(paths) if self._has_samples_digest else paths
-
-    def shard_assignment(self, wildcards: Wildcards) -> str:
-        """Return the path of a shard's list of samples, once the checkpoint plan_shards has run.
-
-        Waiting for the checkpoint means that a shard whose list is unchanged isn't made again.
+        A shard whose list of samples is unchanged is then not made again.
         """
         self._checkpoints.plan_shards.get()
-        return f"<results>/plan_shards/{wildcards.shard}.parquet"
+        return []
 
     @functools.cached_property
     def _source_files_digest(self) -> str:
@@ -126,14 +112,3 @@ class DataInputs:
         return (
             saved_for_jobs(f"digest {folders}", lambda: content_digest(folders)) if folders else ""
         )
-
-    @property
-    def _has_samples_digest(self) -> bool:
-        """Whether the samples come from the user's disk.
-
-        Snakemake deletes no temporary file while a checkpoint is pending. So a study that streams
-        its images can't have this late one, nor can LUNA16, which `papers` runs beside one.
-        """
-        source = self._config.source
-        is_on_disk = self.root is not None and source.series_rule in (None, "find_images")
-        return is_on_disk and source.kind != "luna16"

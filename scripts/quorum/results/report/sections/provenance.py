@@ -7,7 +7,7 @@ import pandas as pd
 import yaml
 
 from quorum.core.extensions import extension_files
-from quorum.core.paths import PACKAGE, WORKFLOW
+from quorum.core.paths import PACKAGE, PROJECT, SCRIPTS, WORKFLOW
 from quorum.core.provenance import installed_versions
 from quorum.core.tables import read_benchmarks
 from quorum.pages import charts
@@ -87,6 +87,9 @@ def _all_assumptions() -> list[Record]:
     for package in [PACKAGE, *extension_files("quorum_*")]:
         for path in sorted(package.rglob("*.py")):
             rows += find_assumptions(path, package.parent)
-    for path in sorted(WORKFLOW.glob("rules/**/*.smk")):
-        rows += find_assumptions(path, WORKFLOW.parent)
+    scripts = [path for path in SCRIPTS.glob("*/*.py") if path.parent != PACKAGE]
+    for path in sorted([*scripts, *WORKFLOW.glob("rules/**/*.smk")]):
+        rows += find_assumptions(path, PROJECT)
+    for path in extension_files("scripts/*.py"):
+        rows += find_assumptions(path, path.parents[2])
     return rows
