@@ -22,8 +22,7 @@ from snakemake.utils import min_version
 min_version("9.22")
 
 # A clone needs no installation: the package `quorum` is next to the scripts.
-PROJECT = Path(workflow.snakefile).parent
-sys.path.insert(0, str(PROJECT / "scripts"))
+sys.path.insert(0, str(Path(workflow.snakefile).with_name("scripts")))
 
 from quorum.core.extensions import extension_files
 from quorum.jobs.hooks import finish_run, load_study, prepare_jobs, start_run, study_warnings
@@ -46,14 +45,28 @@ include: "workflow/rules/download.smk"
 include: "workflow/rules/samples.smk"
 include: "workflow/rules/train.smk"
 include: "workflow/rules/evaluate.smk"
+# Topics that only some studies need.
+include: "workflow/rules/topics/collections.smk"
+include: "workflow/rules/topics/external_models.smk"
+include: "workflow/rules/topics/linear_probes.smk"
+include: "workflow/rules/topics/local_images.smk"
+include: "workflow/rules/topics/nnunet.smk"
+include: "workflow/rules/topics/other_tasks.smk"
+include: "workflow/rules/topics/paper_studies.smk"
+include: "workflow/rules/topics/papers.smk"
+include: "workflow/rules/topics/pretrained_weights.smk"
+include: "workflow/rules/topics/published_files.smk"
+include: "workflow/rules/topics/ranking.smk"
+include: "workflow/rules/topics/whole_images.smk"
+include: "workflow/rules/topics/xml_annotations.smk"
 
 
-# Other topics, such as nnU-Net or papers, and the extensions. The report follows, as they add to it.
-for topic in [*sorted(PROJECT.glob("workflow/rules/topics/*.smk")), *extension_files("rules.smk")]:
+for extension_rules in extension_files("rules.smk"):
 
-    include: str(topic)
+    include: str(extension_rules)
 
 
+# The last stage follows the extensions, which add to it.
 include: "workflow/rules/report.smk"
 
 

@@ -1,5 +1,7 @@
 """The code digest, which decides whether changed code triggers a rerun."""
 
+from pathlib import Path
+
 import pytest
 from script_files import script_files
 
@@ -257,6 +259,31 @@ def test_a_table_next_to_a_module_that_reads_it_counts(project):
     before = digest()
     (project / "quorum" / "a.yaml").write_text("limit: 2")
     assert digest() != before
+
+
+def test_a_script_counts_with_all_that_it_uses(project):
+    script = project / "train.py"
+    script.write_text(SCRIPT)
+
+    def script_digest() -> str:
+        forget_files()
+        return code.code_digest(script)
+
+    first = script_digest()
+    script.write_text(f"# A comment.\n{SCRIPT}")
+    assert script_digest() == first
+    script.write_text(SCRIPT.replace("add(1)", "add(2)"))
+    second = script_digest()
+    (project / "quorum" / "helper.py").write_text(HELPER.replace("1", "2"))
+    assert len({first, second, script_digest()}) == 3
+
+
+@pytest.mark.parametrize(
+    "module", ["__main__", "quorum.absent", "quorum.helper.add", Path("absent.py")]
+)
+def test_an_unknown_module_is_an_error(project, module):
+    with pytest.raises(InputError, match="can't be found"):
+        digest(module)
 
 
 def test_no_bundled_step_depends_on_the_whole_package(root, monkeypatch):

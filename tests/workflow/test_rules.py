@@ -25,7 +25,6 @@ OTHER_TARGETS = [
     "search_skips/fold0_seed0.yaml",
     "learn_gates/gates.csv",
     "infer_membership/unet.csv",
-    "export_encoder/encoder.md",
     "generate_nodules/synthetic_few/fold0_seed0",
     "cut_out_nodules/volumes",
     "download_weights/lesion.weights",
@@ -97,7 +96,7 @@ def commands(tmp_path_factory) -> list[Command]:
         assert not uses_own_images or images.name in result.stdout
     xml = "read_annotations={xml: annotations.xml}"
     jobs += planned_commands(snakemake(folder, "-n", "-p", "read_xml", "--config", xml))
-    for name in ("nlst501", "medmnist_xray", "nodules"):
+    for name in ("nlst501", "medmnist_xray", "nodules", "ladder"):
         jobs += planned_commands(shared_dry_run(name))
     return jobs
 
@@ -105,6 +104,25 @@ def commands(tmp_path_factory) -> list[Command]:
 def test_every_rule_has_a_script_and_the_scripts_folder_has_no_others():
     assert set(SCRIPTS) >= RULES
     assert set(script_files(ROOT)) <= RULES
+
+
+@pytest.mark.parametrize("path", RULE_FILES, ids=lambda path: f"{path.parent.name}/{path.name}")
+def test_a_rule_runs_and_digests_the_script_of_its_own_name(path):
+    for name, body in re.findall(
+        r"^(?:rule|checkpoint) (\w+):\n((?: .*\n)+)", path.read_text(), re.M
+    ):
+        (script,) = re.findall(r"\{params.scripts:q\}/(\S+)", body)
+        assert SCRIPTS[name].match(f"scripts/{script}")
+        assert set(re.findall(r'(?:step_code|code_unless_streamed)\("(\w+)"', body)) <= {name}
+
+
+def test_the_stages_have_the_rules_of_the_three_main_studies_and_no_others():
+    stages = "".join(path.read_text() for path in ROOT.glob("workflow/rules/*.smk"))
+    declared = re.findall(r"^(?:rule|checkpoint|use rule \w+ as) (\w+)", stages, re.MULTILINE)
+    jobs = [
+        job for name in ("config", "nodules", "lidc") for job in planned_jobs(shared_dry_run(name))
+    ]
+    assert set(declared) == {job.partition(":")[0] for job in jobs}
 
 
 def test_the_dry_runs_cover_every_rule(commands):

@@ -13,10 +13,12 @@ from script_files import script_files
 from workflow_copy import failed_logs, planned_jobs, tiny
 
 from quorum.core.output_folders import MANIFEST_NAME
+from quorum.jobs.params import step_code
 from quorum.learning.training.model_files import load_model
 
 # Reading its first byte fails even for root, whom permissions don't stop.
 UNREADABLE_FILE = Path("/proc/self/mem")
+RUN = Path("results/train_model/unet/fold0_seed0")
 SHARDS = ("shard00", "shard01")
 TRAININGS = {"fit_baseline:ball", "train_model:unet"}
 SCORES = {"score_segmentations:ball", "score_segmentations:unet"}
@@ -157,6 +159,32 @@ def test_touched_files_and_edited_comments_rerun_at_most_the_report(tiny_copy):
 def test_changed_code_reruns_its_rule_and_what_follows(tiny_copy, script, jobs):
     add_a_constant(script_files(tiny_copy)[script])
     assert dry_run(tiny_copy) == jobs
+
+
+def test_a_job_records_the_digest_that_the_snakefile_has_for_its_script(tiny_run):
+    record = json.loads((tiny_run / RUN / "record.json").read_text())
+    assert step_code("train_model").endswith(record["made_by"]["code_digest"])
+
+
+@pytest.mark.slow
+def test_an_edit_of_the_training_loop_trains_anew_but_one_of_a_comment_does_not(tiny_copy):
+    def is_trained() -> bool:
+        # Without its outputs, the job has to decide between restoring and training.
+        shutil.rmtree(tiny_copy / RUN)
+        result = tiny(tiny_copy, RUN / "model.pt")
+        assert result.returncode == 0, result.stdout[-4000:] + failed_logs(tiny_copy)
+        return (
+            "restored"
+            not in (tiny_copy / "results/logs/train_model/unet/fold0_seed0.log").read_text()
+        )
+
+    loop = tiny_copy / "scripts/quorum/learning/training/loop.py"
+    loop.write_text(f"# A comment.\n{loop.read_text()}")
+    assert dry_run(tiny_copy) == set()
+    assert not is_trained()
+    loop.write_text(loop.read_text().replace("set_to_none=True", "set_to_none=False"))
+    assert "train_model:unet" in dry_run(tiny_copy)
+    assert is_trained()
 
 
 @pytest.mark.slow

@@ -1,7 +1,7 @@
 # The names that several files of rules share. Input functions are in scripts/quorum/jobs/inputs.
 from quorum.config.sweeps import EXPERIMENT_NAME
 from quorum.core.errors import one_line_errors
-from quorum.core.paths import THEME
+from quorum.core.paths import PROJECT, THEME
 from quorum.jobs.gpus import count_gpus
 from quorum.jobs.inputs.data import DataInputs
 from quorum.jobs.inputs.paths import config_file, one_of, optional_path
