@@ -182,7 +182,7 @@ def test_an_edit_of_the_training_loop_trains_anew_but_one_of_a_comment_does_not(
     loop.write_text(f"# A comment.\n{loop.read_text()}")
     assert dry_run(tiny_copy) == set()
     assert not is_trained()
-    loop.write_text(loop.read_text().replace("set_to_none=True", "set_to_none=False"))
+    loop.write_text(loop.read_text().replace("optimizer.zero_grad()", "optimizer.zero_grad(False)"))
     assert "train_model:unet" in dry_run(tiny_copy)
     assert is_trained()
 
