@@ -21,6 +21,7 @@ from network_factory import (
 
 from quorum.config.experiment import experiment_paths
 from quorum.config.network import NETWORKS
+from quorum.core.code_digest import code_digest
 from quorum.learning.networks import HasClassMap, HasSegmentationLoss, SelfSupervised
 from quorum.learning.networks.blocks.settings import Activation
 from quorum.learning.networks.blocks.stack_layout import BlockKind
@@ -235,3 +236,9 @@ def test_the_posterior_sees_the_mask_and_uncovered_voxels_count_for_nothing():
     without_nodule = loss(slice(0, 0))
     assert loss(slice(10, 16)) == without_nodule
     assert loss(slice(2, 6)) != without_nodule
+
+
+def test_the_code_of_every_network_is_found_whether_it_is_a_file_or_a_package():
+    for network in NETWORKS.all().values():
+        assert code_digest(*network.code_modules())
+    assert NETWORKS.get("compact_unet").code_modules()[-1].endswith("compact_unet.model")
