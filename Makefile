@@ -121,7 +121,6 @@ viewer: env  ## download the 3D viewer for the reports of studies, if `make env`
 
 docs: test-env  ## write the reference pages, and build the site in build/site
 	PYTHONPATH=scripts $(BIN)/python workflow/tools/write_reference.py
-	PYTHONPATH=scripts $(BIN)/python workflow/tools/draw_rules.py
 	$(BIN)/python workflow/tools/draw_optimizers.py
 	$(BIN)/python workflow/benchmark/summarize.py > /dev/null
 	$(BIN)/python -m mkdocs build

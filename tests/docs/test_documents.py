@@ -4,12 +4,13 @@ import re
 import sys
 
 import pytest
-from draw_rules import with_current_picture
+import yaml
 from guides import DOCS
 from workflow_copy import ROOT, call
 
 from quorum.cli import SUBCOMMANDS
 from quorum.jobs.call import study_paths
+from quorum.study_config import StudyConfig
 
 # The site's build checks the links of its own pages.
 OUTSIDE_THE_SITE = [
@@ -43,6 +44,13 @@ def test_the_site_has_the_public_names_with_their_docstrings(site):
     page = (site / "reference/api.html").read_text(encoding="utf-8")
     for name in ("read_scan", "load_predictor", "load_model", "SampleDataset", "InputError"):
         assert re.search(rf'id="quorum[\w.]+\.{name}"', page), name
+
+
+def test_the_site_has_every_step_of_the_stages(site):
+    page = (site / "reference/steps.html").read_text(encoding="utf-8")
+    for stage in ("filter", "download", "samples", "train", "evaluate", "report"):
+        for script in (ROOT / "scripts" / stage).glob("*.py"):
+            assert f'id="{stage}.{script.stem}.{script.stem}"' in page
 
 
 def test_the_site_loads_nothing_from_a_network(site):
@@ -83,9 +91,24 @@ def test_files_that_a_document_names_exist(path):
         assert (ROOT / named).exists(), named
 
 
-def test_the_readmes_picture_and_the_snakefiles_stages_have_the_real_rules(project):
-    """If this fails, run `make docs`."""
+def test_the_readmes_pipeline_has_the_settings_of_the_original_recipe():
+    study = StudyConfig.read(study_paths()["recipe2021"])
+    training = study.experiment("recipe2021").settings
+    values = {"consensus": study.consensus}
+    for block in (study.source, study.select_nodules, study.make_samples, training):
+        values |= block.to_dict()
     readme = (ROOT / "README.md").read_text(encoding="utf-8")
-    (project / "README.md").write_text(readme, encoding="utf-8")
-    assert "select_nodules --> download_images" in readme
-    assert with_current_picture(project) == readme
+    table = readme.partition("| Step | Script |")[2].partition("\n\n")[0]
+    settings = re.findall(r"`(\w+): (.+?)`", table)
+    assert settings
+    for key, value in settings:
+        assert yaml.safe_load(value) == values[key], key
+
+
+def test_the_rules_at_the_top_of_the_snakefile_have_scripts():
+    snakefile = (ROOT / "Snakefile").read_text(encoding="utf-8")
+    stages = re.findall(r"^# +\d\. (\w+)  +(\w+(?:, \w+)*)$", snakefile, re.M)
+    assert stages
+    for stage, rules in stages:
+        for rule in rules.split(", "):
+            assert (ROOT / "scripts" / stage / f"{rule}.py").is_file()

@@ -125,6 +125,13 @@ def test_the_readme_gives_the_published_time_of_a_fold():
     assert f"trains in **{minutes:.1f} minutes" in (PROJECT / "README.md").read_text("utf-8")
 
 
+def test_the_readme_gives_the_published_dice_of_the_original_recipe():
+    scores = pd.read_csv(PUBLISHED / "recipes/recipe2021_cpu/scores.csv")
+    model, reader = scores[["value", "reader_value"]].mean()
+    readme = (PROJECT / "README.md").read_text("utf-8")
+    assert f"a Dice of {model:.3f}, and the radiologists {reader:.3f}" in readme
+
+
 def test_the_published_results_are_small_and_have_no_images():
     files = [path for path in PUBLISHED.rglob("[!.]*") if path.is_file()]
     assert {path.suffix for path in files} == {".csv", ".json", ".md"}
