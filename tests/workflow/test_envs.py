@@ -237,6 +237,20 @@ def test_pip_install_brings_the_library_with_its_schemas_and_weights(installed, 
 
 
 @pytest.mark.release
+def test_an_installed_step_is_imported_as_the_notebooks_guide_says(installed, tmp_path):
+    program = (
+        "import inspect, sys\n"
+        "from quorum.core.paths import PROJECT\n"
+        "sys.path.insert(0, str(PROJECT))\n"
+        "from scripts.train.split_patients import split_patients\n"
+        "print(inspect.getmodule(split_patients).__file__)"
+    )
+    result = call(tmp_path, sys.executable, "-c", program, PYTHONPATH=str(installed))
+    assert result.returncode == 0, result.stdout
+    assert str(installed) in result.stdout
+
+
+@pytest.mark.release
 def test_the_wheel_has_every_file_of_the_package(installed):
     tracked = call(ROOT / "scripts", "git", "ls-files", "quorum").stdout.splitlines()
     assert "quorum/py.typed" in tracked
