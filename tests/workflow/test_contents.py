@@ -1,4 +1,4 @@
-"""Contents decide whether a model is trained again. All steps but the training itself are real."""
+"""Contents decide whether a model is trained again."""
 
 import os
 import shutil
@@ -6,8 +6,6 @@ import shutil
 import pytest
 from image_folders import write
 from own_folders import ANN_WIDTH_VOX, make_case
-from script_files import script_files
-from substitute_steps import SCRIPT, rules_run
 from workflow_copy import failed_logs, quorum
 
 from quorum.core.content_digests import content_digest
@@ -16,6 +14,7 @@ from quorum.data.samples.source import DATASETS
 from quorum.jobs.results_folder import claim_results, refuse_other_results
 
 MODEL = "results/studies/data/train_model/unet/fold5_seed0/model.pt"
+LOG = "results/studies/data/logs/train_model/unet/fold5_seed0.log"
 
 
 def write_cases(folder, numbers):
@@ -27,14 +26,16 @@ def write_cases(folder, numbers):
 
 def is_trained(project, data="data") -> bool:
     flags = ["--data", data, "--cores", "1", "--config", "plan_shards={num_shards: 1}"]
+    flags.append("train_model={budget: 0.01, max_steps: 1}")
+    log = project / LOG
+    log.unlink(missing_ok=True)
     result = quorum(project, "train", MODEL, *flags)
     assert result.returncode == 0, result.stdout + failed_logs(project)
-    return rules_run(project) == ["train_model"]
+    return log.is_file() and "restored" not in log.read_text()
 
 
 @pytest.mark.slow
 def test_only_a_changed_case_repeats_the_training(project, tmp_path):
-    script_files(project)["train_model"].write_text(SCRIPT)
     write_cases(project / "data", range(3))
     assert is_trained(project)
 

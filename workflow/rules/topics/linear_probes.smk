@@ -40,6 +40,8 @@ use rule train_model as fit_linear_probe with:
         "<benchmarks>/fit_linear_probe/{experiment}/fold{fold}_seed{seed}.tsv"
     wildcard_constraints:
         experiment=one_of(RUNS.linear_probes),
+    conda:
+        "../../../envs/quorum.yaml"
     threads: 1
     resources:
         mem_mb=RESOURCES.for_samples(3500, kb_per_image=20, feature_copies=4),
