@@ -136,23 +136,6 @@ upenn_gbm:
   size_gb: 47.7
   purpose: brain tumours in four MR channels; segmented by a network, some corrected by radiologists
   num_shards: 40
-nsclc_interobserver:
-  title: NSCLC-Radiomics-Interobserver1
-  source: Imaging Data Commons
-  collection: nsclc_radiomics_interobserver1
-  modality: [CT, RTSTRUCT]
-  release: idc-index-data 25.0.5
-  licence: CC BY-NC 3.0
-  citation: >-
-    Wee L, Aerts HJWL, Kalendralis P, Dekker A. Data from NSCLC-Radiomics-Interobserver1. The Cancer
-    Imaging Archive, 2019.
-  doi: 10.7937/tcia.2019.cwvlpd26
-  paper: null
-  num_series: 43
-  num_samples: 22
-  size_gb: 2.0
-  purpose: the study interobserver; lung tumours segmented by five people, by hand and semi-automatically; non-commercial use only
-  num_shards: 1
 lung_pet_ct_dx:
   title: Lung-PET-CT-Dx
   source: Imaging Data Commons

@@ -14,7 +14,6 @@ from pydantic import (
     field_validator,
 )
 
-from quorum.agreement.settings import ComparisonConfig, MaskListConfig
 from quorum.config.cohort import (
     AnnotationsConfig,
     CohortConfig,
@@ -111,8 +110,6 @@ class StudyConfig(Settings):
     judge_fifth_reader: FifthReaderConfig = FifthReaderConfig()
     write_report: ReportConfig = ReportConfig()
     download_files: PaperFilesConfig = PaperFilesConfig()
-    list_masks: MaskListConfig = MaskListConfig()
-    compare_mask_folder: ComparisonConfig = ComparisonConfig()
 
     consensus: Consensus = "majority"
     """The reference for scoring: `majority`, `staple`, a share of the readers, or `reader1` etc.

@@ -107,9 +107,6 @@ hippocampus:
   source: {kind: hippocampus}
   split_patients: {test_fraction: 0.0}
   train_model: {budget: 1.0, fine_tuning_budget: null, has_validation_fold: false}
-interobserver:
-  list_masks: {collection: nsclc_interobserver}
-  pathvars: {results: results/studies/interobserver}
 ladder:
   experiments: [encoder_autoencoder, encoder_masked, encoder_contrastive, encoder_recurrent, few_ratings, few_nodule_masks]
   explain_predictions:

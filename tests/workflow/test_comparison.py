@@ -1,4 +1,4 @@
-"""Studies of any readers: interobserver on one real patient from a local server, and a training."""
+"""Any readers: five oncologists on one real patient, and a training on ten readers."""
 
 import copy
 import re
@@ -9,8 +9,7 @@ import pandas as pd
 import pydicom
 import pytest
 from PIL import Image
-from public_collections import public_collection
-from workflow_copy import call_steps, failed_logs, quorum
+from workflow_copy import call_steps, quorum
 
 from quorum import compare
 
@@ -41,7 +40,7 @@ def test_five_oncologists_are_found_without_a_setting(interobs5):
     assert majority_mm3 == pytest.approx(75_600, rel=0.02)
 
 
-def test_the_study_tells_the_collections_readers_from_its_lesions(interobs5, project):
+def test_numbered_readers_are_told_from_numbered_lesions(interobs5, tmp_path):
     (path,) = interobs5.glob("interobs5-outlines/*")
     rtstruct = pydicom.dcmread(path)
     numbers = {name: number for number, name in enumerate(VOLUMES_ML, start=1)}
@@ -51,14 +50,8 @@ def test_the_study_tells_the_collections_readers_from_its_lesions(interobs5, pro
             add_second_lesion(rtstruct, roi)
     rtstruct.save_as(path)
 
-    with public_collection(interobs5, "nsclc_radiomics_interobserver1") as source:
-        server = "source={{index: '{index}', endpoint: '{endpoint}'}}".format(**source)
-        settings = ["--config", server, "list_masks={num_shards: 2}"]
-        run = quorum(project, "train", "--study", "interobserver", *settings)
-    assert run.returncode == 0, run.stdout + failed_logs(project)
-    assert "write_comparison/index.html" in run.stdout
-
-    results = project / "results/studies/interobserver/write_comparison"
+    results = tmp_path / "compared"
+    compare(interobs5, results)
     structures = pd.read_csv(results / "structures.csv", index_col="structure")
     assert dict(structures["num_readers"]) == {"GTV-1auto": 5, "GTV-1vis": 5, "GTV-2vis": 5}
     assert structures.loc["GTV-1vis", "dice"] == pytest.approx(0.871, rel=0.02)

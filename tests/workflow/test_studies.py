@@ -69,9 +69,8 @@ SELF_CONTAINED = [
 
 @pytest.mark.parametrize("name", quick_only(SELF_CONTAINED, "nlst501"))
 def test_a_study_that_gets_its_own_data_plans_beside_the_default_run(name):
-    last_rule = "write_comparison" if name == "interobserver" else "write_report"
     dry_run = shared_dry_run(name)
-    assert last_rule in planned_jobs(dry_run)
+    assert "write_report" in planned_jobs(dry_run)
     assert_steps_accept_their_flags(planned_commands(dry_run))
 
 

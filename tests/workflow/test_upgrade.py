@@ -71,7 +71,7 @@ def test_a_new_measure_scores_again_and_trains_nothing(project):
     edit(project, "agreement/measures.py", listed, listed + 'replace(DICE, name="recall"),')
     after = code_digests(project)
     changed = {module for module in before if after[module] != before[module]}
-    assert {"score_segmentations", "measure_agreement", "compare_mask_folder"} <= changed
+    assert {"score_segmentations", "measure_agreement"} <= changed
     assert not changed & {"list_samples", "make_samples", "check_samples", "split_patients"}
     assert not changed & {"plan_experiment", "train_model", "fit", "task", "predict_samples"}
 

@@ -11,7 +11,6 @@ from pathlib import Path
 from typing import TypeVar
 
 import pandas as pd
-from pydantic import TypeAdapter
 
 from quorum.agreement.consensus import STAPLE_THRESHOLD
 from quorum.agreement.lesion_scores.scoring import covered_part
@@ -21,8 +20,8 @@ from quorum.agreement.settings import MeasuringConfig, ReaderNames
 from quorum.agreement.structure import StructureMasks
 from quorum.agreement.tables import CASE_TABLES, COVARIATE_PREFIX, FolderLesions, as_tables
 from quorum.core.arrays import Array
-from quorum.core.errors import Dropped, InputError, reading
-from quorum.core.files import sha256_text, write_text
+from quorum.core.errors import Dropped, InputError
+from quorum.core.files import sha256_text
 from quorum.core.logs import LOG, progress
 from quorum.core.tables import Row
 from quorum.core.walking import warn_of_unreadable
@@ -44,7 +43,7 @@ _Marked = TypeVar("_Marked")
 
 @dataclass(frozen=True)
 class ComparedFolder:
-    """A described folder with its models, in plain values that other jobs can read.
+    """A described folder with its models.
 
     Attributes:
         root: The folder.
@@ -114,21 +113,6 @@ class ComparedFolder:
             ),
             facts=tuple(map(str, facts)),
         )
-
-    @staticmethod
-    def read(path: Path) -> "ComparedFolder":
-        """Read what `write` wrote."""
-        with reading(path, "a list of cases", "make it with the rule list_masks"):
-            return TypeAdapter(ComparedFolder).validate_json(path.read_bytes())
-
-    def write(self, path: Path) -> None:
-        """Write it as JSON."""
-        write_text(path, TypeAdapter(ComparedFolder).dump_json(self).decode())
-
-    def shard(self, index: int, num_shards: int) -> "ComparedFolder":
-        """Return one of `num_shards` consecutive parts of the cases, counted from 0."""
-        start, stop = (len(self.cases) * end // num_shards for end in (index, index + 1))
-        return replace(self, cases=self.cases[start:stop])
 
     def measure(self, config: MeasuringConfig, consensus: Path | None) -> dict[str, pd.DataFrame]:
         """Return the `CASE_TABLES`, and write each consensus to a folder if one is given.

@@ -2,10 +2,9 @@
 
 from typing import Literal, TypeAlias
 
-from pydantic import Field, NonNegativeFloat, NonNegativeInt, PositiveInt
+from pydantic import Field, NonNegativeFloat, NonNegativeInt
 
 from quorum.core.settings import Settings
-from quorum.folders.settings import FolderSettings
 from quorum.images.settings import MIN_LESION_MM, MinLesionSize
 
 Ties: TypeAlias = Literal["inside", "outside"]
@@ -80,27 +79,3 @@ class ComparisonConfig(MeasuringConfig):
     """Whether readers keep their names in all outputs, or get letters."""
     num_pictures: NonNegativeInt = 12
     """Number of cases that the page shows with their contours, the worst first."""
-
-
-class MaskListConfig(Settings):
-    """The masks of a study that compares readers instead of training."""
-
-    folder: str | None = None
-    """The readers' masks, with or without images."""
-    collection: str | None = None
-    """Without a folder: an entry of config/datasets.yaml to download."""
-    description: FolderSettings = FolderSettings()
-    """What can't be inferred from the files, as in a folder's quorum.yaml."""
-    models: dict[str, str] = Field(default_factory=dict)
-    """By a model's name, the folder of its masks."""
-    ratings: str | None = None
-    """A CSV file with the columns `case`, `reader`, and one per class or rating."""
-    subgroups: str | None = None
-    """A CSV file with the column `case`, whose other columns define subgroups."""
-    num_shards: PositiveInt = 4
-    """Number of jobs among which the cases are divided."""
-
-    @property
-    def has_masks(self) -> bool:
-        """Whether the study compares readers."""
-        return bool(self.folder or self.collection)

@@ -70,10 +70,9 @@ def outcome_lines(results: Path, started_s: float = 0.0) -> list[str]:
     preview = results / "preview_masks" / "index.html"
     if preview.is_file() and not _retrained_since(preview, results):
         lines.append(f"predictions for unlabelled images: {preview.resolve()}")
-    for label, rule in (("comparison", "write_comparison"), ("papers", "reproduce_papers")):
-        page = results / rule / "index.html"
-        if page.is_file():
-            lines.append(f"{label}: {page.resolve()}")
+    papers = results / "reproduce_papers" / "index.html"
+    if papers.is_file():
+        lines.append(f"papers: {papers.resolve()}")
     if not retrained:
         lines += _result_lines(results)
     return lines + _verdict_lines(results) + _next_study_lines(results)

@@ -32,7 +32,7 @@ def with_default_study(command_line: Block) -> Block:
     Raises:
         InputError: If the file can't be read, or the data set is unknown.
     """
-    if _names_other_data(command_line):
+    if _has_other_source(command_line):
         return command_line
     default = read_config_file(DEFAULT_STUDY)
     content = merge(default, command_line)
@@ -88,7 +88,7 @@ def check_named_files(files: list[Path], content: Block) -> None:
 def default_study_warnings(study: Study, command_line: Block) -> list[str]:
     """Return a warning if `with_default_study` has taken only a part of config/config.yaml."""
     source = study.config.source
-    if source.is_lidc_nodules or _names_other_data(command_line):
+    if source.is_lidc_nodules or _has_other_source(command_line):
         return []
     return [
         f"warning: config/config.yaml is for LIDC-IDRI's nodules, so the source {source.kind} uses "
@@ -118,10 +118,6 @@ def command_line_warnings(study: Study, command_line: Block) -> list[str]:
             if block in command_line
         ]
     return warnings
-
-
-def _names_other_data(content: Block) -> bool:
-    return _has_other_source(content) or "list_masks" in content
 
 
 def _has_other_source(content: Block) -> bool:

@@ -75,7 +75,7 @@ def test_a_new_entry_in_the_catalogue_is_enough_to_list_a_collection(tmp_path):
     # Copy the entry upenn_gbm under a new name, and point it at the CT of rider_lung_ct.
     start = text.index("upenn_gbm:")
     new = (
-        text[start : text.index("nsclc_interobserver:")]
+        text[start : text.index("lung_pet_ct_dx:")]
         .replace("upenn_gbm", "rider_pet")
         .replace("modality: [MR, SEG]", "modality: CT")
         .replace("  described: CaPTk|AIMI", "#")  # removes the filter on the series' descriptions

@@ -1,5 +1,5 @@
 table: compared_cases
-made_by: write_comparison
+made_by: compare
 meaning: one row per case and structure
 columns:
   - case

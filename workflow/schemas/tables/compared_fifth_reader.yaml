@@ -1,5 +1,5 @@
 table: compared_fifth_reader
-made_by: write_comparison or evaluate
+made_by: compare or evaluate
 meaning: one row per structure, model and endpoint that applies
 columns:
   - structure

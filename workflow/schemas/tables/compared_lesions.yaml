@@ -1,5 +1,5 @@
 table: compared_lesions
-made_by: write_comparison
+made_by: compare
 meaning: one row per connected component of the readers' union that contains a reader's lesion
 columns:
   - case

@@ -1,5 +1,5 @@
 table: compared_masks
-made_by: write_comparison
+made_by: compare
 meaning: one row per case, structure and reader or model
 columns:
   - case

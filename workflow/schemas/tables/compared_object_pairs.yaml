@@ -1,5 +1,5 @@
 table: compared_object_pairs
-made_by: write_comparison
+made_by: compare
 meaning: for instances or boxes, one row per case, class and pair of readers, and per model and reader
 columns:
   - case

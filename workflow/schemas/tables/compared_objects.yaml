@@ -1,5 +1,5 @@
 table: compared_objects
-made_by: write_comparison
+made_by: compare
 meaning: for instances or boxes, one row per class and pair of readers, with the objects of all cases pooled; further rows pool several pairs
 columns:
   - structure

@@ -1,5 +1,5 @@
 table: compared_pairs
-made_by: write_comparison
+made_by: compare
 meaning: one row per case, structure and pair of readers, and per model and reader; with repeats, the mean over all pairs of their readings
 columns:
   - case

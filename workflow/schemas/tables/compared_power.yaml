@@ -1,5 +1,5 @@
 table: compared_power
-made_by: write_comparison
+made_by: compare
 meaning: one row per structure and number of patients, predicted from the readers' masks alone
 columns:
   - structure

@@ -1,5 +1,5 @@
 table: compared_ratings
-made_by: write_comparison
+made_by: compare
 meaning: one row per class or rating, subgroup and statistic
 columns:
   - {name: rating, dtype: string, meaning: "column of the user's table"}

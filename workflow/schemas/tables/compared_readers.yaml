@@ -1,5 +1,5 @@
 table: compared_readers
-made_by: write_comparison
+made_by: compare
 meaning: one row per structure and reader or model, with its means against the other readers
 columns:
   - structure

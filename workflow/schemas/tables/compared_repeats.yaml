@@ -1,5 +1,5 @@
 table: compared_repeats
-made_by: write_comparison
+made_by: compare
 meaning: one row per case, structure and reader who drew it several times, with the means over all pairs of these readings
 columns:
   - case

@@ -1,5 +1,5 @@
 table: compared_scores
-made_by: compare_mask_folder
+made_by: compare
 meaning: one row per case, structure, model, subject and reference, as in the table scores
 columns:
   - case

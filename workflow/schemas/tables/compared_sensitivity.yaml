@@ -1,5 +1,5 @@
 table: compared_sensitivity
-made_by: write_comparison
+made_by: compare
 meaning: one row per structure, model, sensitivity analysis or subgroup, and endpoint
 columns:
   - {columns_of: compared_fifth_reader, only: [structure, name]}

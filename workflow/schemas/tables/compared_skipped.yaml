@@ -1,5 +1,5 @@
 table: compared_skipped
-made_by: write_comparison
+made_by: compare
 meaning: one row per case or file that wasn't compared
 columns:
   - {name: name, dtype: string, meaning: "the case or file"}

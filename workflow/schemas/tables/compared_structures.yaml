@@ -1,5 +1,5 @@
 table: compared_structures
-made_by: write_comparison
+made_by: compare
 meaning: one row per structure, with means over the cases that have at least two readers
 columns:
   - structure

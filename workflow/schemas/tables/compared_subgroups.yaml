@@ -1,5 +1,5 @@
 table: compared_subgroups
-made_by: write_comparison
+made_by: compare
 meaning: one row per structure and subgroup of the cases, with the readers' mean Dice
 columns:
   - structure

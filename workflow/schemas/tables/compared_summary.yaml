@@ -1,5 +1,5 @@
 table: compared_summary
-made_by: write_comparison
+made_by: compare
 meaning: one row per structure, model, measure and reference, as in a study's table summary; the consensus is what at least half of the readings contain
 columns:
   - structure

@@ -1,5 +1,5 @@
 table: compared_votes
-made_by: compare_mask_folder
+made_by: compare
 meaning: one row per case and structure, with all that the fifth-reader test needs of its masks
 columns:
   - case
