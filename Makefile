@@ -19,9 +19,6 @@ FETCH = npm_config_registry="$${npm_config_registry:-$$(npm config get registry 
 PIP_INSTALL := workflow/tools/pip_install.py
 # Folders and files of your own; their names can contain spaces.
 DATA ?=
-SCAN ?=
-OUT ?=
-MODELS ?=
 SETS ?= data/sets
 RUNS ?=
 # pip's arguments for another build of torch; see docs/install.md. The environment remembers them.
@@ -30,12 +27,11 @@ TORCH := $(SAVED_TORCH)
 PINS := $(if $(TORCH),$(VENV)/constraints.txt,envs/constraints.txt)
 export QUORUM_REAL_DATA ?= $(CURDIR)/data/tests
 quoted = '$(subst ','\'',$(1))'
-OWN = $(if $(DATA),--data $(call quoted,$(DATA)))
 # make's own variables must not reach the jobs' shells; and unless Python may keep what it compiled,
 # each of a run's jobs compiles the library anew.
 unexport MAKEFLAGS MFLAGS ARGS TORCH PYTHONDONTWRITEBYTECODE
 
-.PHONY: env env-nnunet env-radiomics run read doctor plan status test test-integration test-side-topics test-data test-full release-check coverage check-gpu benchmark rehearsal lint lint-style lint-types lint-workflow lint-js viewer docs pictures clean help test-env env-export env-extensions system-packages FORCE
+.PHONY: env env-nnunet env-radiomics run test test-integration test-side-topics test-data test-full release-check coverage check-gpu benchmark rehearsal lint lint-style lint-types lint-workflow lint-js docs pictures clean help test-env env-export env-extensions system-packages FORCE
 .DEFAULT_GOAL := help
 
 # An extension that needs an environment of its own adds its target to EXTENSION_ENVS.
@@ -47,7 +43,7 @@ help:  ## list all commands
 env: $(VENV)/.installed  ## create .venv and install the pinned packages; TORCH="..." for another build of torch
 
 run: env  ## run the pipeline and print the report's path; DATA=folder for your own images
-	@$(QUORUM) train $(OWN) $(ARGS)
+	@$(QUORUM) train $(if $(DATA),--data $(call quoted,$(DATA))) $(ARGS)
 
 test: test-env  ## run the quick tests, with one end-to-end run on a few simulated scans
 	$(PYTEST) -m "not (slow or integration or release)" --no-integration-files \
@@ -84,20 +80,6 @@ benchmark: env-extensions  ## train and score on the public sets in SETS=folder,
 	  --snakefile workflow/benchmark/Snakefile --directory build/benchmark --workflow-profile none \
 	  --config sets=$(call quoted,$(SETS)) "runs=$(RUNS)" --cores 1 --scheduler greedy --keep-going --rerun-incomplete $(ARGS)
 
-read: env  ## find nodules in a chest CT: SCAN=folder, zip or volume; OUT=folder, MODELS=folder of `quorum export onnx`
-	@$(QUORUM) read --image $(call quoted,$(SCAN)) \
-	  $(if $(MODELS),--models $(call quoted,$(MODELS))) \
-	  $(if $(OUT),--out-folder $(call quoted,$(OUT))) $(ARGS)
-
-doctor: env  ## check that this machine is ready: torch, GPUs, disk, network, SLURM
-	@$(QUORUM) doctor $(OWN) $(ARGS)
-
-plan: env  ## show the jobs, memory, downloads and disk space of a run
-	@$(QUORUM) plan $(OWN) $(ARGS)
-
-status: env  ## show progress, failures and time left of a run
-	@$(QUORUM) status $(ARGS)
-
 lint: lint-types lint-workflow lint-js  ## check style, types and imports: ruff, mypy, import-linter, snakefmt, snakemake --lint
 
 # This takes a second, so the slow linters wait for it.
@@ -115,9 +97,6 @@ lint-workflow: lint-style
 
 lint-js: env  ## check the JavaScript: prettier, biome, tsc; ARGS=--fix formats it
 	$(BIN)/python tests/lint_js.py $(ARGS)
-
-viewer: env  ## download the 3D viewer for the reports of studies, if `make env` couldn't
-	@$(FETCH)
 
 docs: test-env  ## write the reference pages, and build the site in build/site
 	PYTHONPATH=scripts $(BIN)/python workflow/tools/write_reference.py

@@ -36,7 +36,7 @@ BLUE = 2
 @pytest.fixture(scope="module")
 def report(tmp_path_factory) -> Path:
     """A report on 4 phantoms with heat maps; 3 of them open in the viewer."""
-    require(NIIVUE.is_file(), "NiiVue is not installed (make viewer)")
+    require(NIIVUE.is_file(), "NiiVue is not installed (quorum fetch)")
     folder = tmp_path_factory.mktemp("viewer")
     inputs = make_inputs(folder / "inputs", 4)
     cubes = open_shards(inputs["shards"])

@@ -22,6 +22,11 @@ def test_commands_and_flags_are_those_of_the_program(monkeypatch, program, comma
     assert "ARGS=" not in str(InputError("no file", "one", "add it"))
 
 
+def test_a_command_without_a_target_of_make_is_run_from_its_environment(monkeypatch):
+    monkeypatch.setenv(advice.STARTED_BY, "make")
+    assert advice.command("plan", "--study full") == ".venv/bin/quorum plan --study full"
+
+
 def test_the_next_command_keeps_conda(monkeypatch):
     monkeypatch.setenv(advice.STARTED_BY, "snakemake")
     monkeypatch.setenv(advice.DEPLOYED_BY, "conda")

@@ -15,15 +15,7 @@ DEPLOYED_BY = "QUORUM_DEPLOYED_BY"
 LONGER_TRAINING_FACTOR = 3
 _MIN_LARGER_BUDGET = 6
 
-_MAKE_TARGETS = {
-    "clean": "clean",
-    "doctor": "doctor",
-    "fetch": "viewer",
-    "page": "page",
-    "plan": "plan",
-    "status": "status",
-    "train": "run",
-}
+_MAKE_TARGETS = {"clean": "clean", "train": "run"}
 
 
 def command(name: str, arguments: str = "") -> str:
