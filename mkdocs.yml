@@ -51,7 +51,7 @@ nav:
           - guides/read-a-ct.md
           - guides/follow-up.md
           - guides/fine-tune-the-detector.md
-          - guides/benchmark.md
+          - guides/export-samples.md
           - guides/external-test.md
           - guides/export.md
           - guides/deidentify.md

@@ -48,7 +48,7 @@ def predict_external(
 ) -> None:
     """Segment all of a study's nodules with a model that another study trained.
 
-    As in the benchmark, the model is given the cube's centre, and no reader's mask. Its threshold
+    The model is given the cube's centre, and no reader's mask. Its threshold
     and post-processing are those that it came with: nothing is fitted here.
 
     Args:

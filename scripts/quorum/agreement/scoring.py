@@ -1,4 +1,4 @@
-"""Score one structure of one case. Studies, benchmarks, `evaluate` and `compare` all do it here."""
+"""Score one structure of one case. Studies, `evaluate` and `compare` all do it here."""
 
 import functools
 import math

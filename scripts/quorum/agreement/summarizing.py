@@ -1,4 +1,4 @@
-"""Summarise the scores of cases. Studies, benchmarks, `evaluate` and `compare` all do it here.
+"""Summarise the scores of cases. Studies, `evaluate` and `compare` all do it here.
 
 Means are always taken in this order: over references (left-out readers, single readers or pairs)
 within a structure and run, then over structures, seeds and cases. So every case counts once,

@@ -120,14 +120,9 @@ SUBCOMMANDS = {
         "write a de-identified copy of DICOM files",
         "quorum.cli.clean_dicom:clean_dicom",
     ),
-    "export benchmark": Subcommand(
-        "write the LIDC-IDRI benchmark's nodules in nnU-Net's format",
-        "quorum.cli.export_benchmark:export_benchmark",
-        extra="train",
-    ),
-    "score benchmark": Subcommand(
-        "score any model's masks against LIDC-IDRI's four readers",
-        "quorum.cli.score_benchmark:score_benchmark",
+    "export samples": Subcommand(
+        "write a study's samples and folds in nnU-Net's format",
+        "quorum.cli.export_samples:export_samples",
         extra="train",
     ),
     "score detections": Subcommand(

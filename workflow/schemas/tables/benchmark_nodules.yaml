@@ -1,6 +1,6 @@
 table: benchmark_nodules
-made_by: export_benchmark
-meaning: one row per nodule of a benchmark's frozen split
+made_by: a person
+meaning: one row per nodule of the frozen split config/benchmarks/lidc_v1.csv, as the study lidc makes it
 columns:
   - sample_id
   - patient_id

@@ -10,7 +10,12 @@ import numpy as np
 from quorum.core.arrays import Array
 from quorum.core.logs import progress
 from quorum.images.image_files import write_volume
-from quorum.learning.baselines.nnunet_inputs import Example, SampleInputs, combination_map
+from quorum.learning.baselines.nnunet_inputs import (
+    Example,
+    ImageWithGeometry,
+    SampleInputs,
+    combination_map,
+)
 
 DATASET_ID = 501
 DATASET_NAME = f"Dataset{DATASET_ID}_Samples"
@@ -85,13 +90,12 @@ def write_dataset(raw_folder: Path, inputs: SampleInputs, indices: Sequence[int]
     for index in progress(indices, "samples for nnU-Net"):
         name = inputs.samples.sample_id[index]
         example = inputs.example(index)
-        image = example.volume.image
+        write_channels(folder / "imagesTr", name, example.volume)
         geometry = example.volume.geometry
-        for channel, values in enumerate(image):
-            write_volume(folder / "imagesTr" / f"{name}_{channel:04d}{_SUFFIX}", values, geometry)
         write_volume(folder / "labelsTr" / f"{name}{_SUFFIX}", scheme.label_map(example), geometry)
 
     # All samples have the same channels and type, so the last image stands for them all.
+    image = example.volume.image
     normalization = _normalization(image, inputs.samples.is_hu)
     description = scheme.describe() | {
         "channel_names": {str(channel): normalization for channel in range(len(image))},
@@ -99,6 +103,12 @@ def write_dataset(raw_folder: Path, inputs: SampleInputs, indices: Sequence[int]
         "file_ending": _SUFFIX,
     }
     (folder / "dataset.json").write_text(json.dumps(description, indent=1), encoding="utf-8")
+
+
+def write_channels(folder: Path, name: str, volume: ImageWithGeometry) -> None:
+    """Write an image as nnU-Net wants it: `<name>_0000.nii.gz` and so on, a file per channel."""
+    for channel, values in enumerate(volume.image):
+        write_volume(folder / f"{name}_{channel:04d}{_SUFFIX}", values, volume.geometry)
 
 
 def _normalization(image: Array, is_hu: bool) -> str:

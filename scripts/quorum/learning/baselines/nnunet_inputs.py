@@ -76,15 +76,18 @@ class SampleInputs:
         self.consensus = consensus
 
     def image(self, index: int) -> ImageWithGeometry:
-        """Return a sample's image. A photograph is one slice, with nnU-Net's spacing for that."""
-        box = self.box(index)
-        geometry = self.samples.geometry(index).part(box)
-        if self.samples.size_vox[index][0] == 1:
-            _, rows, columns = geometry.axes
-            geometry = dataclasses.replace(
-                geometry, axes=(Axis.regular(1, _SLICE_SPACING_2D_MM), rows, columns)
-            )
-        return ImageWithGeometry(self.samples.image(index)[:, *_window(box)], geometry)
+        """Return a sample's image."""
+        image = self.samples.image(index)[:, *_window(self.box(index))]
+        return ImageWithGeometry(image, self.geometry(index))
+
+    def geometry(self, index: int) -> Geometry:
+        """Return the grid of a sample's `box`. A 2D image is a slice, with nnU-Net's spacing."""
+        geometry = self.samples.geometry(index).part(self.box(index))
+        if self.samples.size_vox[index][0] > 1:
+            return geometry
+        _, rows, columns = geometry.axes
+        axes = (Axis.regular(1, _SLICE_SPACING_2D_MM), rows, columns)
+        return dataclasses.replace(geometry, axes=axes)
 
     def example(self, index: int) -> Example:
         """Return a sample's image with its masks."""

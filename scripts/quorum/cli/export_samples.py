@@ -1,0 +1,121 @@
+"""The command `quorum export samples`."""
+
+import json
+from collections.abc import Sequence
+from pathlib import Path
+
+import pandas as pd
+from typing_extensions import override
+
+from quorum.config.types import Consensus
+from quorum.core.errors import InputError
+from quorum.core.files import write_text
+from quorum.core.logs import log_counts, progress
+from quorum.core.output_folders import fill_folder
+from quorum.core.provenance import step
+from quorum.core.tables import read_table, write_table
+from quorum.data.datasets.folder.splits_file import SPLITS_FILE
+from quorum.data.samples.shards import SampleSet, open_shards
+from quorum.data.splits.split import TEST_PART, TRAINING_PART, fold_name, samples_of
+from quorum.images.geometry import Range
+from quorum.images.image_files import write_volume
+from quorum.learning.baselines.nnunet_data import DATASET_NAME, write_channels, write_dataset
+from quorum.learning.baselines.nnunet_inputs import SampleInputs
+from quorum.results.export.results_folder import ResultsFolder
+
+
+@step
+def export_samples(
+    *, out_folder: Path, results: Path = Path("results"), consensus: Consensus = "majority"
+) -> None:
+    """Write a study's samples and folds as NIfTI files, in nnU-Net's raw format.
+
+    `imagesTr` and `labelsTr` have the samples outside the test set, with their readers' consensus.
+    The labels are those of `dataset.json`, where `ignore` marks the voxels without data.
+    `readersTr` has a file per sample and structure, in which bit k is set where reader k + 1
+    labelled the voxel. `splits_final.json` has the study's folds.
+
+    Two folders have no masks: `imagesTs` has the test set, and `imagesUnlabelled` the other samples
+    in which a structure is unlabelled, since nnU-Net would take it for absent.
+
+    Args:
+        out_folder: The folder to write. It can serve as `nnUNet_raw`. Its samples.csv is the table
+            `exported_samples`.
+        results: The results folder, with those of make_samples and split_patients.
+        consensus: How the readers' masks are combined.
+
+    Raises:
+        InputError: If the study has instances or boxes, or no masks to train on.
+    """
+    samples = open_shards(ResultsFolder(results).shards("make_samples", ".h5"))
+    if objects := samples.legend.object_kind:
+        what = f"nnU-Net's format has plain masks, but this study has {objects}"
+        raise InputError(what, "a study of masks", "correct --results")
+
+    splits = read_table(results / "split_patients" / "splits.csv", "splits")
+    parts = sorted(set(splits["part"]) - {TEST_PART})
+    outside_test = samples_of(samples, splits, parts, is_training=True)
+    labelled = [index for index in outside_test if samples.drawn_by[index].all()]
+    unlabelled = [index for index in outside_test if not samples.drawn_by[index].all()]
+    test = samples_of(samples, splits, [TEST_PART]) if TEST_PART in set(splits["part"]) else []
+    if not labelled:
+        what = f"no sample in {results} has a mask of every structure, outside the test set"
+        raise InputError(what, "a study of masks", "correct --results")
+
+    inputs = _WholeSamples(samples, consensus)
+    exported = samples.table().iloc[[*labelled, *unlabelled, *test]]
+    exported = exported[["sample_id", "patient_id", "data_kind"]]
+    exported = exported.merge(splits[["patient_id", "part"]], on="patient_id")
+    with fill_folder(out_folder) as folder:
+        write_dataset(folder, inputs, labelled)
+        _write_readers(folder / DATASET_NAME / "readersTr", inputs, labelled)
+        _write_images(folder / DATASET_NAME / "imagesUnlabelled", inputs, unlabelled)
+        _write_images(folder / DATASET_NAME / "imagesTs", inputs, test)
+        write_text(folder / SPLITS_FILE, json.dumps(_folds(samples, splits, labelled), indent=1))
+        write_table(exported, folder / "samples.csv", "exported_samples")
+
+    dropped = {"only for training, but of a test patient": len(samples) - len(exported)}
+    log_counts("samples", came_in=len(samples), dropped=dropped, went_out=len(exported))
+
+
+class _WholeSamples(SampleInputs):
+    """The samples with their padding, so that all cubes have one size, and keep their centre."""
+
+    @override
+    def box(self, index: int) -> list[Range]:
+        return [(0, int(side)) for side in self.samples.size_vox[index]]
+
+
+def _write_readers(folder: Path, inputs: SampleInputs, indices: Sequence[int]) -> None:
+    """Write `<sample>.nii.gz` or, for several structures, `<sample>_1.nii.gz` and so on."""
+    folder.mkdir()
+    for index in progress(indices, "readers' masks"):
+        name = inputs.samples.sample_id[index]
+        structures = inputs.samples.readers(index)
+        for number, readers in enumerate(structures, start=1):
+            stem = f"{name}_{number}" if len(structures) > 1 else name
+            write_volume(folder / f"{stem}.nii.gz", readers, inputs.geometry(index))
+
+
+def _write_images(folder: Path, inputs: SampleInputs, indices: Sequence[int]) -> None:
+    for index in progress(indices, folder.name):
+        folder.mkdir(exist_ok=True)
+        write_channels(folder, inputs.samples.sample_id[index], inputs.image(index))
+
+
+def _folds(
+    samples: SampleSet, splits: pd.DataFrame, labelled: Sequence[int]
+) -> list[dict[str, list[str]]]:
+    """Return each fold's samples to train on and to hold out. nnU-Net's own folds mix patients."""
+
+    def names(indices: Sequence[int]) -> list[str]:
+        return sorted(samples.sample_id[list(set(indices).intersection(labelled))].tolist())
+
+    num_folds = len(set(splits["part"]) - {TEST_PART, TRAINING_PART})
+    folds = [fold_name(number) for number in range(num_folds)]
+    result = []
+    for fold in folds:
+        others = [other for other in folds if other != fold]
+        train = samples_of(samples, splits, others, is_training=True)
+        result.append({"train": names(train), "val": names(samples_of(samples, splits, [fold]))})
+    return result
