@@ -17,11 +17,19 @@ import pandas as pd
 
 from quorum.core.command_line import run_step
 from quorum.core.errors import InputError
+from quorum.core.logs import LOG, log_counts
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, table_of
 from quorum.data.download.public_series import remote_series
-from quorum.data.download.series import DownloadConfig
-from quorum.data.download.shard_download import ShardPaths, download_shard
+from quorum.data.download.series import Download, DownloadConfig
+from quorum.data.download.shard_download import (
+    Progress,
+    ShardPaths,
+    check_disk,
+    parent_snakemake,
+    publish_shard,
+    unfinished_shard,
+)
 from quorum.data.download.transfers import RemoteSeries
 from quorum.data.download.verified import keep_verified
 from quorum.data.samples.listing import read_listing
@@ -69,14 +77,25 @@ def download_images(
     wanted = _wanted_series(assignment, read_table(series, table_of(series)))
     paths = ShardPaths(partial=partial, folder=out_folder, files=out_files, manifest=out_manifest)
     all_shards = read_table(shards, "shard_sizes") if shards else _only_shard(paths.name, wanted)
-    download_shard(
-        wanted,
-        all_shards,
-        paths,
-        config,
-        concurrent_shards=concurrent_shards,
-        budget_gb=disk_budget_gb,
-    )
+    snakemake = parent_snakemake()
+
+    with unfinished_shard(paths, wanted) as folder:
+        check_disk(all_shards, paths, concurrent_shards=concurrent_shards, budget_gb=disk_budget_gb)
+        if config.source == "tcia":
+            LOG.info("TCIA creates each series' zip while sending it: slower than idc")
+        progress = Progress(sum(each.num_bytes for each in wanted), all_shards, paths)
+        records = Download(folder, config).run(wanted, progress.line)
+        if snakemake is not None and not snakemake.is_running():
+            # Snakemake would delete a dead run's outputs, and download them again.
+            raise InputError(
+                "the run that started this job has died",
+                "a live run to record the job's outputs",
+                f"run again: all series are kept, verified, in {partial}",
+            )
+        publish_shard(records, paths)
+
+    num_downloaded = len({record.series_uid for record in records})
+    log_counts("series", came_in=len(wanted), went_out=num_downloaded)
     if is_kept:
         keep_verified(out_folder)
 

@@ -13,13 +13,14 @@ from pathlib import Path
 
 import pandas as pd
 
-from quorum.config.cohort import CohortConfig
+from quorum.config.cohort import INSIDE_LOCAL_VOLUME, IS_LOCAL_SERIES, CohortConfig
 from quorum.core.command_line import run_step
 from quorum.core.errors import InputError
 from quorum.core.logs import log_counts
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, write_table
-from quorum.data.splits.criteria import select_cohort
+from quorum.data.splits import criteria
+from quorum.data.splits.split import fold_name
 
 
 @step
@@ -60,14 +61,18 @@ def select_nodules(
     if config.held_out_in and not splits:
         raise InputError("held_out_in is set without --splits", "both", "pass its file as --splits")
     all_nodules = read_table(nodules, "nodules")
-    cohort = select_cohort(
-        all_nodules,
-        config,
-        series=read_table(series, "series"),
-        slices=read_table(slices, "slices"),
-        files=read_table(files, "files") if files else None,
-        splits=read_table(splits, "splits") if splits else None,
-    )
+    series_table = read_table(series, "series")
+
+    cohort = criteria.Cohort(all_nodules)
+    criteria.keep_by_annotations(cohort, config)
+    criteria.keep_by_size(cohort, config, series_table)
+    criteria.keep_listed_patients(cohort, config, series_table)
+    if splits:
+        _keep_held_out(cohort, read_table(splits, "splits"))
+    if files:
+        _keep_local(cohort, read_table(files, "files"), read_table(slices, "slices"))
+    criteria.keep_random_patients(cohort, config)
+
     dropped = {f"not {row.criterion}": row.num_dropped for row in cohort.attrition}
     log_counts("nodules", came_in=len(all_nodules), dropped=dropped, went_out=len(cohort.nodules))
     if cohort.nodules.empty:
@@ -79,6 +84,19 @@ def select_nodules(
         )
     write_table(pd.DataFrame(cohort.attrition), out_attrition, "attrition")
     write_table(cohort.nodules.reset_index(drop=True), out_nodules, "nodules")
+
+
+def _keep_held_out(cohort: criteria.Cohort, splits: pd.DataFrame) -> None:
+    """Keep the patients of another study's fold 0."""
+    held_out = splits.loc[splits["part"] == fold_name(0), "patient_id"]
+    cohort.keep_patients("held out in another study", held_out)
+
+
+def _keep_local(cohort: criteria.Cohort, files: pd.DataFrame, slices: pd.DataFrame) -> None:
+    """Keep the nodules that the user's own copy of the images shows."""
+    is_local = cohort.nodules["series_uid"].isin(files["series_uid"])
+    cohort.keep(IS_LOCAL_SERIES, is_local, "dropped: series not among the local files")
+    cohort.keep(INSIDE_LOCAL_VOLUME, criteria.inside_volumes(cohort.nodules, files, slices))
 
 
 if __name__ == "__main__":

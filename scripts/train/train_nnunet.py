@@ -19,63 +19,44 @@ Example:
 import json
 import shutil
 import time
-from collections.abc import Iterator
 from itertools import chain
 from pathlib import Path
-from typing import Annotated, NamedTuple
-
-import numpy as np
-import pandas as pd
+from typing import Annotated
 
 from quorum.config.evaluation import PredictionConfig
-from quorum.config.nnunet import NNUNET_VARIANTS, NnUNetConfig, NnUNetSchedule
+from quorum.config.nnunet import NNUNET_VARIANTS, NnUNetConfig
 from quorum.config.types import Consensus
-from quorum.core.array_backend import ArrayBackend
-from quorum.core.arrays import FloatArray, IntArray, paste
 from quorum.core.command_line import json_flag, run_step
 from quorum.core.errors import InputError, check_name
 from quorum.core.files import atomic_file, write_text
-from quorum.core.logs import LOG, log_counts, progress
+from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import current_provenance, step
 from quorum.core.tables import read_table
-from quorum.data.samples.clicks import click_points, crop_starts
 from quorum.data.samples.shards import SampleSet, open_shards
-from quorum.data.splits.split import RunParts, RunSamples, fold_name, run_parts, samples_of
-from quorum.images.geometry import Geometry
-from quorum.images.label_map import LabelMapBuilder
-from quorum.images.mask import Mask
-from quorum.images.resampling import grid_weights, resample_all
+from quorum.data.splits.split import fold_name, run_parts
 from quorum.learning.baselines.nnunet_data import write_dataset
 from quorum.learning.baselines.nnunet_inputs import (
-    ImageWithGeometry,
     NativeInputs,
     SampleInputs,
-    resample_probability,
 )
 from quorum.learning.baselines.nnunet_runner import (
     THRESHOLD,
-    Output,
-    Training,
     check_environment,
     choose_nnunet_device,
     raw_folder,
     run_job,
 )
+from quorum.learning.baselines.nnunet_training import choose_samples, plan_training
 from quorum.learning.training.checkpoints import make_folder
 from quorum.learning.training.monitoring import hardware_usage
+from quorum.results.prediction.nnunet_predictions import CubePredictions, WholeImagePredictions
 from quorum.results.prediction.prediction_files import (
-    NO_CLICKS,
-    PredictedMask,
     PredictionAttributes,
     PredictionsWriter,
-    can_store_probabilities,
 )
 
 # nnU-Net's sampling isn't seeded, so each fold has one run.
 _SEED = 0
-# ASSUME: with a reduced budget, patches of whole images are planned for 1 GB of GPU memory instead
-# of nnU-Net's 8 GB, so that a CPU can train on them (choice).
-_SMALL_MEMORY_GB = 1.0
 
 _NNUNET_FLAG = json_flag(lambda block: NnUNetConfig.parse(block, "--nnunet"))
 _PREDICTION_FLAG = json_flag(lambda block: PredictionConfig.parse(block, "--prediction"))
@@ -153,6 +134,7 @@ def train_nnunet(
     check_environment(python)
     device = choose_nnunet_device(python)
 
+    # Choose the images, the samples of each role, and the schedule.
     samples = open_shards(shards)
     if objects := samples.legend.object_kind:
         what = f"nnU-Net predicts plain masks, but this study has {objects}"
@@ -161,10 +143,15 @@ def train_nnunet(
     if input_kind == "native":
         inputs = _native_inputs(samples, consensus, nodules, slices, contours, root or Path())
     parts = run_parts(fold, num_folds, has_validation=has_validation_fold)
-    chosen = _choose_samples(samples, read_table(splits, "splits"), parts)
-    kind = _WholeImages(inputs) if samples.is_whole else _Cubes(inputs, prediction, crop_vox)
-    training = _training(samples, chosen, schedule, nnunet, kind.small_memory_gb)
+    chosen = choose_samples(samples, read_table(splits, "splits"), parts)
+    predictions = (
+        WholeImagePredictions(inputs)
+        if samples.is_whole
+        else CubePredictions(inputs, prediction, crop_vox)
+    )
+    training = plan_training(samples, chosen, schedule, nnunet, predictions.small_memory_gb)
 
+    # Write the data set in nnU-Net's format.
     digests = current_provenance()["input_sha256"]
     # The folder is named after all that determines the training, so only the same job resumes it.
     key = {**training, "consensus": consensus, "inputs": input_kind, "made_by": digests}
@@ -172,23 +159,29 @@ def train_nnunet(
     write_dataset(
         raw_folder(job_folder), inputs, list(dict.fromkeys(chosen.train + chosen.validate))
     )
+
+    # In its own environment, nnU-Net plans, trains, and predicts the held-out fold.
     result = run_job(
         python,
         job_folder,
         training,
-        chain.from_iterable(map(kind.images, progress(chosen.score, "samples to predict"))),
+        chain.from_iterable(map(predictions.images, progress(chosen.score, "samples to predict"))),
         flips=prediction.flips,
         threads=threads,
         device=device,
     )
+
+    # Store the predictions on the samples' grids, and the record of the training.
     attributes = _file_attributes(experiment, fold, samples.data_kind)
     with (
         atomic_file(out_predictions) as temporary,
-        PredictionsWriter(temporary, attributes, samples, chosen.score, kind.offsets_mm) as writer,
+        PredictionsWriter(
+            temporary, attributes, samples, chosen.score, predictions.offsets_mm
+        ) as writer,
     ):
         outputs = result.outputs()
         for row, index in enumerate(progress(chosen.score, "samples")):
-            kind.put(index, outputs, writer, row)
+            predictions.put(index, outputs, writer, row)
 
     record = {
         **result.plan,
@@ -209,99 +202,6 @@ def train_nnunet(
     write_text(out_record, json.dumps(record, indent=1, sort_keys=True) + "\n")
     shutil.rmtree(job_folder)
     log_counts("samples", came_in=len(chosen.score), went_out=len(chosen.score))
-
-
-class _Crop(NamedTuple):
-    """The part of a cube that nnU-Net predicts for a click."""
-
-    click: FloatArray
-    """In voxels (z, y, x)."""
-    box: IntArray
-    """z0 y0 x0 z1 y1 x1, half-open."""
-
-    def geometry_in(self, sample: Geometry) -> Geometry:
-        """Return the part of a sample's grid that is in the box z0 y0 x0 z1 y1 x1."""
-        return sample.part(list(zip(self.box[:3], self.box[3:], strict=True)))
-
-    def with_context(self, shape_vox: tuple[int, int, int]) -> "_Crop":
-        """Return the largest crop with the same centre that a cube of this shape holds."""
-        starts, stops = self.box[:3], self.box[3:]
-        margins = np.minimum(starts, shape_vox - stops)
-        return _Crop(self.click, np.concatenate([starts - margins, stops + margins]))
-
-
-class _Cubes:
-    """nnU-Net predicts a crop around each click on a nodule."""
-
-    small_memory_gb = None
-
-    def __init__(
-        self, inputs: SampleInputs, config: PredictionConfig, crop_vox: tuple[int, int, int] | None
-    ) -> None:
-        if crop_vox is None:
-            what = "the samples are cubes, but there is no crop"
-            raise InputError(what, "its size", "pass --crop-vox")
-        self._inputs = inputs
-        self._samples = inputs.samples
-        self._crop_vox = crop_vox
-        self.offsets_mm = config.click_offsets_mm
-
-    def images(self, index: int) -> Iterator[ImageWithGeometry]:
-        """Yield the image around each crop. nnU-Net would pad a bare crop with zeros."""
-        image = self._inputs.image(index)
-        for crop in self._crops(index):
-            context = crop.with_context(self._samples.shape_vox)
-            yield image.crop(context.geometry_in(self._samples.geometry(index)))
-
-    def put(
-        self, index: int, outputs: Iterator[Output], writer: PredictionsWriter, row: int
-    ) -> None:
-        """Store the next outputs, which are those for a nodule's `images`."""
-        by_click = []
-        for crop in self._crops(index):
-            probabilities, geometry, _ = next(outputs)
-            grid = crop.geometry_in(self._samples.geometry(index))
-            values = resample_probability(probabilities[0], geometry, grid)
-            probability = np.clip(values, 0, 1, dtype=np.float32)
-            mask = probability >= THRESHOLD
-            by_click.append(PredictedMask(crop.click, crop.box, mask, probability))
-        writer.put_cube(row, by_click)
-
-    def _crops(self, index: int) -> list[_Crop]:
-        clicks = click_points(self._samples, index, offsets_mm=self.offsets_mm)
-        starts = crop_starts(clicks, self._crop_vox, self._samples.shape_vox)
-        boxes = np.concatenate([starts, starts + self._crop_vox], axis=1)
-        return [_Crop(click, box) for click, box in zip(clicks, boxes, strict=True)]
-
-
-class _WholeImages:
-    """nnU-Net predicts all of an image that has data."""
-
-    small_memory_gb = _SMALL_MEMORY_GB
-    offsets_mm = NO_CLICKS
-
-    def __init__(self, inputs: SampleInputs) -> None:
-        self._inputs = inputs
-        self._keeps_probabilities = can_store_probabilities(inputs.samples)
-
-    def images(self, index: int) -> Iterator[ImageWithGeometry]:
-        yield self._inputs.image(index)
-
-    def put(
-        self, index: int, outputs: Iterator[Output], writer: PredictionsWriter, row: int
-    ) -> None:
-        """Store the next output on the grid of its image's files."""
-        in_box, _, rule = next(outputs)
-        samples = self._inputs.samples
-        stored = samples.geometry(index)
-        grid = samples.prediction_grid(index)
-        start = samples.coverage_box[index, :3]
-        probabilities = paste(in_box, [0, *start], [len(in_box), *stored.shape]).astype(np.float32)
-        builder = LabelMapBuilder(grid.shape, len(probabilities))
-        for number, mask in rule.apply(probabilities, ArrayBackend(), grid_weights(stored, grid)):
-            builder.add(Mask.of(mask), number)
-        on_grid = (resample_all(each, stored, grid).clip(0, 1) for each in probabilities)
-        writer.put_image(row, builder.build(), on_grid if self._keeps_probabilities else None)
 
 
 def _file_attributes(experiment: str, fold: int, data_kind: str) -> PredictionAttributes:
@@ -336,47 +236,6 @@ def _native_inputs(
         f"native inputs were requested without {' and '.join(absent)}",
         "the tables of images and contours",
         "pass them, or choose a variant that trains on cubes",
-    )
-
-
-def _choose_samples(samples: SampleSet, splits: pd.DataFrame, parts: RunParts) -> RunSamples:
-    """Return the samples with a mask to train, validate and score on, and log their numbers."""
-
-    def segmented_samples(role: str, names: list[str]) -> list[int]:
-        # nnU-Net would treat an unlabelled structure as absent.
-        is_usable = np.asarray(
-            samples.drawn_by.any(axis=1) if role == "score" else samples.drawn_by.all(axis=1)
-        )
-        members = samples_of(samples, splits, names, is_training=role == "train")
-        indices = [index for index in members if is_usable[index]]
-        LOG.info("%s: %d samples (%s)", role, len(indices), ", ".join(names))
-        return indices
-
-    return RunSamples(
-        train=segmented_samples("train", parts.train),
-        validate=segmented_samples("validate", parts.validate),
-        score=segmented_samples("score", parts.score),
-    )
-
-
-def _training(
-    samples: SampleSet,
-    chosen: RunSamples,
-    schedule: NnUNetSchedule,
-    budget: NnUNetConfig,
-    small_memory_gb: float | None,
-) -> Training:
-    """Return what nnU-Net is trained on and for how long; 0 epochs mean its own schedule."""
-    is_small = schedule == "small"
-    return Training(
-        split={
-            "train": samples.sample_id[chosen.train].tolist(),
-            "val": samples.sample_id[chosen.validate].tolist(),
-        },
-        epochs=budget.epochs if is_small else 0,
-        iterations_per_epoch=budget.iterations_per_epoch,
-        batch_size=budget.batch_size,
-        memory_gb=small_memory_gb if is_small else None,
     )
 
 

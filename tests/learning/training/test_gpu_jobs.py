@@ -213,7 +213,7 @@ def explained_on(monkeypatch) -> list[torch.device]:
         used.append(inputs.device)
         return check_sanity(network, untrained, inputs, *args, **kwargs)
 
-    monkeypatch.setattr("scripts.evaluate.explain_predictions.check_sanity", check_and_note)
+    monkeypatch.setattr("quorum.results.prediction.explaining.check_sanity", check_and_note)
     return used
 
 

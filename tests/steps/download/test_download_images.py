@@ -119,12 +119,12 @@ def test_a_job_whose_run_has_died_leaves_its_series_for_the_next(shard, monkeypa
         def is_running(self):
             return False
 
-    monkeypatch.setattr("quorum.data.download.shard_download._parent_snakemake", Dead)
+    monkeypatch.setattr("scripts.download.download_images.parent_snakemake", Dead)
     with pytest.raises(InputError, match="the run that started this job has died"):
         run_download(shard)
     assert not (shard.results / SHARD).exists()
     assert not (shard.results / f"{SHARD}.csv").exists()
-    monkeypatch.setattr("quorum.data.download.shard_download._parent_snakemake", lambda: None)
+    monkeypatch.setattr("scripts.download.download_images.parent_snakemake", lambda: None)
     monkeypatch.setattr(HttpClient, "fetch", None)  # any download would now fail
     run_download(shard)
     assert len(shard.digests()) == NUM_FILES
@@ -275,9 +275,7 @@ def test_a_disk_that_fills_up_is_an_input_error_and_the_download_can_resume(
     shard, small_disk, monkeypatch
 ):
     # Skip the check of free space, and leave only 12 kB, so that the disk fills up midway.
-    monkeypatch.setattr(
-        "quorum.data.download.shard_download.check_disk", lambda *args, **kwargs: None
-    )
+    monkeypatch.setattr("scripts.download.download_images.check_disk", lambda *args, **kwargs: None)
     (small_disk / "filler").write_bytes(bytes((1 << 20) - 12_000))
     with pytest.raises(InputError, match="the disk filled up"):
         run_download(shard, paths_on(small_disk), attempts=9)
@@ -305,7 +303,7 @@ def test_a_permission_error_becomes_an_input_error(shard, monkeypatch):
     def refuse(*args, **kwargs):
         raise PermissionError(errno.EACCES, "Permission denied")
 
-    monkeypatch.setattr("quorum.data.download.shard_download.Download.run", refuse)
+    monkeypatch.setattr("quorum.data.download.series.Download.run", refuse)
     with pytest.raises(InputError, match="can't be read or written"):
         run_download(shard)
 

@@ -1,10 +1,10 @@
-"""Download a shard: disk space, progress, and publishing its folder and tables once complete."""
+"""A shard's download: disk space, progress, and publishing its folder and tables once complete."""
 
 import contextlib
 import os
 import shutil
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -13,12 +13,11 @@ import psutil
 
 from quorum.core.errors import InputError
 from quorum.core.files import lock_file, raise_for_disk_error, remove
-from quorum.core.logs import LOG, log_counts
+from quorum.core.logs import LOG
 from quorum.core.output_folders import check_output_folder, publish_folder
 from quorum.core.tables import write_table
 from quorum.data.download.disk_space import estimate_disk, folder_size, refuse_overflow
 from quorum.data.download.manifest import FileRecord
-from quorum.data.download.series import Download, DownloadConfig
 from quorum.data.download.transfers import RemoteSeries
 from quorum.data.download.verified import verified_folder
 from quorum.images.limits import checked_uid
@@ -56,32 +55,17 @@ class ShardPaths:
         return [name for name in names if self.files.with_name(f"{name}.csv").is_file()]
 
 
-def download_shard(
-    wanted: list[RemoteSeries],
-    shards: pd.DataFrame,
-    paths: ShardPaths,
-    config: DownloadConfig,
-    *,
-    concurrent_shards: int,
-    budget_gb: float | None,
-) -> None:
-    """Download series and publish their folder and tables atomically.
+@contextlib.contextmanager
+def unfinished_shard(paths: ShardPaths, wanted: list[RemoteSeries]) -> Iterator[Path]:
+    """Lock a shard, and yield its unfinished folder, with what earlier jobs got of `wanted`.
 
-    Args:
-        wanted: The shard's series.
-        shards: Table `shard_sizes`, of all shards.
-        paths: Where to write.
-        config: Where to download from.
-        concurrent_shards: See `check_disk`.
-        budget_gb: See `check_disk`.
+    After an error, the files stay there for the next job.
 
     Raises:
-        InputError: If the disk is too small, or a series can't be completed. Files downloaded so
-            far stay in the partial folder.
+        InputError: If the finished folder isn't Quorum's, a UID is invalid, or the disk fails.
     """
     if paths.folder.exists():
         check_output_folder(paths.folder)
-    snakemake = _parent_snakemake()
     # The UIDs become the names of folders, so an invalid one raises an error.
     for series in wanted:
         checked_uid(series.series_uid, "list_series/series.csv")
@@ -92,27 +76,32 @@ def download_shard(
                 earlier.rename(paths.unfinished)
             paths.unfinished.mkdir(parents=True, exist_ok=True)
             _remove_unwanted_series(paths.unfinished, wanted)
-            check_disk(shards, paths, concurrent_shards=concurrent_shards, budget_gb=budget_gb)
-            if config.source == "tcia":
-                LOG.info("TCIA creates each series' zip while sending it: slower than idc")
-            progress = Progress(sum(series.num_bytes for series in wanted), shards, paths)
-            records = Download(paths.unfinished, config).run(wanted, progress.line)
-            if snakemake is not None and not snakemake.is_running():
-                # Snakemake would delete a dead run's outputs, and download them again.
-                raise InputError(
-                    "the run that started this job has died",
-                    "a live run to record the job's outputs",
-                    f"run again: all series are kept, verified, in {paths.partial}",
-                )
-            _publish(records, paths)
+            yield paths.unfinished
     except OSError as error:
         raise_for_disk_error(error, paths.partial)
         raise
     # Fails while other shards are in it.
     with contextlib.suppress(OSError):
         paths.partial.rmdir()
-    num_downloaded = len({record.series_uid for record in records})
-    log_counts("series", came_in=len(wanted), went_out=num_downloaded)
+
+
+def publish_shard(records: list[FileRecord], paths: ShardPaths) -> None:
+    """Write the tables `manifest` and `files`, then rename the shard's folder to its final name."""
+    files = read_index(paths.unfinished).files.assign(data_kind="scan")
+    files["path"] = [str(paths.folder / path) for path in files["path"]]
+    write_table([vars(record) for record in records], paths.manifest, "manifest")
+    write_table(files, paths.files, "files")
+    publish_folder(paths.unfinished, paths.folder)
+
+
+def parent_snakemake() -> psutil.Process | None:
+    """Return the Snakemake process that started this one, or None if it was started by hand."""
+    for process in psutil.Process().parents():
+        with contextlib.suppress(psutil.Error):
+            # Its name is among the first three words, as in `python -m snakemake`.
+            if any("snakemake" in os.path.basename(word) for word in process.cmdline()[:3]):
+                return process
+    return None
 
 
 def check_disk(
@@ -210,28 +199,9 @@ def _refuse_pile_up(shards: pd.DataFrame, paths: ShardPaths, budget_gb: float) -
         )
 
 
-def _parent_snakemake() -> psutil.Process | None:
-    """Return the Snakemake process that started this one, or None if it was started by hand."""
-    for process in psutil.Process().parents():
-        with contextlib.suppress(psutil.Error):
-            # Its name is among the first three words, as in `python -m snakemake`.
-            if any("snakemake" in os.path.basename(word) for word in process.cmdline()[:3]):
-                return process
-    return None
-
-
 def _remove_unwanted_series(folder: Path, wanted: list[RemoteSeries]) -> None:
     """Remove the series that a run with another cohort left in a shard's folder."""
     wanted_uids = {series.series_uid for series in wanted}
     for series_folder in folder.iterdir():
         if series_folder.name not in wanted_uids:
             remove(series_folder)
-
-
-def _publish(records: list[FileRecord], paths: ShardPaths) -> None:
-    """Write the tables `manifest` and `files`, then rename the shard's folder to its final name."""
-    files = read_index(paths.unfinished).files.assign(data_kind="scan")
-    files["path"] = [str(paths.folder / path) for path in files["path"]]
-    write_table([vars(record) for record in records], paths.manifest, "manifest")
-    write_table(files, paths.files, "files")
-    publish_folder(paths.unfinished, paths.folder)

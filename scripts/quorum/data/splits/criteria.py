@@ -1,4 +1,4 @@
-"""Select the cohort of nodules by inclusion criteria, and count what each one drops."""
+"""The inclusion criteria for nodules, and a cohort that counts what each one drops."""
 
 from collections.abc import Iterable
 from typing import NamedTuple
@@ -7,12 +7,11 @@ import numpy as np
 import pandas as pd
 from numpy.typing import ArrayLike
 
-from quorum.config.cohort import INSIDE_LOCAL_VOLUME, IS_LOCAL_SERIES, CohortConfig
+from quorum.config.cohort import CohortConfig
 from quorum.core.errors import check_name
 from quorum.core.files import sha256_text
 from quorum.data.datasets.lidc.marks import z_by_series
 from quorum.data.datasets.lidc.ratings import NUM_READERS
-from quorum.data.splits.split import fold_name
 from quorum.images.geometry import nearest_index
 
 
@@ -52,50 +51,62 @@ class Cohort:
         self.keep(criterion, self.nodules["patient_id"].isin(list(patient_ids)), note)
 
 
-def select_cohort(
-    nodules: pd.DataFrame,
-    config: CohortConfig,
-    *,
-    series: pd.DataFrame,
-    slices: pd.DataFrame,
-    files: pd.DataFrame | None = None,
-    splits: pd.DataFrame | None = None,
-) -> Cohort:
-    """Apply all inclusion criteria in order.
+def keep_by_annotations(cohort: Cohort, config: CohortConfig) -> None:
+    """Apply the criteria on a nodule's number of annotations."""
+    # Four readers marked each scan, so five annotations are two nodules, or one marked twice.
+    # Such groups are dropped with their own reason, unless the settings allow that many.
+    limit = max(NUM_READERS, config.max_annotations)
+    is_one_nodule = cohort.nodules["num_annotations"] <= limit
+    num_series = cohort.nodules.loc[~is_one_nodule, "series_uid"].nunique()
+    note = (
+        f"groups of more than {limit} in {num_series} series: "
+        "neighbouring nodules that the grouping can't separate at its smallest tolerance"
+    )
+    cohort.keep(f"at most {limit} annotations, one per reader", is_one_nodule, note)
 
-    Args:
-        nodules: Table `nodules`.
-        config: The criteria.
-        series: Table `series`.
-        slices: Table `slices`.
-        files: Table `files` with the local images. Without it, every series is available.
-        splits: Another study's table `splits`, to keep only the patients of its fold 0.
+    has_enough = cohort.nodules["num_annotations"] >= config.min_annotations
+    cohort.keep(f"at least {config.min_annotations} annotations", has_enough)
+    if config.max_annotations < limit:
+        has_few_enough = cohort.nodules["num_annotations"] <= config.max_annotations
+        cohort.keep(f"at most {config.max_annotations} annotations", has_few_enough)
+
+
+def keep_by_size(cohort: Cohort, config: CohortConfig, series: pd.DataFrame) -> None:
+    """Apply the limits that are set on a nodule's diameter, and on its series' slice thickness."""
+    if config.min_diameter_mm is not None:
+        is_large_enough = cohort.nodules["diameter_mm"] >= config.min_diameter_mm
+        cohort.keep(f"mean diameter at least {config.min_diameter_mm:g} mm", is_large_enough)
+    if config.max_diameter_mm is not None:
+        is_small_enough = cohort.nodules["diameter_mm"] <= config.max_diameter_mm
+        cohort.keep(f"mean diameter at most {config.max_diameter_mm:g} mm", is_small_enough)
+    if config.max_slice_thickness_mm is not None:
+        thickness_mm = series.set_index("series_uid")["slice_thickness_mm"]
+        is_thin = cohort.nodules["series_uid"].map(thickness_mm) <= config.max_slice_thickness_mm
+        cohort.keep(f"slice thickness at most {config.max_slice_thickness_mm:g} mm", is_thin)
+
+
+def keep_listed_patients(cohort: Cohort, config: CohortConfig, series: pd.DataFrame) -> None:
+    """Keep only the patients of `config.patients`, if it lists any.
 
     Raises:
-        InputError: If `config.patients` names an unknown patient.
+        InputError: If one of them isn't in the table `series`.
     """
-    cohort = Cohort(nodules)
-    _keep_by_annotations(cohort, config)
-    _keep_by_size(cohort, config, series)
-    if config.patients:
-        known_patients = sorted(set(series["patient_id"]))
-        for patient_id in config.patients:
-            check_name(patient_id, known_patients, "patient", "correct select_nodules.patients")
-        cohort.keep_patients("a patient of the list", config.patients)
-    if splits is not None:
-        held_out = splits.loc[splits["part"] == fold_name(0), "patient_id"]
-        cohort.keep_patients("held out in another study", held_out)
-    if files is not None:
-        is_local = cohort.nodules["series_uid"].isin(files["series_uid"])
-        note = "dropped: series not among the local files"
-        cohort.keep(IS_LOCAL_SERIES, is_local, note)
-        cohort.keep(INSIDE_LOCAL_VOLUME, inside_volumes(cohort.nodules, files, slices))
-    if config.num_patients:
-        shuffled = shuffle_patients(cohort.nodules["patient_id"], config.seed)
-        sampled = shuffled[: config.num_patients]
-        note = f"{len(sampled)} of {len(shuffled)} patients, seed {config.seed}"
-        cohort.keep_patients(f"{config.num_patients} patients drawn at random", sampled, note)
-    return cohort
+    if not config.patients:
+        return
+    known_patients = sorted(set(series["patient_id"]))
+    for patient_id in config.patients:
+        check_name(patient_id, known_patients, "patient", "correct select_nodules.patients")
+    cohort.keep_patients("a patient of the list", config.patients)
+
+
+def keep_random_patients(cohort: Cohort, config: CohortConfig) -> None:
+    """Keep only `config.num_patients` patients, if that is set. Apply this criterion last."""
+    if not config.num_patients:
+        return
+    shuffled = shuffle_patients(cohort.nodules["patient_id"], config.seed)
+    sampled = shuffled[: config.num_patients]
+    note = f"{len(sampled)} of {len(shuffled)} patients, seed {config.seed}"
+    cohort.keep_patients(f"{config.num_patients} patients drawn at random", sampled, note)
 
 
 def inside_volumes(nodules: pd.DataFrame, files: pd.DataFrame, slices: pd.DataFrame) -> pd.Series:
@@ -130,37 +141,3 @@ def shuffle_patients(patient_ids: Iterable[str], seed: int) -> list[str]:
     The order of two patients never depends on the others, so subsets of any size are nested.
     """
     return sorted(set(patient_ids), key=lambda patient_id: sha256_text(f"{seed}:{patient_id}"))
-
-
-def _keep_by_annotations(cohort: Cohort, config: CohortConfig) -> None:
-    """Apply the criteria on a nodule's number of annotations."""
-    # Four readers marked each scan, so five annotations are two nodules, or one marked twice.
-    # Such groups are dropped with their own reason, unless the settings allow that many.
-    limit = max(NUM_READERS, config.max_annotations)
-    is_one_nodule = cohort.nodules["num_annotations"] <= limit
-    num_series = cohort.nodules.loc[~is_one_nodule, "series_uid"].nunique()
-    note = (
-        f"groups of more than {limit} in {num_series} series: "
-        "neighbouring nodules that the grouping can't separate at its smallest tolerance"
-    )
-    cohort.keep(f"at most {limit} annotations, one per reader", is_one_nodule, note)
-
-    has_enough = cohort.nodules["num_annotations"] >= config.min_annotations
-    cohort.keep(f"at least {config.min_annotations} annotations", has_enough)
-    if config.max_annotations < limit:
-        has_few_enough = cohort.nodules["num_annotations"] <= config.max_annotations
-        cohort.keep(f"at most {config.max_annotations} annotations", has_few_enough)
-
-
-def _keep_by_size(cohort: Cohort, config: CohortConfig, series: pd.DataFrame) -> None:
-    """Apply the limits that are set on a nodule's diameter, and on its series' slice thickness."""
-    if config.min_diameter_mm is not None:
-        is_large_enough = cohort.nodules["diameter_mm"] >= config.min_diameter_mm
-        cohort.keep(f"mean diameter at least {config.min_diameter_mm:g} mm", is_large_enough)
-    if config.max_diameter_mm is not None:
-        is_small_enough = cohort.nodules["diameter_mm"] <= config.max_diameter_mm
-        cohort.keep(f"mean diameter at most {config.max_diameter_mm:g} mm", is_small_enough)
-    if config.max_slice_thickness_mm is not None:
-        thickness_mm = series.set_index("series_uid")["slice_thickness_mm"]
-        is_thin = cohort.nodules["series_uid"].map(thickness_mm) <= config.max_slice_thickness_mm
-        cohort.keep(f"slice thickness at most {config.max_slice_thickness_mm:g} mm", is_thin)

@@ -23,13 +23,15 @@ class CohortSize(PaperProtocol):
 
     @override
     def measure(self, inputs: PaperInputs) -> Measurements:
-        from quorum.data.splits.criteria import select_cohort
+        from quorum.data.splits import criteria
         from quorum.results.papers.measuring import Measurement
 
-        tables = inputs.read_annotations()
-        cohort = select_cohort(
-            inputs.read_nodules(), self.select_nodules, series=tables.series, slices=tables.slices
-        )
+        series = inputs.read_annotations().series
+        cohort = criteria.Cohort(inputs.read_nodules())
+        criteria.keep_by_annotations(cohort, self.select_nodules)
+        criteria.keep_by_size(cohort, self.select_nodules, series)
+        criteria.keep_listed_patients(cohort, self.select_nodules, series)
+        criteria.keep_random_patients(cohort, self.select_nodules)
         return {
             "nodules": Measurement(len(cohort.nodules)),
             "patients": Measurement(cohort.nodules["patient_id"].nunique()),

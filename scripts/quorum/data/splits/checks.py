@@ -1,0 +1,159 @@
+"""Refuse a split that would spoil the test set or a fold, and warn of patients who move."""
+
+from collections.abc import Mapping, Sequence
+
+from pydantic import ValidationError
+
+from quorum.core.errors import InputError
+from quorum.core.logs import LOG
+from quorum.core.pseudonyms import patient_digest
+from quorum.data.samples.sample import ListedSample
+from quorum.data.splits.assignments import Assignments
+from quorum.data.splits.split import TEST_PART, TRAINING_PART, fold_name
+from quorum.folders.cases import Case
+
+NEW_SPLIT_FIX = (
+    "remove the folder split_patients from all studies of these data to make a new split"
+)
+
+
+def refuse_seen_held_out(part_of: Mapping[str, str], seen: set[str], learned: set[str]) -> None:
+    """Raise an `InputError` if the data set's own split would score `seen` patients as new."""
+    for patient_id in sorted(seen):
+        part = part_of[patient_id]
+        # A training checks its own fold, which may be free of them, but it only knows the IDs.
+        is_hidden = patient_digest(patient_id) not in learned
+        if part == TEST_PART or (part != TRAINING_PART and is_hidden):
+            raise InputError(
+                f"the earlier model has learned from {patient_id}, whom the data set's own split "
+                f"puts into {part}",
+                "only new patients to score on",
+                "move such cases to the training cases, or rename those that only share a name",
+            )
+
+
+def refuse_trained_in_test_set(
+    part_of: Mapping[str, str], recorded_parts: Mapping[str, set[str]]
+) -> None:
+    """Raise an `InputError` if patients whom earlier runs trained on would enter the test set."""
+    entering = [
+        patient_id
+        for patient_id, parts in recorded_parts.items()
+        if part_of[patient_id] == TEST_PART and parts != {TEST_PART}
+    ]
+    if entering:
+        raise InputError(
+            f"{len(entering)} patients who were used for training would enter the test set, such "
+            f"as {min(entering)}",
+            "test patients who were never trained on",
+            f"undo the change to the test cases or to split_patients.from_file, or {NEW_SPLIT_FIX}",
+        )
+
+
+def refuse_conflicting_folds(
+    part_of: Mapping[str, str],
+    listed: Sequence[ListedSample],
+    recorded_parts: Mapping[str, set[str]],
+) -> None:
+    """Raise an `InputError` if the folds in a folder's table or paths would move a patient."""
+    for sample in listed:
+        part = part_of[sample.patient_id]
+        earlier = recorded_parts.get(sample.patient_id, set()) - {part, TRAINING_PART}
+        if earlier and part == _part_in_folder(sample):
+            raise InputError(
+                "the folder's table or paths disagree with the recorded split: they move "
+                f"{sample.patient_id} from {min(earlier)} to {part}",
+                "to be told which split to use",
+                f"keep the recorded one by removing the folder's own folds, or {NEW_SPLIT_FIX}",
+            )
+
+
+def require_full_masks(
+    listed: Sequence[ListedSample], part_of: Mapping[str, str], num_folds: int
+) -> None:
+    """Raise an `InputError` if sparse masks leave a fold without a case to score on."""
+    if not any(sample.is_sparse for sample in listed):
+        return
+    parts = {part_of[sample.patient_id] for sample in listed if sample.is_fully_labelled}
+    if not parts.issuperset(map(fold_name, range(num_folds))):
+        raise InputError(
+            "some folds have no fully labelled case, and a Dice on sparse masks would say little",
+            f"a fully labelled patient in each of the {num_folds} folds",
+            "label more cases fully, or train on all without a score: --config 'run_folds=[]'",
+        )
+
+
+def check_test_fraction(part_of: Mapping[str, str], earlier: float, wanted: float) -> None:
+    """Say if the test set can't follow a changed `test_fraction`; raise if there is none at all."""
+    if wanted == earlier:
+        return
+    num_locked = list(part_of.values()).count(TEST_PART)
+    if wanted > earlier and not num_locked:
+        raise InputError(
+            f"split_patients.test_fraction is now {wanted:g}, but all patients were used for "
+            "training in earlier runs",
+            "new patients for the test set",
+            f"add patients, or {NEW_SPLIT_FIX}",
+        )
+    if num_locked:
+        LOG.warning(
+            "warning: split_patients.test_fraction has changed from %g to %g, but test patients "
+            "stay locked, and only new patients join them: they are %d of %d. Otherwise, %s",
+            *(earlier, wanted, num_locked, len(part_of), NEW_SPLIT_FIX),
+        )
+
+
+def warn_of_moves(
+    part_of: Mapping[str, str], earlier_parts: Mapping[str, set[str]], origin: str
+) -> None:
+    """Warn of the patients who had another part in `origin`, unless they get their first fold."""
+    moves = [
+        (patient_id, earlier, part_of[patient_id])
+        for patient_id, parts in sorted(earlier_parts.items())
+        for earlier in sorted(parts - {part_of[patient_id]})
+        if earlier != TRAINING_PART
+    ]
+    if not moves:
+        return
+    LOG.warning(
+        "warning: changed settings, names, duplicates or removed cases move %d patients to "
+        "another part of the split, such as %s from %s to %s; %d leave the test set. "
+        "Scores can't be compared with those of %s",
+        len({patient_id for patient_id, _, _ in moves}),
+        *moves[0],
+        sum(earlier == TEST_PART for _, earlier, _ in moves),
+        origin,
+    )
+
+
+def report_earlier_test_set(
+    part_of: Mapping[str, str], listed: Sequence[ListedSample], ancestors: Sequence[Assignments]
+) -> None:
+    """Say what becomes of the earlier studies' test patients; raise if there are no others."""
+    locked = {
+        patient_id
+        for earlier in ancestors
+        for patient_id, parts in earlier.parts_of(listed).items()
+        if TEST_PART in parts
+    }
+    if not locked:
+        return
+    num_kept = sum(part_of[patient_id] == TEST_PART for patient_id in locked)
+    if num_kept == len(part_of):
+        raise InputError(
+            f"all {num_kept} patients, such as {min(locked)}, are in the earlier study's test set",
+            "patients to train on",
+            "rename them if they only share their names, or add others",
+        )
+    LOG.warning(
+        "warning: %d patients were in the earlier study's test set, such as %s: %d stay locked, "
+        "and %d are used for training. If they only share their names, rename them",
+        *(len(locked), min(locked), num_kept, len(locked) - num_kept),
+    )
+
+
+def _part_in_folder(sample: ListedSample) -> str | None:
+    try:
+        return sample.recipe_as(Case).published_part
+    except ValidationError:
+        return None

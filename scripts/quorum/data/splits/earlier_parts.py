@@ -1,0 +1,108 @@
+"""What binds a new split: the parts that other studies gave, and whom earlier models have seen."""
+
+from collections.abc import Mapping, Sequence
+
+from quorum.config.cohort import SplitConfig
+from quorum.config.types import expand_path
+from quorum.core.errors import InputError
+from quorum.core.logs import LOG
+from quorum.core.provenance import record_inputs
+from quorum.core.pseudonyms import patient_digest
+from quorum.data.samples.sample import ListedSample
+from quorum.data.splits.assignments import Assignments
+from quorum.data.splits.split import TEST_PART, TRAINING_PART
+
+
+def find_seen_patients(
+    listed: Sequence[ListedSample], learned: set[str], ancestors: Sequence[Assignments]
+) -> set[str]:
+    """Return the patients whose `patient_digest`, now or in an earlier study, is in `learned`."""
+    seen_by_id = {
+        sample.patient_id for sample in listed if patient_digest(sample.patient_id) in learned
+    }
+    seen = seen_by_id | _learned_before(listed, learned, ancestors)
+    if seen:
+        LOG.warning(
+            "warning: the earlier model has learned from %d of these patients, such as %s, so they "
+            "are never held out. If they only share their names, rename them",
+            len(seen),
+            min(seen),
+        )
+    return seen
+
+
+def inherited_test_set(
+    listed: Sequence[ListedSample], learned: set[str], ancestors: Sequence[Assignments]
+) -> dict[str, set[str]]:
+    """Return the part of the patients whom an earlier study locked, and none has learned from."""
+    trained = _learned_before(listed, learned, ancestors)
+    return {
+        patient_id: {TEST_PART}
+        for earlier in ancestors
+        for patient_id, parts in earlier.binding_under(earlier.config).parts_of(listed).items()
+        if parts == {TEST_PART} and patient_id not in trained
+    }
+
+
+def with_parts_of_others(
+    own_parts: Mapping[str, set[str]],
+    others: Sequence[Assignments],
+    listed: Sequence[ListedSample],
+    seen: set[str],
+    config: SplitConfig,
+) -> dict[str, set[str]]:
+    """Add the parts that other studies gave to patients who have no fold or test part here.
+
+    A study with another `test_fraction` has a split of its own. Patients whom an earlier model has
+    `seen` are never held out.
+    """
+    parts_of = dict(own_parts)
+    for other in others:
+        if other.config.test_fraction != config.test_fraction:
+            continue
+        for patient_id, parts in other.binding_under(config).parts_of(listed).items():
+            lacks_fold = parts_of.get(patient_id) == {TRAINING_PART} and TEST_PART not in parts
+            if patient_id not in seen and (patient_id not in parts_of or lacks_fold):
+                parts_of[patient_id] = parts
+    return parts_of
+
+
+def read_imported_parts(listed: Sequence[ListedSample], config: SplitConfig) -> dict[str, set[str]]:
+    """Return the patients' parts in the file `config.from_file`, if there is one."""
+    if config.from_file is None:
+        return {}
+    path = expand_path(config.from_file, "split_patients.from_file")
+    imported = Assignments.read(path)
+    record_inputs(from_file=path)
+    if imported.config.num_folds != config.num_folds:
+        raise InputError(
+            f"{path} has {imported.config.num_folds} folds",
+            f"{config.num_folds}, as in this study",
+            f"set split_patients.num_folds to {imported.config.num_folds}",
+        )
+    parts = imported.parts_of(listed)
+    if not parts:
+        raise InputError(
+            f"{path} has none of this study's patients",
+            "the same IDs, or the same files",
+            "correct split_patients.from_file",
+        )
+    if others := {sample.patient_id for sample in listed} - parts.keys():
+        LOG.warning(
+            "warning: %s doesn't have %d of these patients, such as %s, so they are added to its "
+            "split",
+            *(path.name, len(others), min(others)),
+        )
+    return parts
+
+
+def _learned_before(
+    listed: Sequence[ListedSample], learned: set[str], ancestors: Sequence[Assignments]
+) -> set[str]:
+    """Return the patients whose `patient_digest` in an earlier study is in `learned`."""
+    return {
+        patient_id
+        for earlier in ancestors
+        for patient_id, ids in earlier.earlier_ids(listed).items()
+        if not learned.isdisjoint(map(patient_digest, ids))
+    }
