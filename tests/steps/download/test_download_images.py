@@ -203,16 +203,12 @@ def test_a_series_whose_size_or_number_of_files_differs_from_the_index_is_refuse
 
 
 @pytest.mark.parametrize(
-    ("damage", "message"),
-    [
-        (lambda data: b"", "0 bytes"),
-        (lambda data: b"<html>no</html>", "not a readable DICOM"),
-        (lambda data: data[:300], "not a readable DICOM"),
-    ],
+    "damage",
+    [lambda data: b"", lambda data: b"<html>no</html>", lambda data: data[:300]],
     ids=["empty", "page", "cut in the header"],
 )
 def test_a_file_that_is_not_dicom_is_refused_and_the_others_are_kept(
-    shard, endpoint, tmp_path, damage, message
+    shard, endpoint, tmp_path, damage
 ):
     row = shard.rows[0]
     path = sorted((tmp_path / "source" / row["series_uid"]).glob("*.dcm"))[0]
@@ -221,7 +217,7 @@ def test_a_file_that_is_not_dicom_is_refused_and_the_others_are_kept(
     row["num_bytes"] += len(data) - path.stat().st_size
     key = f"{row['crdc_series_uuid']}/{path.name}"
     client(endpoint).put_object(Bucket=row["bucket"], Key=key, Body=data, ACL="public-read")
-    with pytest.raises(InputError, match=message):
+    with pytest.raises(InputError, match="not a readable DICOM"):
         run_download(shard)
     unfinished = shard.results / ".partial" / SHARD
     num_files = {
