@@ -37,22 +37,6 @@ def fetch_public_series(
     row = rows.iloc[0]
     LOG.info("patient %s, licence %s, doi %s", row["patient_id"], row["license"], row["doi"])
     series = remote_series(rows)[0]
-    return download_series(series, folder, DownloadConfig(source="idc", endpoint=endpoint))
-
-
-def remote_series(rows: pd.DataFrame) -> list[RemoteSeries]:
-    """Return where the series in some rows of the index are stored, in the order of the rows."""
-    return [RemoteSeries(**row) for row in rows[list(RemoteSeries._fields)].to_dict("records")]
-
-
-def download_series(series: RemoteSeries, folder: Path, config: DownloadConfig) -> Path:
-    """Download and verify a series, and return its folder, `<folder>/<series_uid>`.
-
-    Verified files that are there already are kept.
-
-    Raises:
-        InputError: If it can't be completed. Its cause is the last `TransferError`.
-    """
     series_folder = folder / checked_uid(series.series_uid, "the public index")
     folder.mkdir(parents=True, exist_ok=True)
 
@@ -60,5 +44,12 @@ def download_series(series: RemoteSeries, folder: Path, config: DownloadConfig) 
         present_mb = folder_size(series_folder) / 1e6
         return f"{series.series_uid}: {present_mb:.0f} of {series.num_bytes / 1e6:.0f} MB"
 
-    Download(folder, config).run([series], describe_progress)
+    Download(folder, DownloadConfig(source="idc", endpoint=endpoint)).run(
+        [series], describe_progress
+    )
     return series_folder
+
+
+def remote_series(rows: pd.DataFrame) -> list[RemoteSeries]:
+    """Return where the series in some rows of the index are stored, in the order of the rows."""
+    return [RemoteSeries(**row) for row in rows[list(RemoteSeries._fields)].to_dict("records")]
