@@ -14,12 +14,7 @@ from quorum.core.command_line import run_step
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import current_provenance, step
-from quorum.results.evaluation.analysis_plan import (
-    FIRST_PLAN,
-    AnalysisPlan,
-    FrozenPlan,
-    read_test_set_accesses,
-)
+from quorum.results.evaluation.analysis_plan import AnalysisPlan, FrozenPlan, read_test_set_accesses
 
 
 @step
@@ -29,9 +24,7 @@ def freeze_plan(
     """Store the analysis plan and its digest before anything is predicted on the test set.
 
     The digest covers the plan's content, not its comments. Once the test set has been used, only
-    the plan in force at that time can be stored again. If that is version 1 of Quorum's own plan,
-    or version 2 or 3 of the given one, it is stored instead; version 2 also without the question
-    about the boundary. So an upgrade changes no study's endpoints. Likewise, the reference stays.
+    the plan in force at that time can be stored again, and its reference stays.
 
     Source: non-inferiority with a predefined margin, as in the CONSORT extension (Piaggio 2012, doi
     10.1001/jama.2012.87802).
@@ -47,23 +40,12 @@ def freeze_plan(
     """
     plan = AnalysisPlan.read(analysis_plan)
     accesses = read_test_set_accesses(access_log)
-    second_version = plan.replace(version=2)
-    earlier_plans = {
-        FIRST_PLAN.name: AnalysisPlan.read(FIRST_PLAN),
-        "version 2 of the plan": second_version,
-        "a plan without the boundary": second_version.replace(
-            margin_boundary=None, margin_boundary_reason=None
-        ),
-    }
-    if plan.has_reference:
-        for used in {plan.network, network or plan.network, *accesses["experiment"]}:
-            earlier_plans[f"a plan with the reference {used}"] = plan.replace(network=used)
-            third_version = plan.replace(version=3, network=used)
-            earlier_plans[f"version 3 of the plan, with the reference {used}"] = third_version
-        plan = plan.replace(network=network or plan.network)
-    for name, earlier in earlier_plans.items():
-        if earlier != plan and set(accesses["plan_sha256"]) == {earlier.sha256}:
-            LOG.warning("warning: the test set was used under %s, which stays in force", name)
+    references = {plan.network, *accesses["experiment"]}
+    plan = plan.replace(network=network or plan.network)
+    for reference in references - {plan.network}:
+        earlier = plan.replace(network=reference)
+        if set(accesses["plan_sha256"]) == {earlier.sha256}:
+            LOG.warning("warning: %s stays the reference, as the test set was used", reference)
             plan = earlier
     under_other_plans = accesses[accesses["plan_sha256"] != plan.sha256]
     if len(under_other_plans):

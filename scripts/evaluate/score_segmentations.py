@@ -153,7 +153,6 @@ def score_segmentations(
     rows = scorer.rows
     scores = make_table(rows["scores"], "scores")
     if len(scores):
-        scores["is_border_surface"] = rules.is_border_surface
         scores["baseline_dice"] = scorer.baseline_dice(scores, patients)
         num_penalized = model_against(central_clicks(scores))["is_penalized"].sum()
         LOG.info("masks with the penalty as distance: %d", num_penalized)

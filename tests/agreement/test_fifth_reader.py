@@ -244,9 +244,7 @@ def test_the_boundarys_advantage_is_a_share_of_the_readers_distance():
         return np.arange(40)[None, None] < length
 
     votes = Votes.count({"ann": bar(10), "bob": bar(14)}, {"net": bar(26)}, np.array([1, 0.5, 0.5]))
-    result = ScoredCases.of([CaseVotes("a", "a", "roi", votes)], CRITERIA.ties).estimate(CRITERIA)[
-        -1
-    ]
+    result = ScoredCases.of([CaseVotes("a", "a", "roi", votes)]).estimate(CRITERIA)[-1]
     expected = [np.sqrt(8 * 6), 2, 1 - np.sqrt(8 * 6) / 2]
     assert [result.model, result.reader, result.advantage.value] == pytest.approx(expected)
 
@@ -535,7 +533,7 @@ def test_a_pilot_predicts_how_often_one_more_reader_passes(num_readers, monkeypa
     votes = as_votes(cases)
     criteria = for_structure(replace(CRITERIA, lesions=["none"]), votes)
     predicted = {row["num_patients"]: row["chance"] for row in estimate_power(votes, criteria)}
-    scored = ScoredCases.of(votes, criteria.ties)
+    scored = ScoredCases.of(votes)
     # Such a model has no advantage in the population, whatever it has in these cases.
     scored.terms[..., 0] += (scored.terms[..., 1] - scored.terms[..., 0]).mean(axis=0)
     outcomes = []

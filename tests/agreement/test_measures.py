@@ -209,20 +209,6 @@ def test_symmetry_bounds_and_padding(seed_a, seed_b):
     assert padded == pytest.approx(there)
 
 
-def test_before_plan_4_a_mask_has_no_surface_where_the_array_or_the_coverage_ends():
-    def surface(mask, coverage=None):
-        return GridMask(mask, SPACING_MM, coverage=coverage, is_border_surface=False).surface
-
-    mask = np.ones((3, 4, 5), bool)
-    assert surface(mask, np.ones_like(mask)).sum() == 0
-    region = block((3, 4, 5), ((0, 3), (0, 4), (0, 3)))
-    assert surface(mask, region).sum() == 0
-    # This mask ends at x = 1, inside the region, so that face is its whole surface.
-    thin = block((3, 4, 5), ((0, 3), (0, 4), (0, 2)))
-    expected = block((3, 4, 5), ((0, 3), (0, 4), (1, 2)))
-    np.testing.assert_array_equal(surface(thin, region), expected)
-
-
 def test_the_surface_of_a_photograph_is_a_line():
     mask = block((1, 9, 9), ((0, 1), (2, 7), (2, 7)))
     # The rim of a square of 5 x 5 pixels.

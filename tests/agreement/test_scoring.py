@@ -138,12 +138,6 @@ def test_readers_keep_their_number_if_another_left_a_sample_out():
     assert rows["reader2", "reader3"]["dice"] == pytest.approx(5 / 6)
 
 
-def test_before_plan_4_a_mask_that_fills_the_image_gets_the_penalty_too():
-    rows = score(np.ones((48, 48, 48), bool), [ball(8)], is_border_surface=False)
-    row = rows["model", "consensus"]
-    assert (row["hd95_mm"], row["surface_dice_1mm"]) == pytest.approx((48 * 3**0.5, 0))
-
-
 def test_only_covered_voxels_count_for_model_and_readers_and_their_border_is_no_surface():
     readers = [block(0, 10, 10)] * 4
     coverage = np.zeros(SHAPE, bool)

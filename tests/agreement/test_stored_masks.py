@@ -99,15 +99,13 @@ def test_a_crop_does_not_change_the_volume_of_staple():
     assert volumes[1] == volumes[0]
 
 
-@pytest.mark.parametrize("is_border_surface", [False, True])
 @pytest.mark.parametrize("has_coverage", [False, True])
 @pytest.mark.parametrize("value", [False, True], ids=["empty", "full"])
-def test_the_worst_predictions_have_every_measure(value, has_coverage, is_border_surface):
+def test_the_worst_predictions_have_every_measure(value, has_coverage):
     reader = ventricle()
     coverage = np.pad(np.ones((7, 38, 38), bool), 1) if has_coverage else None
     geometry = Geometry.regular(reader.shape, (10, 1.5, 1.5))
-    options = {"coverage": coverage, "is_border_surface": is_border_surface}
-    values = measure(np.full_like(reader, value), reader, geometry, **options)
+    values = measure(np.full_like(reader, value), reader, geometry, coverage=coverage)
     assert np.isfinite(list(values.values())).all(), values
     assert values["hd95_mm"] > 10
     assert values["pair surface_dice"] < 0.2

@@ -213,7 +213,7 @@ class Population:
         ]
         terms = np.array(
             [
-                case_terms([case.votes.select(*role) for role in roles], criteria.ties)
+                case_terms([case.votes.select(*role) for role in roles])
                 for patient_cases in self.by_patient
                 for case in patient_cases
             ]

@@ -16,14 +16,13 @@ from quorum.results.evaluation.paired_tests import compare_pairs
 
 NUM_PATIENTS = 50
 CASE_SD = 0.03
-# The plan's version, the seeds, each method's standard deviation between runs, and the true gain.
+# The seeds, each method's standard deviation between runs, and the true gain.
 SCENARIOS = [
-    (3, 3, (0.02, 0.02), 0),
-    (4, 3, (0.02, 0.02), 0),
-    (4, 3, (0.02, 0), 0),
-    (4, 2, (0.02, 0.02), 0),
-    (4, 3, (0.005, 0.005), 0.03),
-    (4, 3, (0.02, 0.02), 0.03),
+    (3, (0.02, 0.02), 0),
+    (3, (0.02, 0), 0),
+    (2, (0.02, 0.02), 0),
+    (3, (0.005, 0.005), 0.03),
+    (3, (0.02, 0.02), 0.03),
 ]
 
 
@@ -38,9 +37,8 @@ def simulate(
 
 def main(num_studies: int = 500) -> None:
     generator = np.random.default_rng(0)
-    current = AnalysisPlan.read(CONFIG / "analysis_plan.yaml")
-    for version, num_seeds, run_sds, gain in SCENARIOS:
-        plan = current.replace(version=version, resamples=2000)
+    plan = AnalysisPlan.read(CONFIG / "analysis_plan.yaml").replace(resamples=2000)
+    for num_seeds, run_sds, gain in SCENARIOS:
         num_claims = 0
         for _ in range(num_studies):
             values = {
@@ -49,7 +47,7 @@ def main(num_studies: int = 500) -> None:
             }
             pairs = compare_pairs(values, data_kind="scan", plan=plan, bootstrap=Bootstrap(100))
             num_claims += pairs["is_different"].item()
-        scenario = f"plan {version}, {num_seeds} seeds, SD of runs {run_sds}, gain {gain}"
+        scenario = f"{num_seeds} seeds, SD of runs {run_sds}, gain {gain}"
         print(f"{scenario}: {num_claims / num_studies:.1%}", flush=True)
 
 

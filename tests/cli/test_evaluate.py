@@ -427,13 +427,11 @@ def test_flags_replace_the_models_consensus_and_plan(tmp_path):
     for reader, mask in {"ann": ORGAN, "bob": LEFT, "cem": LEFT}.items():
         save(folder / f"masks_{reader}/c0.nii.gz", mask)
     model = save_segmenter(tmp_path / "model.pt", ["liver"])
-    plan = changed_plan(tmp_path, version=1, margin_dice=0.1)
+    plan = changed_plan(tmp_path, margin_dice=0.1)
     score(folder, model, consensus="0.3", analysis_plan=plan)
     summary = read_table(tmp_path / "out/summary.csv", "external_summary")
     dice = summary.query("measure == 'dice'").set_index("reference")["value"]
     assert dice["consensus"] == 1
-    # Version 1 puts ties inside, so two of the three majorities are the whole organ.
-    assert dice["others"] == pytest.approx((1 + 1 + 2 / 3) / 3, abs=1e-4)
     test = read_table(tmp_path / "out/fifth_reader.csv", "compared_fifth_reader")
     assert test["margin"][0] == 0.1
     with pytest.raises(InputError, match="consensus 'most' is unknown"):

@@ -57,7 +57,6 @@ def make_scores(
         volume_mm3=100.0,
         is_empty=False,
         is_penalized=False,
-        is_border_surface=True,
         is_truncated=False,
         diameter_mm=9.0,
     )

@@ -45,13 +45,12 @@ def test_a_flat_lesion_in_a_volume_is_measured_by_its_volume():
 
 
 @pytest.mark.parametrize(("num_slices", "limit_vox"), [(1, 9), (5, 27)])
-@pytest.mark.parametrize(("version", "num_lesions"), [(1, 0), (2, 0), (3, 1)])
-def test_from_version_3_a_speck_must_also_have_few_voxels(
-    num_slices, limit_vox, version, num_lesions
-):
+@pytest.mark.parametrize(("has_voxel_limit", "num_lesions"), [(False, 0), (True, 1)])
+def test_a_speck_must_also_have_few_voxels(num_slices, limit_vox, has_voxel_limit, num_lesions):
     mask = np.zeros((num_slices, 4, 30), bool)
     mask[0, 0, :limit_vox] = mask[0, 2, : limit_vox - 1] = True
-    found = find_lesions(Mask.of(mask), (0.2, 0.2, 0.2), MinLesionSize.of_plan(version))
+    min_lesion = MinLesionSize(has_voxel_limit=has_voxel_limit)
+    found = find_lesions(Mask.of(mask), (0.2, 0.2, 0.2), min_lesion)
     assert [lesion.num_voxels for lesion in found.masks] == [limit_vox] * num_lesions
 
 

@@ -75,7 +75,7 @@ def main() -> None:
 
 def _score_cases(test: StructureTest) -> pd.DataFrame:
     """Return a row per nodule and endpoint, with the model's value and the readers' mean."""
-    cases = ScoredCases.of(read_cases(test.votes), test.plan.criteria.ties)
+    cases = ScoredCases.of(read_cases(test.votes))
     tables = []
     for endpoint in ENDPOINT_TITLES:
         terms = cases.terms[:, ENDPOINTS.index(endpoint)]  # (cases, 3), see `case_terms`

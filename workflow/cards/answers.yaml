@@ -209,13 +209,8 @@ metrics:
     {{ 'the original masks' if facts.samples.is_whole else 'training' }}.
     If one of two masks was empty, their Dice was 0, and their distance the image's diagonal.
     If both were empty, they had no Dice.
-    {% if facts.is_border_surface %}
     As in MONAI, the image's border counted as a mask's surface, but the edge of a region without
     data or labels did not.
-    {% else %}
-    Unlike in MONAI, the image's border did not count as a mask's surface, nor did the edge of a
-    region without data or labels.
-    {% endif %}
     {% endif %}
 
 statistics:

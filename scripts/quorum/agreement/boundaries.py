@@ -16,7 +16,6 @@ def hausdorff_distances(
     lesions: Sequence[Sequence[Mask]],
     spacing_mm: FloatArray,
     coverage: BoolArray | None,
-    is_border_surface: bool,
 ) -> tuple[FloatArray, FloatArray]:
     """Return HD95 and the maximal Hausdorff distance of every two masks (z, y, x).
 
@@ -28,7 +27,6 @@ def hausdorff_distances(
             isolated voxel doesn't decide it.
         spacing_mm: Along z, y, x.
         coverage: The voxels that count, as in `GridMask`. Where they end, a mask has no surface.
-        is_border_surface: Whether it has one where the array ends.
 
     Returns:
         Two symmetric arrays (masks, masks) [mm]. No distance is below a voxel's shortest side,
@@ -41,7 +39,6 @@ def hausdorff_distances(
             mask,
             spacing_mm,
             coverage=coverage,
-            is_border_surface=is_border_surface,
             is_2d=1 in shape,
             slice_axis=int(shape.argmin()),
         )

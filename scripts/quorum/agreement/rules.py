@@ -5,7 +5,6 @@ from typing import Literal, TypeAlias
 
 from quorum.agreement.consensus import min_votes, single_reader
 from quorum.agreement.measures import EmptyMasks
-from quorum.agreement.settings import BOTH_TIES, Ties
 from quorum.agreement.structure import StructureMasks
 from quorum.images.settings import MIN_LESION, MinLesionSize
 from quorum.metrics.masks import diagonal_mm
@@ -21,14 +20,10 @@ class ScoringRules:
 
     consensus: str | float = "majority"
     """How the readers' masks are combined; see `consensus_mask`."""
-    ties: tuple[Ties, ...] = BOTH_TIES
-    """Where a voxel goes if the other readers are evenly split. Scores are the mean over these."""
     min_lesion: MinLesionSize = MIN_LESION
     """The size below which a component is a speck."""
     readers_distance_mm: float | None = None
     """The second tolerance of the surface Dice, if it is known."""
-    is_border_surface: bool = True
-    """Whether a mask has a surface at its image's border; it is passed to `StructureMasks`."""
 
     def __post_init__(self) -> None:
         if self.consensus != "staple" and not single_reader(self.consensus):

@@ -97,7 +97,6 @@ class CaseScores:
             masks.spacing_mm,
             self.rules.min_lesion,
             masks.coverage,
-            masks.is_border_surface,
         )
 
     def lesion_scorer(self) -> LesionScorer:
@@ -176,7 +175,7 @@ def _model_comparisons(
     elif reference == "readers":
         references = masks.readings
     elif reference == "others":
-        references = masks.others(rules.ties)
+        references = masks.others()
     elif reference in masks.stored:
         references = {"": [masks.stored[reference]]}
     for model, reader in product(masks.models, references):
@@ -194,7 +193,7 @@ def _reader_comparisons(
         for first, second in combinations(masks.readers, 2):
             yield first, second, product(masks.readings[first], masks.readings[second])
     elif reference == "others":
-        for reader, majorities in masks.others(rules.ties).items():
+        for reader, majorities in masks.others().items():
             yield reader, reader, product([masks.readers[reader]], majorities)
     elif reference == "repeats":
         for reader, readings in masks.readings.items():

@@ -13,7 +13,7 @@ from quorum.agreement.consensus import (
     missing_reader_error,
     single_reader,
 )
-from quorum.agreement.settings import Ties
+from quorum.agreement.settings import BOTH_TIES, Ties
 from quorum.agreement.staple import PADDING_VOX, estimate_staple
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.images.geometry import Geometry, tight_box
@@ -36,7 +36,6 @@ class StructureMasks:
         has_spacing: False if that grid is in pixels.
         coverage: The voxels that count, if some are to be ignored. Where they end inside the
             image, a mask has no surface.
-        is_border_surface: Whether it has one where the image ends, as in MONAI.
         stored: References that don't follow from the readings: a phantom's `latent` shape, and the
             `staple` of a nodule, which may extend beyond its cube.
 
@@ -61,13 +60,11 @@ class StructureMasks:
         aliases: Mapping[str, str] | None = None,
         has_spacing: bool = True,
         coverage: BoolArray | None = None,
-        is_border_surface: bool = True,
         stored: Mapping[str, Mask] | None = None,
     ) -> None:
         stored = stored or {}
         self.geometry = geometry
         self.has_spacing = has_spacing
-        self.is_border_surface = is_border_surface
         self._slice_axis = upright_orientation(geometry).order[0]
         self.is_2d = geometry.shape[self._slice_axis] == 1
         self.whole_models = models
@@ -141,13 +138,13 @@ class StructureMasks:
         votes: IntArray = np.sum([reading.mask for reading in readings], axis=0, dtype=np.int16)
         return self._on_grid(votes >= min_votes(len(readings), rule))
 
-    def others(self, ties: Sequence[Ties]) -> dict[str, list[GridMask]]:
+    def others(self) -> dict[str, list[GridMask]]:
         """Return the majority without each reader, by each rule for ties; none for one reader."""
         num_others = len(self.readers) - 1
         return {
             reader: [
                 self._on_grid(majority_of_votes(self.votes - left_out.mask, num_others, rule))
-                for rule in ties
+                for rule in BOTH_TIES
             ]
             for reader, left_out in self.readers.items()
             if num_others
@@ -187,7 +184,6 @@ class StructureMasks:
             mask,
             self.spacing_mm,
             coverage=self.coverage,
-            is_border_surface=self.is_border_surface,
             is_2d=self.is_2d,
             slice_axis=self._slice_axis,
         )

@@ -14,7 +14,7 @@ import numpy as np
 
 from quorum.agreement.boundaries import hausdorff_distances
 from quorum.agreement.consensus import majorities_of_others
-from quorum.agreement.settings import BOTH_TIES, Ties
+from quorum.agreement.settings import BOTH_TIES
 from quorum.agreement.staple import find_patterns
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.tables import Row
@@ -63,7 +63,6 @@ class Votes:
         spacing_mm: FloatArray,
         min_lesion: MinLesionSize = MIN_LESION,
         coverage: BoolArray | None = None,
-        is_border_surface: bool = True,
     ) -> Self:
         """Count the votes in masks (z, y, x) of one shape, by name; at least one is a reader's.
 
@@ -83,7 +82,7 @@ class Votes:
             np.array([len(each.masks) for each in found]),
             count_missed(cropped, lesions),
             np.array([len(each.specks) for each in found]),
-            *hausdorff_distances(masks, lesions, spacing_mm, coverage, is_border_surface),
+            *hausdorff_distances(masks, lesions, spacing_mm, coverage),
             elongation=measure_elongation(np.logical_or.reduce(masks[: len(readers)]), spacing_mm),
             voxel_mm3=float(spacing_mm.prod()),
         )
@@ -161,11 +160,10 @@ class Votes:
         totals = self.sizes[:, None] + self.num_voxels @ references
         return dice_of_counts(shared, totals, if_empty=1)
 
-    def against_others(self, ties: Sequence[Ties] = BOTH_TIES) -> tuple[FloatArray, FloatArray]:
+    def against_others(self) -> tuple[FloatArray, FloatArray]:
         """Compare each mask with the majority of the readers, with each reader left out in turn.
 
-        Args:
-            ties: The rules for ties. Results are the mean over them.
+        Results are the mean over both rules for ties, so that no size is favoured.
 
         Returns:
             The Dice, and the difference in size over the mean of both sizes. Each is (masks,
@@ -173,12 +171,14 @@ class Votes:
         """
         by_reader = self.patterns[:, : len(self.readers)]
         # (patterns, rules × readers)
-        majorities = np.concatenate([majorities_of_others(by_reader.T, rule) for rule in ties]).T
+        majorities = np.concatenate(
+            [majorities_of_others(by_reader.T, rule) for rule in BOTH_TIES]
+        ).T
         mask_sizes, majority_sizes = self.sizes[:, None], self.num_voxels @ majorities
         # Over the mean of both sizes, too little costs as much as too much.
         size_error = (
             2 * np.abs(mask_sizes - majority_sizes) / np.maximum(mask_sizes + majority_sizes, 1)
         )
-        by_rule = (len(self.sizes), len(ties), len(self.readers))
+        by_rule = (len(self.sizes), len(BOTH_TIES), len(self.readers))
         dice = self.dice_with(majorities)
         return dice.reshape(by_rule).mean(axis=1), size_error.reshape(by_rule).mean(axis=1)

@@ -15,12 +15,11 @@ class MinLesionSize(Settings):
     diameter_mm: NonNegativeFloat = MIN_LESION_MM
     """A speck is smaller than a ball, in 2D a disc, of this diameter [mm; else pixels]."""
     has_voxel_limit: bool = True
-    """Whether a speck must also have fewer than 27 voxels, or 9 pixels in 2D."""
+    """Whether a speck must also have fewer than 27 voxels, or 9 pixels in 2D.
 
-    @staticmethod
-    def of_plan(version: int, diameter_mm: float = MIN_LESION_MM) -> "MinLesionSize":
-        """Return the rule of a version of the analysis plan."""
-        return MinLesionSize(diameter_mm=diameter_mm, has_voxel_limit=version >= 3)
+    Scores always have this limit. Only the file of a model of Quorum 2.1 can turn it off, for the
+    masks that it predicts.
+    """
 
 
 MIN_LESION = MinLesionSize()

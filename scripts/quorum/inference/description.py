@@ -11,7 +11,7 @@ from quorum.core.arrays import Array
 from quorum.core.errors import InputError
 from quorum.core.settings import Settings
 from quorum.images.legend import Legend, labels_per_structure
-from quorum.images.settings import MinLesionSize
+from quorum.images.settings import MIN_LESION, MinLesionSize
 from quorum.inference.domain import TrainingDomain
 from quorum.inference.point_postprocessing import PointRule
 from quorum.inference.scale import Scale, WholeImageSizes
@@ -140,8 +140,8 @@ class SegmenterDescription(ModelDescription):
     """The structures of which only the largest connected component is kept."""
     min_confidences: dict[str, _Threshold] = Field(default_factory=dict)
     """The confidence below which a lesion is dropped, or an organ that some training cases lack."""
-    min_lesion: MinLesionSize = MinLesionSize.of_plan(version=2)
-    """The size below which a component is a speck. A file without it was scored by this default."""
+    min_lesion: MinLesionSize = MIN_LESION
+    """The size below which a component is a speck."""
     keeps_specks: tuple[str, ...] = ()
     """The structures of lesions whose components below the minimum size stay in the masks."""
     never_absent: tuple[str, ...] = ()

@@ -272,7 +272,7 @@ class Study:
         segmenters = [each for each in self.experiments() if each.settings.task.predicts_masks]
         names = [each.name for each in segmenters]
         names += [*self.config.train_nnunet.variants(), *self.config.external_models]
-        if named in names or not names or plan.get("version", 1) in (1, 2):
+        if named in names or not names:
             return named
         is_baseline_first = segmenters and segmenters[0].settings.method != "network"
         return named if is_baseline_first else names[0]
@@ -473,10 +473,9 @@ def _planned_min_lesion() -> MinLesionSize:
     # `AnalysisPlan` imports more than the Snakefile may. The steps validate the rest of the file.
     path = find_config_file(ANALYSIS_PLAN)
     plan = read_config_file(path)
-    expected = "numbers for `version` and `min_lesion_mm`, which can't be negative"
-    with reading(path, expected, "correct them", (TypeError, InputError)):
-        diameter_mm = plan.get("min_lesion_mm", MIN_LESION_MM)
-        return MinLesionSize.of_plan(plan.get("version", 1), diameter_mm)
+    expected = "a number for `min_lesion_mm`, which can't be negative"
+    with reading(path, expected, "correct it", InputError):
+        return MinLesionSize(diameter_mm=plan.get("min_lesion_mm", MIN_LESION_MM))
 
 
 def _among_other_studies(defaults: Block, content: Block, source: FolderSource, name: str) -> Block:

@@ -72,12 +72,13 @@ class GridPoints:
 class GridMask:
     """A mask on a grid. What the measures need of it is computed on first use.
 
+    As in MONAI, it has a surface where the array ends.
+
     Args:
         mask: (z, y, x).
         spacing_mm: The voxels' spacing along z, y, x.
         coverage: Where the image has data, if it ends inside the array. Beyond that, a mask has
             neither voxels nor surface.
-        is_border_surface: Whether a mask has a surface where the array ends, as in MONAI.
         slice_z_mm: The z of each slice, if they are unevenly spaced.
         is_2d: Whether it is from a 2D image, whose surface is its contour.
         slice_axis: The axis across the slices, in which the contours lie.
@@ -92,7 +93,6 @@ class GridMask:
         spacing_mm: ArrayLike,
         *,
         coverage: BoolArray | None = None,
-        is_border_surface: bool = True,
         slice_z_mm: FloatArray | None = None,
         is_2d: bool = False,
         slice_axis: int = 0,
@@ -106,7 +106,6 @@ class GridMask:
         self.coverage = coverage
         self.slice_z_mm = slice_z_mm
         self.is_2d = is_2d
-        self.is_border_surface = is_border_surface
         self.slice_axis = slice_axis
 
     @functools.cached_property
@@ -158,7 +157,7 @@ class GridMask:
         all_inside = len(areas_by_code) - 1
         is_surface = (codes > 0) & (codes < all_inside)
         is_known = np.ones_like(self.mask) if self.coverage is None else self.coverage
-        known_codes = _corner_codes(is_known.squeeze(flat_axes), beyond=self.is_border_surface)
+        known_codes = _corner_codes(is_known.squeeze(flat_axes), beyond=True)
         is_surface &= known_codes == all_inside
         corners = GridPoints(is_surface, spacing_mm)
         return _SurfaceElements(corners, areas_by_code[corners.values_in(codes)])
@@ -172,8 +171,7 @@ class GridMask:
             lines, solid_lines = interior.swapaxes(axis, 0), is_solid.swapaxes(axis, 0)
             lines[1:] &= solid_lines[:-1]
             lines[:-1] &= solid_lines[1:]
-            if self.is_border_surface:
-                lines[0] = lines[-1] = False
+            lines[0] = lines[-1] = False
         return self.mask & ~interior
 
 

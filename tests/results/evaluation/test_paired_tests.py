@@ -98,20 +98,18 @@ def values_with_lift(lift, data_kind):
 
 
 @pytest.mark.slow
-def test_an_earlier_plan_corrects_all_pairs_and_measures_together():
+def test_all_experiments_and_measures_are_corrected_together():
     values = values_with_lifts({"a": 0.1, "b": 0.0, "c": 0.0})
-    table = compare_pairs(
-        values, data_kind="scan", plan=PLAN.replace(version=2), bootstrap=BOOTSTRAP
-    )
+    table = compare_pairs(values, data_kind="scan", plan=PLAN, bootstrap=BOOTSTRAP)
     others = table[(table["measure"] == "dice") & (table["reference"] == "others")]
-    assert others["difference"].tolist() == pytest.approx([0.1, 0.1, 0])
+    assert others["difference"].tolist() == pytest.approx([-0.1, -0.1])
     p = table["p_value"].to_numpy()
-    # Three experiments make three pairs.
-    assert len(p) == 3 * len(COMPARED) == table["num_tests"].unique().item()
+    # Two experiments are tested against the first.
+    assert len(p) == 2 * len(COMPARED) == table["num_tests"].unique().item()
     # Holm by hand: smallest times the number of tests, next times one less, never decreasing.
     by_hand = np.minimum(1, np.maximum.accumulate(np.sort(p) * np.arange(len(p), 0, -1)))
     assert np.sort(table["p_adjusted"]) == pytest.approx(by_hand)
-    assert others["is_different"].tolist() == [True, True, False]
+    assert others["is_different"].tolist() == [True, True]
     assert others["no_claim_reason"].isna().all()
 
 
@@ -138,14 +136,14 @@ def test_which_measures_are_quotable_depends_on_the_data_kind_and_on_truncation(
 def test_one_experiment_has_no_pair_and_the_first_rank():
     values = values_with_lifts({"a": 0.1})
     assert compare_pairs(values, data_kind="scan", plan=PLAN, bootstrap=BOOTSTRAP).empty
-    (row,) = rank_rows(values, DICE, PLAN, BOOTSTRAP)
+    (row,) = rank_rows(values, DICE, BOOTSTRAP)
     assert (row["rank"], row["share_first"]) == (1, 1)
     assert np.isnan(row["kendall_tau"])
 
 
 def test_the_highest_dice_ranks_first_and_ties_share_their_rank():
     values = values_with_lifts({"worse": 0.0, "better": 0.1, "equal": 0.1})
-    rows = {row["experiment"]: row for row in rank_rows(values, DICE, PLAN, BOOTSTRAP)}
+    rows = {row["experiment"]: row for row in rank_rows(values, DICE, BOOTSTRAP)}
     assert [rows[name]["rank"] for name in ("worse", "better", "equal")] == [3, 1.5, 1.5]
     assert rows["better"]["share_first"] == pytest.approx(0.5)
     assert (rows["worse"]["rank_low"], rows["worse"]["rank_high"]) == (3, 3)
@@ -157,7 +155,7 @@ def test_the_lowest_brier_score_ranks_first():
     values = values_with_lifts({"worse": 0.0, "better": 0.1, "equal": 0.1})
     for name, brier in (("worse", 0.05), ("better", 0.01), ("equal", 0.02)):
         values[name]["brier_band", "readers"]["value"] = brier
-    rows = rank_rows(values, MeasureKey("brier_band", "readers"), PLAN, BOOTSTRAP)
+    rows = rank_rows(values, MeasureKey("brier_band", "readers"), BOOTSTRAP)
     assert [row["experiment"] for row in rows] == ["better", "equal", "worse"]
 
 
@@ -237,15 +235,10 @@ def values_of_seeds(*lifts):
 def test_a_lucky_seed_is_no_difference_between_methods():
     lifts = {"unet": (0, 0.02, -0.02), "lucky": (0.06, 0, -0.03), "single": (0.01,)}
     values = {name: values_of_seeds(*seeds) for name, seeds in lifts.items()}
-    before, now = (
-        compare_pairs(values, data_kind="scan", plan=plan, bootstrap=BOOTSTRAP)
-        for plan in (PLAN.replace(version=3), PLAN)
-    )
-    assert before["is_different"].tolist() == [True, True]
+    now = compare_pairs(values, data_kind="scan", plan=PLAN, bootstrap=BOOTSTRAP)
     assert now["is_different"].tolist() == [False, True]
     assert now["test"].tolist() == ["patients_and_seeds", "patient_sign_flip"]
     welch = stats.ttest_ind(lifts["lucky"], lifts["unet"], equal_var=False)
     expected = [*welch.confidence_interval(), welch.pvalue]
     assert now.loc[0, ["low", "high", "p_value"]].tolist() == pytest.approx(expected)
-    assert rank_rows(values, DICE, PLAN.replace(version=3), BOOTSTRAP)[-1]["rank_low"] == 3
-    assert rank_rows(values, DICE, PLAN, BOOTSTRAP)[-1]["rank_low"] == 1
+    assert rank_rows(values, DICE, BOOTSTRAP)[-1]["rank_low"] == 1

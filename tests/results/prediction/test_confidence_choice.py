@@ -100,8 +100,6 @@ def write_metastases(folder, num_lesions, spacing_mm=1):
         pytest.param(3, 1, MinLesionSize(), 3, id="the faint spot is dropped"),
         pytest.param(2, 1, MinLesionSize(), 3, id="too few lesions"),
         pytest.param(3, 0.01, MinLesionSize(), 3, id="27 tiny voxels are a lesion"),
-        pytest.param(3, 0.01, MinLesionSize.of_plan(2), 4, id="the readers' lesions are specks"),
-        pytest.param(3, 0.01, MinLesionSize.of_plan(2, 0.02), 3, id="the plan's diameter counts"),
     ],
 )
 def test_lesions_get_a_threshold_without_a_healthy_case(

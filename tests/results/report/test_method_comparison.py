@@ -38,7 +38,7 @@ def study_tables(test="patients_and_seeds"):
         for (measure, subset), values in means.items()
     )
     pairs = pd.DataFrame({"experiment_a": METHODS[1:], "is_different": [True, False, True, True]})
-    pairs = pairs.assign(experiment_b="unet", is_b_reference=True, measure="dice", difference=0.1)
+    pairs = pairs.assign(experiment_b="unet", measure="dice", difference=0.1)
     runs = pd.DataFrame({"experiment": METHODS, "method": "network", "diff": "{}"})
     return {
         "summary": summary.assign(standard_deviation=0.05, **SHARED),

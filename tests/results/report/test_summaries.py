@@ -257,12 +257,12 @@ def test_baselines_follow_the_network_with_its_paired_gain_over_them():
     summary = table(
         "value", [0.6, 0.8, 0.4], experiment=names, subset="whole", num_samples=12, **dice
     )
-    rows = [("threshold", "net", -0.2), ("net", "ball", 0.4)]
+    rows = [("threshold", "net", -0.2), ("ball", "net", -0.4)]
     pairs = table(
-        "experiment_a experiment_b difference", rows, low=[-0.5, 0.3], high=[-0.1, 0.6], **dice
+        "experiment_a experiment_b difference", rows, low=[-0.5, -0.6], high=[-0.1, -0.3], **dice
     )
     runs = table("method", ["threshold", "network", "ball"], experiment=names, diff="{}")
-    tables = {"summary": summary, "pairs": pairs.assign(is_b_reference=False), "runs": runs}
+    tables = {"summary": summary, "pairs": pairs, "runs": runs}
     inputs = ReportInputs(StudyConfig(experiments=names), tables)
     (answer,) = MainResults(inputs).answers()
     assert [row.gain.as_row() for row in answer.result.rows[1:]] == [
@@ -277,9 +277,7 @@ def test_the_reference_leads_and_the_latex_table_has_every_model():
     dice = {"measure": "dice", "reference": "consensus", "subset": "whole", "num_samples": 9}
     summary = table("value", [0.8, 0.7, 0.7, 0.7, 0.6], experiment=names, **dice)
     gain = {"difference": -0.2, "low": -0.5, "high": 0.1}
-    pairs = table(
-        "experiment_a", names[1:], experiment_b="net", is_b_reference=True, **dice, **gain
-    )
+    pairs = table("experiment_a", names[1:], experiment_b="net", **dice, **gain)
     inputs = ReportInputs(tables={"summary": summary, "pairs": pairs})
     (answer,) = MainResults(inputs).answers()
     assert [row["name"] for row in answer.table.rows] == names

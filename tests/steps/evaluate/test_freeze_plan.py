@@ -1,6 +1,5 @@
 """freeze_plan: the plan is stored before the test set is used, and can't be replaced later."""
 
-import hashlib
 import json
 from datetime import UTC, datetime, timedelta
 
@@ -14,7 +13,6 @@ from quorum.core.errors import InputError
 from quorum.core.tables import write_table
 from quorum.jobs.study import Study
 from quorum.results.evaluation.analysis_plan import (
-    FIRST_PLAN,
     AnalysisPlan,
     content_digest,
     log_test_set_access,
@@ -61,44 +59,6 @@ def test_after_an_access_only_the_same_plan_is_frozen_again(tmp_path):
     assert read_frozen_plan(tmp_path / "plan.json").plan.margin_dice == 0.03
 
 
-def test_a_test_set_that_was_used_under_version_1_keeps_that_plan(tmp_path):
-    as_written = json.dumps(yaml.safe_load(FIRST_PLAN.read_text()), sort_keys=True)
-    freeze(tmp_path, FIRST_PLAN)
-    use_test_set(tmp_path)
-    frozen = read_frozen_plan(freeze(tmp_path))
-    assert frozen.plan_sha256 == hashlib.sha256(as_written.encode()).hexdigest()
-    criteria = frozen.plan.criteria
-    assert (list(criteria.margins.values()), criteria.ties) == ([0.03, 0.03, 0.04], ("inside",))
-    assert not criteria.bootstrap.is_studentised
-
-
-def test_a_test_set_that_was_used_before_the_boundarys_question_keeps_its_endpoints(tmp_path):
-    content = yaml.safe_load(ANALYSIS_PLAN.read_text()) | {"version": 2}
-    for added in ("min_lesion_mm", "margin_boundary", "margin_boundary_reason"):
-        del content[added]
-    (tmp_path / "earlier.yaml").write_text(yaml.safe_dump(content))
-    earlier = read_frozen_plan(freeze(tmp_path, tmp_path / "earlier.yaml"))
-    use_test_set(tmp_path)
-    frozen = read_frozen_plan(freeze(tmp_path))
-    assert frozen.plan_sha256 == earlier.plan_sha256
-    assert "hd95" not in frozen.plan.criteria.margins
-
-
-def test_a_test_set_that_was_used_under_version_2_keeps_its_specks(tmp_path):
-    assert read_frozen_plan(freeze(tmp_path)).plan.min_lesion.has_voxel_limit
-    freeze(tmp_path, changed_plan(tmp_path, version=2))
-    use_test_set(tmp_path)
-    assert not read_frozen_plan(freeze(tmp_path)).plan.min_lesion.has_voxel_limit
-
-
-@pytest.mark.parametrize("network", ["unet", "mine"])
-def test_a_test_set_that_was_used_under_version_3_keeps_its_surfaces(tmp_path, network):
-    assert read_frozen_plan(freeze(tmp_path)).plan.rules().is_border_surface
-    freeze(tmp_path, changed_plan(tmp_path, version=3, network=network))
-    use_test_set(tmp_path, network)
-    assert not read_frozen_plan(freeze(tmp_path)).plan.rules().is_border_surface
-
-
 def test_every_access_is_logged_and_only_new_predictions_get_a_new_number(tmp_path):
     freeze(tmp_path)
     assert len(read_test_set_accesses(tmp_path / "test_set_accesses")) == 0
@@ -136,6 +96,7 @@ def test_the_digest_of_predictions_depends_on_their_arrays_and_not_on_attributes
         ({"margin_dice": 0.5}, "0.5 at margin_dice"),
         ({"resamples": 100}, "at least 2000"),
         ({"margn": 0.1}, "'margn'"),
+        ({"version": 3}, "3 at version"),
         ({"min_seeds": 1}, "at least 3"),
     ],
 )

@@ -24,7 +24,7 @@ from labelled_folders import (
 )
 from prediction_factory import read_external
 from sample_steps import make_single_shard, split
-from score_factory import ANALYSIS_PLAN, freeze
+from score_factory import freeze
 from shard_factory import make_shard
 
 from quorum.config.cohort import SplitConfig
@@ -165,8 +165,7 @@ def test_nnunets_own_folder_is_accepted(study, masks, tmp_path):
     assert (run.fold, run.part, len(run.sample_id)) == (1, "fold1", 2)
 
 
-@pytest.mark.parametrize(("version", "assd_mm"), [(3, 40 / 188), (4, 52 / 204)])
-def test_a_missed_slice_at_the_border_counts_from_version_4_of_the_plan(tmp_path, version, assd_mm):
+def test_a_missed_slice_at_the_border_counts(tmp_path):
     """Counted by hand: the sum of distances, over the number of both masks' surface voxels."""
     truth = np.zeros(LABELS.shape, bool)
     truth[:4, 4:10, 4:10] = True
@@ -176,20 +175,18 @@ def test_a_missed_slice_at_the_border_counts_from_version_4_of_the_plan(tmp_path
     truth[0] = False
     save(folder / "c0.nii.gz", truth)
     imported(tmp_path, folder)
-    plan = tmp_path / "plan.yaml"
-    plan.write_text(ANALYSIS_PLAN.read_text().replace("version: 4", f"version: {version}"))
     tables = ("scores", "distributions", "calibration")
     score_segmentations(
         predictions=folder.with_suffix(".h5"),
         shards=[tmp_path / "shard00.h5"],
         splits=tmp_path / "splits.csv",
-        frozen_plan=freeze(tmp_path, plan),
+        frozen_plan=freeze(tmp_path),
         consensus="majority",
         out_votes=tmp_path / "votes.parquet",
         **{f"out_{table}": tmp_path / f"{table}.csv" for table in tables},
     )
     scores = read_table(tmp_path / "scores.csv", "scores")
-    assert scores["assd_mm"][0] == pytest.approx(assd_mm)
+    assert scores["assd_mm"][0] == pytest.approx(52 / 204)
 
 
 def test_a_model_whose_masks_are_all_empty_gets_a_warning(study, masks, tmp_path, caplog):

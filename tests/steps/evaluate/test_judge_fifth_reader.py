@@ -9,7 +9,6 @@ from hypothesis import given
 from hypothesis import strategies as st
 from image_tables import fill_rows
 from panels import ELSEWHERE, EMPTY, SMALL_LESIONS, Panel, as_volume, votes_table, write_folders
-from plain_dice import dice
 from prediction_factory import blank_samples
 from score_factory import ANALYSIS_PLAN, freeze, make_scores, write_runs
 
@@ -22,7 +21,6 @@ from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
 from quorum.metrics.bootstrap import Bootstrap
 from quorum.results.evaluation.analysis_plan import (
-    FIRST_PLAN,
     AnalysisPlan,
     FrozenPlan,
     log_test_set_access,
@@ -208,20 +206,6 @@ def test_a_model_that_is_told_the_place_is_tested_on_overlap_and_size_alone():
         votes = votes_table(cases, seed=0).assign(is_located=is_located)
         (test,) = StructureTest.all_of(votes, PLAN)
         assert len(test.judge(obstacle=None)[0]) == num_endpoints
-
-
-def test_version_1_keeps_its_percentile_interval_and_its_rule_for_ties():
-    cases = make_cases(20, num_readers=3)
-    plan = AnalysisPlan.read(FIRST_PLAN)
-    (test,) = StructureTest.all_of(votes_table(cases, seed=0), plan)
-    others = test.judge(obstacle=None)[0][0]
-    advantages = np.zeros(len(cases))
-    for number, (readers, model) in enumerate(cases):
-        for left_out, reader in enumerate(readers):
-            union = np.delete(readers, left_out, axis=0).any(axis=0)
-            advantages[number] += (dice(model, union) - dice(reader, union)) / 3
-    means = plan.bootstrap.sums(advantages) / 20
-    assert [others["low"], others["high"]] == pytest.approx(np.percentile(means, (2.5, 97.5)))
 
 
 def test_each_structure_has_its_own_verdict():

@@ -5,7 +5,7 @@ columns:
   - experiment
   - {name: part, dtype: string, unit: null, nullable: false, meaning: "cross_validation: each nodule is scored by the runs that held out its fold; test: the locked test set, scored by the ensemble; all: every patient, for another study's model"}
   - data_kind
-  - {name: structure, nullable: true, meaning: "what is segmented; missing if a plan of version 1 averages several"}
+  - structure
   - {name: num_samples, meaning: samples that were tested}
   - columns_of: compared_fifth_reader
     only: [verdict, question, endpoint, model, reader, difference, low, high, margin, p_non_inferior, answer,

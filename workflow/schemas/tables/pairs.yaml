@@ -3,8 +3,7 @@ made_by: compare_experiments
 meaning: "one row per tested pair of experiments and measure; paired tests on the same nodules, clustered by patient"
 columns:
   - {name: experiment_a, dtype: string, unit: null, nullable: false, meaning: one experiment}
-  - {name: experiment_b, dtype: string, unit: null, nullable: false, meaning: the other experiment}
-  - {name: is_b_reference, dtype: boolean, unit: null, nullable: false, meaning: "whether all experiments are tested against b alone, as from version 3 of the analysis plan"}
+  - {name: experiment_b, dtype: string, unit: null, nullable: false, meaning: the reference that all experiments are tested against}
   - {name: measure, dtype: string, unit: null, nullable: false, meaning: "the measure, as in summary.csv"}
   - {name: reference, dtype: string, unit: null, nullable: false, meaning: "reference, as in summary.csv"}
   - {name: num_samples, meaning: nodules with a value in both}

@@ -17,6 +17,5 @@ columns:
   - {name: volume_mm3, dtype: number, unit: mm3, nullable: false, meaning: volume of the subject within the covered region}
   - {name: is_empty, dtype: boolean, unit: null, nullable: false, meaning: the subject's or the reference's mask is empty within the covered region}
   - {name: is_penalized, dtype: boolean, unit: null, nullable: false, meaning: "only one of the two masks is empty: Dice 0, distances are the penalty"}
-  - {name: is_border_surface, dtype: boolean, unit: null, nullable: true, meaning: "whether masks have a surface at the image's border, as from version 4 of the analysis plan"}
   - {name: is_truncated, dtype: boolean, unit: null, nullable: false, meaning: a reader's mask extends beyond the cube}
   - {name: diameter_mm, dtype: number, unit: mm, nullable: true, meaning: the nodule's mean diameter over its readers; missing for whole images}

@@ -19,7 +19,7 @@ import numpy as np
 import pandas as pd
 import scipy  # loads its parts on first use
 
-from quorum.agreement.settings import BOTH_TIES, EndpointName, Ties
+from quorum.agreement.settings import EndpointName
 from quorum.agreement.votes import Votes
 from quorum.core.arrays import Array, FloatArray
 from quorum.core.tables import Row
@@ -83,9 +83,7 @@ class Criteria:
         margin_lesions: Likewise, for the shares of missed and false-positive lesions. None if that
             question doesn't apply.
         bootstrap: For the intervals.
-        ties: The rules for ties among the other readers. With both, no size is favoured.
         min_patients: With fewer, there is no verdict.
-        needs_robustness: Whether a sensitivity analysis can prevent a pass, or only warns.
         margin_boundary: By what share its distances may be longer than a reader's. None if that
             question doesn't apply.
         lesions: The setting by which `for_structure` decides which of these two questions apply.
@@ -95,9 +93,7 @@ class Criteria:
     margin_volume: float
     margin_lesions: float | None = None
     bootstrap: Bootstrap = Bootstrap(is_studentised=True)  # noqa: RUF009  (it is frozen)
-    ties: tuple[Ties, ...] = BOTH_TIES
     min_patients: int = MIN_PATIENTS
-    needs_robustness: bool = True
     margin_boundary: float | None = None
     lesions: Sequence[str] = ("auto",)
 
@@ -184,7 +180,7 @@ def is_testable(votes: Votes) -> bool:
     return len(votes.readers) > 1 and len(votes.models) == 1 and bool(votes.sizes.any())
 
 
-def case_terms(panels: Sequence[Votes], ties: Sequence[Ties]) -> FloatArray:
+def case_terms(panels: Sequence[Votes]) -> FloatArray:
     """Return what cases add to the endpoints. Each `is_testable`, with the same number of readers.
 
     Two empty masks agree perfectly. So false positives in an empty case count against a model.
@@ -196,7 +192,7 @@ def case_terms(panels: Sequence[Votes], ties: Sequence[Ties]) -> FloatArray:
     num_readers = len(panels[0].readers)
     num_pairs = num_readers * (num_readers - 1)
     # Each is (cases, masks, readers or masks), and the model's mask is the last.
-    dice, size_error = np.stack([votes.against_others(ties) for votes in panels], axis=1)
+    dice, size_error = np.stack([votes.against_others() for votes in panels], axis=1)
     pair_dice = np.array([votes.pair_dice for votes in panels])
     num_missed = np.array([votes.num_missed for votes in panels])
     hd95 = np.log([votes.hd95_mm for votes in panels])
@@ -234,7 +230,7 @@ class ScoredCases:
     terms: FloatArray
 
     @staticmethod
-    def of(cases: Iterable[CaseVotes], ties: Sequence[Ties]) -> "ScoredCases":
+    def of(cases: Iterable[CaseVotes]) -> "ScoredCases":
         """Score those of the cases that are testable."""
         testable = [case for case in cases if is_testable(case.votes)]
         num_readers = np.array([len(case.votes.readers) for case in testable])
@@ -242,7 +238,7 @@ class ScoredCases:
         for number in np.unique(num_readers):
             rows = np.flatnonzero(num_readers == number)
             panels = [testable[row].votes for row in rows]
-            terms[rows] = case_terms(panels, ties).reshape(-1, _NUM_TERMS)
+            terms[rows] = case_terms(panels).reshape(-1, _NUM_TERMS)
         keys = [pd.Index([getattr(case, key) for case in testable]) for key in ("name", "patient")]
         means = pd.DataFrame(terms).groupby(keys, sort=False).mean()
         names, patients = (means.index.get_level_values(level) for level in (0, 1))

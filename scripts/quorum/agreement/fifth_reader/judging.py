@@ -154,7 +154,7 @@ def judge(
         objection: A reason outside this structure why the model can't pass.
     """
     testable = [case for case in cases if is_testable(case.votes)]
-    scored = ScoredCases.of(testable, criteria.ties)
+    scored = ScoredCases.of(testable)
     results = scored.estimate(criteria)
     panel = Panel.examine(cases, criteria)
     copied = CopiedMasks.find(testable)
@@ -201,7 +201,7 @@ def judge(
             by_subgroup.objection,
         ]
         raised = [reason for reason in objections if reason]
-        if raised and verdict == "not_inferior" and criteria.needs_robustness:
+        if raised and verdict == "not_inferior":
             verdict = "inconclusive"
             no_pass_reason = raised.pop(0)
         notes += raised + by_subgroup.notes
@@ -233,7 +233,7 @@ def _sensitivity_analyses(
     def without_readers(names: Collection[str]) -> list[EndpointResult]:
         rest = [name for name in panel.readers if name not in names]
         selected = (case.select(rest, case.votes.models) for case in cases)
-        return ScoredCases.of(selected, criteria.ties).estimate(criteria)
+        return ScoredCases.of(selected).estimate(criteria)
 
     def without_cases(names: Collection[str]) -> list[EndpointResult]:
         return scored.only(scored.names.difference(list(names))).estimate(criteria)

@@ -90,7 +90,7 @@ def _readers_as_models(votes: Votes, criteria: Criteria) -> FloatArray:
     others is scaled to the variance that the model's advantage would have.
     """
     num_readers = len(votes.readers)
-    dice, size_error = votes.against_others(criteria.ties)
+    dice, size_error = votes.against_others()
     is_pair = ~np.eye(num_readers, dtype=bool)
     pair_dice, hd95, hausdorff = (
         values.mean(axis=1, where=is_pair)

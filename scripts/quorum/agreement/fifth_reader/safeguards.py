@@ -340,7 +340,7 @@ def _find_outlier(
     criteria = replace(criteria, margin_boundary=None)
     outliers = []
     for name, as_model in as_models.items():
-        scored = ScoredCases.of(as_model, criteria.ties)
+        scored = ScoredCases.of(as_model)
         for result in scored.estimate(criteria):
             if result.answer == "inferior" and result.endpoint in _OUTLIER_NOTES:
                 note = _OUTLIER_NOTES[result.endpoint].format(name, result.model, result.reader)

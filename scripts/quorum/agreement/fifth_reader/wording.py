@@ -86,7 +86,7 @@ class Statement:
     @staticmethod
     def by_structure(model: str, rows: Sequence[Record]) -> dict[str, "Statement"]:
         """Word a model's rows for any number of structures."""
-        groups = groupby(rows, lambda row: row["structure"] or "")
+        groups = groupby(rows, lambda row: row["structure"])
         return {structure: Statement.of(model, list(group)) for structure, group in groups}
 
     def html(self) -> Markup:

@@ -138,7 +138,6 @@ class Scorer:
             masks.geometry,
             legend=case.legend,
             coverage=_coverage(masks),
-            is_border_surface=self.rules.is_border_surface,
         )
 
     def _score_labelled(

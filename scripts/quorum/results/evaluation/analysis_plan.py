@@ -17,19 +17,14 @@ from pydantic import AfterValidator, Field, NonNegativeFloat, NonNegativeInt
 
 from quorum.agreement.fifth_reader.endpoints import Criteria
 from quorum.agreement.rules import ScoringRules
-from quorum.agreement.settings import BOTH_TIES
 from quorum.core.code_digest import code_digest
 from quorum.core.errors import InputError, reading
 from quorum.core.extensions import find_script
 from quorum.core.files import sha256_file, sha256_text, write_text
-from quorum.core.paths import CONFIG
 from quorum.core.settings import Settings, unique
 from quorum.core.table_schemas import column_names
 from quorum.images.settings import MIN_LESION_MM, MinLesionSize
 from quorum.metrics.bootstrap import Bootstrap
-
-FIRST_PLAN = CONFIG / "benchmarks" / "lidc_v1_plan.yaml"
-"""Version 1 of the plan that Quorum ships."""
 
 # Whole numbers stay whole, so that the digest is that of the file's content.
 _Edges: TypeAlias = Annotated[tuple[int | float, ...], Field(min_length=1), AfterValidator(unique)]
@@ -73,15 +68,10 @@ class GroupEdges(Settings):
 
 
 class AnalysisPlan(Settings):
-    """The content of config/analysis_plan.yaml. Only what version 1 lacked has a default."""
+    """The content of config/analysis_plan.yaml."""
 
-    version: Literal[1, 2, 3, 4] = 1
-    """The method. Version 1 has percentile intervals, puts ties inside, and averages structures.
-
-    Its sensitivity analyses only warn, and can't prevent a pass. Before version 3, a speck may have
-    any number of voxels. Before version 4, the image's border is no surface, and comparisons of
-    experiments ignore the variance between seeds.
-    """
+    version: Literal[4]
+    """The version of the method, which must be 4. The rules of earlier ones are gone."""
     question: _Sentence
     """The research question."""
     part: Literal["test"]
@@ -141,24 +131,14 @@ class AnalysisPlan(Settings):
         return sha256_text(json.dumps(self.non_defaults(), sort_keys=True))
 
     @property
-    def has_reference(self) -> bool:
-        """Whether experiments are tested against one reference, instead of in all pairs."""
-        return self.version > 2
-
-    @property
-    def has_seed_variance(self) -> bool:
-        """Whether comparisons of experiments include the variance between training seeds."""
-        return self.version > 3
-
-    @property
     def bootstrap(self) -> Bootstrap:
         """The resampling that it prescribes."""
-        return Bootstrap(self.resamples, self.seed, is_studentised=self.version > 1)
+        return Bootstrap(self.resamples, self.seed, is_studentised=True)
 
     @property
     def min_lesion(self) -> MinLesionSize:
         """The size below which a component is a speck."""
-        return MinLesionSize.of_plan(self.version, self.min_lesion_mm)
+        return MinLesionSize(diameter_mm=self.min_lesion_mm)
 
     @property
     def criteria(self) -> Criteria:
@@ -168,17 +148,14 @@ class AnalysisPlan(Settings):
             margin_volume=self.margin_volume,
             margin_lesions=self.margin_lesions,
             bootstrap=self.bootstrap,
-            ties=self.rules().ties,
             min_patients=self.min_patients,
-            needs_robustness=self.version > 1,
             margin_boundary=self.margin_boundary,
             lesions=self.lesions,
         )
 
     def rules(self, consensus: str | float = "majority") -> ScoringRules:
         """Return the rules by which it has all masks scored, given the study's consensus."""
-        ties = BOTH_TIES if self.version > 1 else ("inside",)
-        return ScoringRules(consensus, ties, self.min_lesion, is_border_surface=self.version > 3)
+        return ScoringRules(consensus, self.min_lesion)
 
     def require_possible_verdict(
         self, experiment: str, num_seeds: int | None, num_patients: int | None = None
@@ -349,7 +326,7 @@ class _Access(Settings):
 
     time_utc: str
     experiment: str
-    network: str | None = None
+    network: str
     """The experiment that the plan named."""
     predictions_sha256: str
     plan_sha256: str

@@ -34,13 +34,13 @@ class StructureTest:
     """One experiment's test on a structure.
 
     Attributes:
-        structure: Its name; None if the plan averages several.
+        structure: Its name.
         votes: The rows of the table `votes` that the plan includes.
         plan: The analysis plan.
         left_out: The columns that count the other samples.
     """
 
-    structure: str | None
+    structure: str
     votes: pd.DataFrame
     plan: AnalysisPlan
     left_out: Row
@@ -48,16 +48,14 @@ class StructureTest:
     @staticmethod
     def all_of(votes: pd.DataFrame, plan: AnalysisPlan) -> Iterator["StructureTest"]:
         """Yield the tests of one experiment's and part's `votes`, wherever two readers drew."""
-        is_averaged = plan.version == 1 and votes["structure"].nunique() > 1
-        groups = [(None, votes)] if is_averaged else votes.groupby("structure", sort=False)
-        for structure, rows in groups:
+        for structure, rows in votes.groupby("structure", sort=False):
             whole = untruncated(rows)
             num_readers = whole["readers"].map(len)
             if not (num_readers > 1).any():
                 continue
             included = whole
             # The plan's number of readers is for nodules. Other lesions may have fewer.
-            if (structure == NODULE and rows["is_located"].all()) or plan.version == 1:
+            if structure == NODULE and rows["is_located"].all():
                 # If no sample has as many readers as planned, those with the most count.
                 included = whole[num_readers >= min(plan.nodules.num_readers, num_readers.max())]
             num_all, num_whole, num_included = (
@@ -83,7 +81,7 @@ class StructureTest:
         seeds = self.votes["seed"].to_numpy()
         by_seed = pd.DataFrame(
             [
-                ScoredCases.of(compress(cases, seeds == seed), criteria.ties).mean_advantages()
+                ScoredCases.of(compress(cases, seeds == seed)).mean_advantages()
                 for seed in set(seeds) - {ENSEMBLE}
             ],
             columns=list(ENDPOINTS),

@@ -1,6 +1,5 @@
 """Compare experiments with each other: paired tests and ranks, over patients and seeds."""
 
-import itertools
 from collections.abc import Mapping
 
 import numpy as np
@@ -46,9 +45,8 @@ def compare_pairs(
 ) -> pd.DataFrame:
     """Return the table `pairs`: each experiment against the reference, by every `COMPARED` measure.
 
-    The reference is the plan's `network`, or else the first experiment. Before version 3 of the
-    plan, all pairs are tested. From version 4 on, a test and its interval include the variance
-    between seeds, if both experiments have several.
+    The reference is the plan's `network`, or else the first experiment. A test and its interval
+    include the variance between seeds, if both experiments have several.
 
     Args:
         values: Each experiment's, by its name.
@@ -79,7 +77,6 @@ def compare_pairs(
     allows_no_claim = table["no_claim_reason"].notna()
     return table.assign(
         is_different=is_different.mask(allows_no_claim),  # missing there: neither true nor false
-        is_b_reference=plan.has_reference,
         num_tests=int(is_tested.sum()),
         correction=plan.experiments_correction,
         data_kind=data_kind,
@@ -87,12 +84,12 @@ def compare_pairs(
 
 
 def rank_rows(
-    values: Mapping[str, SampleValues], key: MeasureKey, plan: AnalysisPlan, bootstrap: Bootstrap
+    values: Mapping[str, SampleValues], key: MeasureKey, bootstrap: Bootstrap
 ) -> list[Row]:
     """Rank the experiments by one measure, and say how stable that is under resampling.
 
-    Only the untruncated samples that have a value in every experiment count. If the plan says so,
-    each resample also varies an experiment's mean by its uncertainty over seeds.
+    Only the untruncated samples that have a value in every experiment count. Each resample also
+    varies an experiment's mean by its uncertainty over seeds.
 
     Returns:
         Rows of the table `ranks`, the best first, without the columns on the kind of data.
@@ -107,7 +104,7 @@ def rank_rows(
     ranks = _rank(means, key.measure)
     resampled = _resampled_means(table, patients, bootstrap)
     generator = np.random.default_rng(bootstrap.seed)
-    for column, name in enumerate(table.columns if plan.has_seed_variance else ()):
+    for column, name in enumerate(table.columns):
         if seeds := _seed_variance(values[name][key], table.index):
             t_values = generator.standard_t(seeds.degrees_of_freedom, len(resampled))
             resampled[:, column] += t_values * np.sqrt(seeds.value)
@@ -157,8 +154,6 @@ def _side_by_side(
 
 
 def _tested_pairs(names: list[str], plan: AnalysisPlan) -> list[tuple[str, str]]:
-    if not plan.has_reference:
-        return list(itertools.combinations(names, 2))
     reference = plan.network if plan.network in names else names[0]
     return [(name, reference) for name in names if name != reference]
 
@@ -194,7 +189,7 @@ def _pair_rows(
         }
         seeds_a = _seed_variance(values[first][key], table.index[has_both])
         seeds_b = _seed_variance(values[second][key], table.index[has_both])
-        if plan.has_seed_variance and is_testable and seeds_a and seeds_b:
+        if is_testable and seeds_a and seeds_b:
             variance = Variance.between_patients(differences[has_both], patients[has_both])
             row |= difference_of_methods(difference.value, variance, [seeds_a, seeds_b]).as_row()
             row |= {"test": SEED_TEST, "num_resamples": 0}

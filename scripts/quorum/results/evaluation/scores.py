@@ -47,7 +47,6 @@ class ScoredSample:
             native.geometry,
             legend=legend,
             coverage=native.coverage,
-            is_border_surface=rules.is_border_surface,
             stored=self._stored,
         )
 

@@ -127,7 +127,6 @@ class PointScorer:
                     {MODEL: mask},
                     geometry,
                     coverage=coverage,
-                    is_border_surface=self.rules.is_border_surface,
                 )
                 for marks, mask in zip(lesions.kept, predicted, strict=True)
             ]

@@ -332,11 +332,6 @@ class StudyFacts:
         return float(dice.mean()) if dice.notna().any() else None
 
     @property
-    def is_border_surface(self) -> bool:
-        """Whether masks were scored with a surface at the image's border."""
-        return "scores" not in self.tables or bool(self.tables["scores"]["is_border_surface"].all())
-
-    @property
     def object_rules(self) -> str:
         """How instances or boxes were scored; "" for other data."""
         return self.inputs.lesion_rules if self.samples.legend.object_kind else ""

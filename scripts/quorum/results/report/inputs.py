@@ -234,7 +234,7 @@ class ReportInputs:
     @functools.cached_property
     def reference_experiment(self) -> str:
         """The experiment that all others were tested against; "" if there is none."""
-        return next((pair["experiment_b"] for pair in self.pairs if pair["is_b_reference"]), "")
+        return next((pair["experiment_b"] for pair in self.pairs), "")
 
     @functools.cached_property
     def shown_experiment(self) -> str:

@@ -67,20 +67,13 @@ def _method_rows(inputs: ReportInputs, summary: pd.DataFrame) -> list[Record]:
             row[f"{measure}_sd"] = mean.get("standard_deviation")
         else:
             row[f"{measure}_of_{mean['subset']}"] = mean["value"]
-    reference = _reference(inputs)
     for pair in inputs.pairs:
-        others = {pair["experiment_a"], pair["experiment_b"]} - {reference}
-        if len(others) == 1 and pair["reference"] == "consensus":
-            rows[others.pop()][f"{pair['measure']}_is_different"] = pair.get("is_different")
+        if pair["reference"] == "consensus":
+            rows[pair["experiment_a"]][f"{pair['measure']}_is_different"] = pair.get("is_different")
     for run in python_rows(inputs.tables.get("runs", pd.DataFrame())):
         if run["experiment"] in rows and run["method"] == "network":
             rows[run["experiment"]]["num_parameters"] = run.get("num_parameters")
     return list(rows.values())
-
-
-def _reference(inputs: ReportInputs) -> str:
-    # An earlier analysis plan tests all pairs, and names no reference.
-    return inputs.reference_experiment or inputs.main_experiment(inputs.compared_methods)
 
 
 def _describe_mark(inputs: ReportInputs) -> str:
@@ -88,6 +81,6 @@ def _describe_mark(inputs: ReportInputs) -> str:
     if test is None:
         return "These data allow no claim that the methods differ."
     return (
-        f"An asterisk marks a significant difference from {_reference(inputs)}, after correction "
+        f"An asterisk marks a significant difference from {inputs.reference_experiment}, after correction "
         f"for {test['num_tests']} tests ({test['correction'].capitalize()})."
     )

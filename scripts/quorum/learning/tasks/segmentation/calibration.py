@@ -9,7 +9,7 @@ import torch
 from pydantic import Field
 from torch import Tensor
 
-from quorum.images.settings import MinLesionSize
+from quorum.images.settings import MIN_LESION, MinLesionSize
 from quorum.inference.description import CoreRule
 from quorum.inference.point_postprocessing import NONE, all_choices, steps_of
 from quorum.learning.tasks.segmentation import nodules, whole_images
@@ -101,8 +101,8 @@ class WholeImageCalibration(Calibration):
     """What that added to the mean Dice of each structure for which it was tried."""
     min_confidences: dict[str, _Probability] = Field(default_factory=dict)
     """The confidence below which a lesion is dropped, or an organ that some training cases lack."""
-    min_lesion: MinLesionSize = MinLesionSize.of_plan(version=2)
-    """The size below which a component is a speck. A file without it was scored by this default."""
+    min_lesion: MinLesionSize = MIN_LESION
+    """The size below which a component is a speck."""
     keeps_specks: tuple[str, ...] = ()
     """The structures of lesions whose components below the minimum size stay in the masks."""
     never_absent: tuple[str, ...] = ()
