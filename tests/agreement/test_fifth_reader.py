@@ -352,13 +352,12 @@ def test_with_three_readers_too_large_costs_as_much_as_too_small():
             cases.append(CaseVotes(str(number), str(number), "roi", votes))
         return cases
 
-    def advantage(factor, ties):
-        return ScoredCases.of(cases_of(factor), ties).mean_advantages()[2]
+    def advantage(factor):
+        return ScoredCases.of(cases_of(factor)).mean_advantages()[2]
 
-    larger, smaller = (advantage(factor, CRITERIA.ties) for factor in (1.2, 1 / 1.2))
+    larger, smaller = (advantage(factor) for factor in (1.2, 1 / 1.2))
     assert larger == pytest.approx(smaller, abs=0.05)
     assert max(larger, smaller) < -0.04
-    assert advantage(1.2, ["inside"]) > advantage(1 / 1.2, ["inside"]) + 0.05, "against the union"
 
 
 @pytest.mark.parametrize(

@@ -173,7 +173,7 @@ def shared_dry_run(study: str) -> subprocess.CompletedProcess:
 
     def copy_with_phantoms(folder: Path):
         (copy_project(folder) / "results").mkdir()
-        source = '{"kind": "phantom", "root": null, "volumes": null}'
+        source = '{"results_format": 3, "kind": "phantom", "root": null, "volumes": null}'
         (folder / "results/source.json").write_text(source)
 
     def plan(folder: Path):

@@ -314,7 +314,7 @@ def call_python(proto):
         (lambda proto: signed(proto, thresholds=[[0.5]]), "one threshold per output"),
         (lambda proto: signed(proto, num_runs=3), "lacks the output"),
         (lambda proto: signed(proto, legend={"background": [1 << 70]}), "32 bits"),
-        (lambda proto: signed(proto, {"versions": {"quorum": "1.3.0"}}), "before 1.4"),
+        (lambda proto: signed(proto, {"versions": {"quorum": "1.4.0"}}), "before 2.0"),
     ],
 )
 def test_a_damaged_or_hostile_file_gets_one_line(exported, tmp_path, damage, phrase):
@@ -322,12 +322,6 @@ def test_a_damaged_or_hostile_file_gets_one_line(exported, tmp_path, damage, phr
     with pytest.raises(InputError, match=phrase) as error:
         quorum.load_predictor(tmp_path / "bad.onnx", threads=1).predict(HU, SPACING_MM)
     assert "\n" not in str(error.value)
-
-
-def test_a_file_of_version_1_4_loads(exported, tmp_path):
-    card = {"versions": {"quorum": "1.4.0"}, "has_own_counts": True}
-    (tmp_path / "old.onnx").write_bytes(signed(onnx.load(exported), card))
-    assert quorum.load_predictor(tmp_path / "old.onnx").cards[0].versions == card["versions"]
 
 
 def test_the_graph_that_is_checked_is_the_one_that_runs(exported):

@@ -36,7 +36,6 @@ from quorum.jobs.study import Study
 from quorum.learning.training.model_files import load_model, pretrained_path
 from quorum.learning.training.monitoring import extension_states
 from quorum.learning.training.records import load_record
-from quorum.learning.training.saved_models import save_outputs
 from quorum.results.prediction.explanations.heat_maps import PooledLogit, grad_cam
 from quorum.study_config import StudyConfig
 from scripts.train.plan_experiment import plan_experiment
@@ -249,29 +248,9 @@ def test_a_file_that_init_args_names_counts_by_its_content(job):
     assert job() == first
 
 
-def test_a_model_of_version_2_0_is_kept_and_its_files_are_watched_from_then_on(job, caplog):
-    record = job().to_dict()
-    del record["digests"]["named_files"], record["study_digest"]
-    record["digests"]["code"] = "2.0"
-    (OUT / "record.json").write_text(json.dumps(record))
-    shutil.rmtree("results/saved_models")
-    save_outputs(Path("results"))
-    assert job(keep_models=True).digests.code == "2.0"
-    write("encoder.pt", "second")
-    assert job(keep_models=True).digests.code != "2.0"
-    assert "a file that init_args names has changed" in caplog.text
-
-
-@pytest.mark.parametrize("is_of_2_0", [False, True])
-def test_a_model_runs_in_a_changed_network_only_on_request(is_of_2_0, job, caplog):
+def test_a_model_runs_in_a_changed_network_only_on_request(job, caplog):
     job()
-    path = OUT / "model.pt"
-    if is_of_2_0:
-        content = torch.load(path)
-        del content["module_digests"]
-        torch.save(content, path)
-    else:
-        path = shutil.copy(path, "alone.pt")
+    path = shutil.copy(OUT / "model.pt", "alone.pt")
     edit("my_net.py", "# A comment")
     edit("my_loss.py")
     load_model(path).load_network()

@@ -45,7 +45,8 @@ def test_results_of_another_source_are_kept_and_only_another_folder_is_accepted(
     results = project / "results"
     results.mkdir()
     marker = results / "source.json"
-    marker.write_text(json.dumps({"kind": "local", "root": "/scans", "volumes": None}))
+    owner = {"results_format": 3, "kind": "local", "root": "/scans", "volumes": None}
+    marker.write_text(json.dumps(owner))
     before = marker.read_bytes()
     result = snakemake(project, "-n")
     assert result.returncode != 0

@@ -170,10 +170,8 @@ class Votes:
             readers), where the column is the reader left out.
         """
         by_reader = self.patterns[:, : len(self.readers)]
-        # (patterns, rules × readers)
-        majorities = np.concatenate(
-            [majorities_of_others(by_reader.T, rule) for rule in BOTH_TIES]
-        ).T
+        by_tie = [majorities_of_others(by_reader.T, rule) for rule in BOTH_TIES]
+        majorities = np.concatenate(by_tie).T  # (patterns, rules × readers)
         mask_sizes, majority_sizes = self.sizes[:, None], self.num_voxels @ majorities
         # Over the mean of both sizes, too little costs as much as too much.
         size_error = (

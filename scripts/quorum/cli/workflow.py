@@ -211,7 +211,8 @@ def _earlier_model_lines(results: Path) -> list[str]:
         lines.append(f"  {folder}  (saved {saved}: {runs})")
         # The run may have no model at present.
         with contextlib.suppress(InputError):
+            earlier = load_record(newest.files.record).key
             current = load_record(newest.outputs.record).key
-            if changes := load_record(newest.files.record).key.describe_changes(current):
+            if earlier and current and (changes := earlier.describe_changes(current)):
                 lines.append(f"    {changes}")
     return lines

@@ -88,7 +88,7 @@ class Settings(BaseModel):
         return self.model_dump(mode="json")
 
     def non_defaults(self) -> Block:
-        """Return those of `to_dict` that differ from their defaults. An upgrade adds none."""
+        """Return those of `to_dict` that differ from their defaults."""
         return self.model_dump(mode="json", exclude_defaults=True)
 
     def replace(self, **changes: object) -> Self:

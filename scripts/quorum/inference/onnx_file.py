@@ -13,7 +13,6 @@ no loops, no operators outside ONNX's standard, and no weights in other files.
 
 import hashlib
 import json
-import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Self
@@ -222,10 +221,8 @@ def _read_checked_metadata(content: bytes) -> ModelMetadata:
     fields = json.loads(text)
     if fields["version"] != FORMAT_VERSION:
         raise ValueError(f"another version of Quorum wrote it, not in format {FORMAT_VERSION}")
-    if re.match(r"1\.[0-3]\.", fields["card"]["versions"]["quorum"]):
-        raise ValueError("a version of Quorum before 1.4 exported it")
-    # Files of version 1.4 have this field, which was always true.
-    fields["card"].pop("has_own_counts", None)
+    if fields["card"]["versions"]["quorum"].startswith("1."):
+        raise ValueError("a version of Quorum before 2.0 exported it")
     try:
         return ModelMetadata.model_validate(fields)
     except ValidationError as error:

@@ -29,7 +29,7 @@ def _outdated_shards(results: Path, rule: str, plugins: list[str]) -> set[str]:
     return {
         path.name.partition(".")[0]
         for path in results.glob(f"{rule}/*.csv-metadata.json")
-        if json.loads(path.read_bytes())["made_by"].get("code_digest", current) != current
+        if json.loads(path.read_bytes())["made_by"]["code_digest"] != current
     }
 
 

@@ -1,4 +1,4 @@
-"""One results folder belongs to one source of images. `source.json` in it says to which."""
+"""A results folder has one format and one source of images. `source.json` in it names both."""
 
 import contextlib
 import functools
@@ -19,12 +19,17 @@ from quorum.core.yaml_files import Block
 from quorum.data.datasets.folder import FolderSource
 from quorum.data.samples.source import SourceConfig
 
+RESULTS_FORMAT = 3
+"""The major version of Quorum whose results a run can continue."""
+
 _MARKER = "source.json"
 
 
 class _Owner(BaseModel):
     """The content of the marker."""
 
+    results_format: int | None = None
+    """The `RESULTS_FORMAT` of the last run. Versions before 3.0 wrote none."""
     kind: str
     root: str | None
     volumes: str | None
@@ -35,7 +40,7 @@ class _Owner(BaseModel):
     contents: str | None = None
     """A digest of the files in `root`, by which they are recognised in another place."""
     splits_digest: str | None = None
-    """That of the splits_final.json that the study follows; "" for none, and None up to 2.0."""
+    """That of the splits_final.json that the study follows; "" if a folder's study has none."""
 
     def source(self) -> dict[str, str | None]:
         root = self.root and portable_path(Path(self.root))
@@ -43,13 +48,15 @@ class _Owner(BaseModel):
 
 
 def refuse_other_results(results: Path, source: SourceConfig) -> None:
-    """Check that a results folder is new, or was made from the same source.
+    """Check that a results folder is new, or was made in this format from the same source.
 
     Raises:
-        InputError: If it has another source's results, or if it or another study of the same
-            folder was split into patients in another way.
+        InputError: If it has another version's or source's results, or if it or another study of
+            the same folder was split into patients in another way.
     """
     marker = results / _MARKER
+    if marker.is_file() and _read_owner(marker).results_format != RESULTS_FORMAT:
+        raise _other_format_error(results)
     ours = _owner_of(source)
     # A new study continues the split of the others.
     for study in [results] if marker.is_file() else other_results(results, source):
@@ -82,6 +89,7 @@ def claim_results(results: Path, source: SourceConfig) -> None:
     marker = results / _MARKER
     earlier_number = _read_owner(marker).number if marker.is_file() else None
     owner = _owner_of(source)
+    owner.results_format = RESULTS_FORMAT
     owner.number = earlier_number or secrets.token_hex(8)
     owner.root = owner.source()["root"]
     owner.contents = source.root_digest()
@@ -204,6 +212,18 @@ def ignores_found_splits(results: Path, source: FolderSource, from_file: str | N
             + advice.source_flag("splits", str(file.path)),
         )
     return True
+
+
+def _other_format_error(results: Path) -> InputError:
+    # The default folder also holds the published scores, and the other studies with their splits.
+    is_shared = results.resolve() == STUDIES.parent.resolve()
+    make_room = "move all but published and studies out of it" if is_shared else "rename it"
+    return InputError(
+        f"another version of Quorum made the folder {results}, which stays as it is",
+        f"a new folder, or results of version {RESULTS_FORMAT}",
+        f"{make_room}, or choose another with --config 'pathvars={{results: other}}'. Either way, "
+        "scans are downloaded again. Models of version 2.1 still predict, and can be fine-tuned",
+    )
 
 
 def _earlier_splits(results: Path, source: SourceConfig) -> list[Path]:

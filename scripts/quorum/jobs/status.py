@@ -125,7 +125,7 @@ class RunStatus:
             for line in stream:
                 is_complete = line.endswith(b"\n")
                 if is_complete:
-                    # An earlier run's file may be of another version.
+                    # A full disk may have garbled a line.
                     with contextlib.suppress(ValidationError):
                         self._apply(EVENT.validate_json(line))
                     self._num_bytes_read += len(line)

@@ -150,19 +150,9 @@ def run_split(data, name="", source=None, **split) -> dict[str, str]:
     return read_table(out / "splits.csv", "splits").set_index("patient_id")["part"].to_dict()
 
 
-def forget_followed_file():
-    """Leave the results as version 2.0 wrote them."""
-    marker = json.loads((RESULTS / "source.json").read_text())
-    del marker["splits_digest"]
-    (RESULTS / "source.json").write_text(json.dumps(marker))
-
-
-@pytest.mark.parametrize("is_of_2_0", [False, True])
-def test_a_copy_of_the_studys_own_folds_keeps_its_test_set(data, is_of_2_0):
+def test_a_copy_of_the_studys_own_folds_keeps_its_test_set(data):
     parts = run_split(data, test_fraction=0.34, num_folds=2)
     shutil.copy(RESULTS / "split_patients/splits_final.json", data)
-    if is_of_2_0:
-        forget_followed_file()
     assert list(parts.values()).count("test") == 2
     assert run_split(data) == parts
     assert run_split(data, name="other") == parts
@@ -178,8 +168,6 @@ def test_a_copy_of_the_studys_own_folds_lets_new_patients_in(data):
 def test_a_study_keeps_following_its_file_until_that_loses_a_case(data):
     write_splits(data / "splits_final.json", ["c1"], names=NAMES[:5])
     parts = run_split(data)
-    assert run_split(data) == parts
-    forget_followed_file()
     assert run_split(data) == parts
     write_splits(data / "splits_final.json", ["c1"], names=NAMES[:4])
     with pytest.raises(InputError, match=r"disagrees.*c4"):

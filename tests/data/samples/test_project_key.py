@@ -22,12 +22,6 @@ def write_names(pseudonym: str):
     write_text(RESULTS / "list_samples/names.csv", f"patient_id,original\n{pseudonym},4711\n")
 
 
-def test_a_key_in_the_place_of_version_1_3_is_asked_for():
-    write_names(Pseudonyms(Path(".snakemake/pseudonyms.key")).of("4711"))
-    with pytest.raises(InputError, match=r"kept it in \.snakemake"):
-        project_pseudonyms()
-
-
 def test_a_lost_key_is_only_replaced_once_the_user_has_put_its_tables_aside():
     write_names(project_pseudonyms().of("4711"))
     PROJECT_KEY_FILE.unlink()

@@ -1,7 +1,5 @@
 """2D images: they grow during DINOv2's training, and are predicted with a flip."""
 
-import dataclasses
-
 import numpy as np
 import onnxruntime
 import pytest
@@ -50,13 +48,6 @@ def test_a_2d_image_is_predicted_with_a_flip_also_in_the_exported_file(photograp
         for each in (crops, crops[..., ::-1].copy())
     )
     np.testing.assert_allclose(mirrored[..., ::-1], plain, atol=1e-6)
-
-
-def test_a_model_of_an_earlier_version_gets_no_flip(photographs):
-    model = load_model(photographs.folder / "run/model.pt")
-    as_saved = model.calibration.model_dump(exclude={"is_flipped"})
-    older = dataclasses.replace(model, calibration=type(model.calibration)(**as_saved))
-    assert asymmetry(older) > 1e-4
 
 
 @pytest.mark.parametrize("flip_axes", [["x"], []])

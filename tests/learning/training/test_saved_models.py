@@ -1,6 +1,5 @@
 """A finished training is never lost: a job with its key restores it, and no other job does."""
 
-import json
 import shutil
 from pathlib import Path
 from unittest.mock import Mock
@@ -119,10 +118,6 @@ def test_runs_of_other_samples_form_no_ensemble_until_they_are_restored(job, cub
     save_outputs(RESULTS)
     assert (len(list_saved(SAVED)), list_earlier(SAVED)) == (2, [])
 
-    load_record(OUT / "record.json").replace(study_digest=None).save(OUT / "record.json")
-    with pytest.raises(InputError, match="earlier version"):
-        group_runs(models)
-
 
 def test_starting_weights_count_by_their_content(job, caplog):
     job()
@@ -184,19 +179,14 @@ def test_the_planners_choices_count_as_code_but_the_users_do_not(job):
     assert job(plan=Plan(choices=()), ema_decay=0.7, keep_models=True)
 
 
-def test_a_model_of_version_1_4_is_saved_and_can_be_kept(job):
+def test_a_model_whose_copy_was_deleted_is_saved_again(job):
     job()
     shutil.rmtree(SAVED)
-    record = json.loads((OUT / "record.json").read_text())
-    del record["digests"], record["run"]["experiment"]["settings"]["repetition"]
-    # That version didn't record this, so a difference says nothing.
-    record["run"]["legend"]["is_stated_organ"] = True
-    (OUT / "record.json").write_text(json.dumps(record, indent=1) + "\n")
     old = outputs()
     save_outputs(RESULTS)
     save_outputs(RESULTS)
     assert len(list_saved(SAVED)) == 1
-    assert not job(keep_models=True)
+    assert not job()
     assert outputs() == old
 
 

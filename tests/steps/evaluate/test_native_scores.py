@@ -16,7 +16,7 @@ from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.data.samples.sample import Sample
 from quorum.data.samples.shard_writer import ShardWriter
-from quorum.data.samples.shards import SampleSet, open_shards
+from quorum.data.samples.shards import open_shards
 from quorum.images.geometry import Axis, Geometry
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend
@@ -78,11 +78,10 @@ def test_the_score_is_that_of_the_predictors_mask_against_the_file(cohort):
     assert scores["volume_error_mm3"] == predicted.sum() - truth.sum()
 
 
-def test_an_older_shard_loads_but_is_not_scored_without_its_original_masks(cohort):
+def test_a_shard_is_not_scored_without_its_original_masks(cohort):
     with h5py.File(cohort.shards[0], "r+") as shard:
         del shard["native_masks"]
-    assert SampleSet(cohort.shards).array("image", 0).any()
-    with pytest.raises(InputError, match=r"a version before 1\.2 made it"):
+    with pytest.raises(InputError, match="lacks the original masks"):
         score(cohort)
 
 

@@ -84,10 +84,10 @@ def find_native_group(shard: h5py.File, row: int) -> h5py.Group | None:
     """Return the group of a shard's sample, if it has one.
 
     Raises:
-        ValueError: If it lies outside the file, or the shard is too old to have such groups.
+        ValueError: If it lies outside the file, or the shard lacks all such groups.
     """
     if "structures" in shard.attrs and NATIVE_MASKS not in shard:
-        raise ValueError("a version before 1.2 made it, without the original masks")
+        raise ValueError("it lacks the original masks")
     group = shard
     for name in (NATIVE_MASKS, str(row)):
         if group.get(name, getlink=True) is None:

@@ -41,7 +41,7 @@ def require_key_of(results: Path) -> None:
             f"the patients in {results} have pseudonyms, but their key {PROJECT_KEY_FILE} is "
             f"{'missing' if is_missing else 'another one now'}",
             "the same key, by which studies and models recognise their patients",
-            "restore it (versions before 1.4 kept it in .snakemake). If it is lost, rename "
+            "restore it. If it is lost, rename "
             f"{results / 'list_samples'}; the next run of that study then gives new pseudonyms, "
             "and trains again",
         )

@@ -261,7 +261,7 @@ class JobResources:
 
     def _read_experiment(self, wildcards: Wildcards) -> Experiment | None:
         path = self._results / "plan_experiment" / f"{wildcards.experiment}.yaml"
-        # The file may be missing, or be of an earlier version and about to be replaced.
+        # The file may be missing, or be outdated and about to be replaced.
         with contextlib.suppress(InputError):
             return Experiment.read(path)
         return None

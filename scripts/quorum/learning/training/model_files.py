@@ -20,7 +20,6 @@ from torch.overrides import TorchFunctionMode
 from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
 from quorum.config.user_class import UserClass
-from quorum.core.code_digest import file_digest
 from quorum.core.data_kinds import check_model_suits
 from quorum.core.errors import InputError, reading
 from quorum.core.files import atomic_file
@@ -186,7 +185,7 @@ class TrainedModel:
         network = self.settings.network
         modules = [network.class_path] if isinstance(network, UserClass) else network.code_modules()
         current = read_user_code(tuple(modules), Path.cwd()).digests
-        changed = find_changed(self._recorded_digests(), current) if current else []
+        changed = find_changed(self.module_digests, current) if current else []
         if not changed:
             return
         what = f"{', '.join(changed)} changed after {self.path or 'the model'} was trained"
@@ -207,21 +206,13 @@ class TrainedModel:
         if not (self.path and isinstance(network, UserClass) and network.named_files()):
             return
         record = record_beside(self.path)
-        recorded = record and record.key.digests.named_files
+        recorded = record and record.digests and record.digests.named_files
         if recorded and recorded != self.settings.named_files_digest():
             LOG.warning(
                 "warning: a file that init_args names changed after %s was trained. If it "
                 "configures the network, restore it, or the predictions may be wrong",
                 self.path,
             )
-
-    def _recorded_digests(self) -> dict[str, str]:
-        if self.module_digests or self.path is None:
-            return self.module_digests
-        # Version 2.0 kept the code only in the record.
-        record = record_beside(self.path)
-        sources = record.user_code if record else {}
-        return {name: file_digest(Path(name), text.encode()) for name, text in sources.items()}
 
 
 def load_model(path: str | Path, task: str | None = None) -> TrainedModel:
@@ -346,6 +337,9 @@ def _parse_model(content: Mapping[str, object], path: Path) -> TrainedModel:
     if file.run.settings.method == "network":
         task = create_task(file.run)
         calibration = task.calibration_type().parse(file.calibration, "the calibration")
+        # With today's default, such a model would silently predict other masks.
+        if "min_lesion" in type(calibration).model_fields.keys() - file.calibration.keys():
+            raise InputError("the model has no min_lesion", "a complete model", "train it again")
     return TrainedModel(
         file.run, file.weights, calibration, file.numbers, file.patients, file.module_digests, path
     )

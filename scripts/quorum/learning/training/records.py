@@ -2,7 +2,7 @@
 
 import json
 from pathlib import Path
-from typing import Literal, TypeAlias, cast
+from typing import Literal, TypeAlias
 
 from pydantic import ConfigDict, Field, JsonValue
 
@@ -24,8 +24,6 @@ _DIGEST_CHANGES = {
     "named_files": "a file that init_args names has changed",
 }
 _MAX_NAMED_CHANGES = 8
-# Facts of the study and its data that a record without `digests` lacks too.
-_UNKNOWN_TO_1_4 = {"min_lesion", "name_in_file", "is_stated_organ"}
 
 
 class CalibrationSummary(Settings):
@@ -132,18 +130,18 @@ class GitState(Settings):
 
 
 class RunDigests(Settings):
-    """What decides a run's model besides its `RunSpec`. None stands for unknown."""
+    """What decides a run's model besides its `RunSpec`."""
 
-    data: str | None
+    data: str
     """Of the training and validation samples."""
-    sources: str | None = None
+    sources: str
     """Of their patients, and of the masks before resampling, which choose the post-processing."""
     start: str | None = None
     """Of the file with the starting weights; empty without one."""
     code: str
     """Of the code that trains the network and chooses its post-processing."""
     own_code: str | None = None
-    """Of the user's part of that code."""
+    """Of the user's part of that code; empty without any."""
     named_files: str | None = None
     """Of the files that the `init_args` of the user's classes name; empty without any."""
     processes: int
@@ -163,14 +161,8 @@ class ModelKey(Settings):
         return self.run.effective_values() | self.digests.to_dict()
 
     def differences(self, new: "ModelKey") -> list[str]:
-        """Return the names of the `entries` that differ, as far as they are known."""
-        unknown = {name for name, value in (*self.digests, *new.digests) if value is None}
-        if self.run.settings.start_from.weights != new.run.settings.start_from.weights:
-            unknown.discard("start")
-        names = differing_keys(self.entries(), new.entries())
-        if "sources" in unknown:
-            names = [name for name in names if _UNKNOWN_TO_1_4.isdisjoint(name.split("."))]
-        return [name for name in names if name not in unknown]
+        """Return the names of the `entries` that differ."""
+        return differing_keys(self.entries(), new.entries())
 
     def differs_only_in_code(self, new: "ModelKey") -> bool:
         """Return whether Quorum's code, which includes its planner, explains all differences."""
@@ -221,27 +213,17 @@ class RunRecord(Settings):
     made_by: dict[str, JsonValue]
     """The step's `quorum.core.provenance.Provenance`."""
     digests: RunDigests | None = None
-    """Empty for a baseline, a linear probe, or a model of version 1.4."""
+    """Empty for a baseline, a linear probe, or a model that several sites trained together."""
     study_digest: str | None = None
     """Of all the study's samples and its split, when the run was last trained or restored.
 
-    It isn't in the key, since held-out samples don't change a model. Version 2.0 didn't record it.
+    It isn't in the key, since held-out samples don't change a model.
     """
 
     @property
-    def key(self) -> ModelKey:
-        """The key of its model. Without `digests`, the rest of the record tells some of them."""
-        if self.digests:
-            return ModelKey(run=self.run, digests=self.digests)
-        inputs = cast(dict[str, str], self.made_by.get("input_sha256", {}))
-        start = next((inputs[name] for name in inputs if name.startswith("start:")), None)
-        digests = RunDigests(
-            data=self.training.data_sha256,
-            start=start if self.run.settings.start_from.weights else "",
-            code=str(self.made_by.get("code_digest")),
-            processes=max(self.training.num_gpus, 1),
-        )
-        return ModelKey(run=self.run, digests=digests)
+    def key(self) -> ModelKey | None:
+        """The key of its model, if it has `digests`."""
+        return ModelKey(run=self.run, digests=self.digests) if self.digests else None
 
     @property
     def total_duration_s(self) -> float:
@@ -250,10 +232,10 @@ class RunRecord(Settings):
 
     def describe_mismatch(self, other: "RunRecord") -> str:
         """Return what changed between this run and another of its experiment; "" if nothing did."""
-        if (self.study_digest is None) != (other.study_digest is None):
-            return "one is left over from an earlier version, and its samples may have changed"
         if self.study_digest != other.study_digest:
             return _DIGEST_CHANGES["data"]
+        if not (self.key and other.key):
+            return ""
         names = {"own_code", "named_files"}.intersection(self.key.differences(other.key))
         return "; ".join(_DIGEST_CHANGES[name] for name in sorted(names))
 

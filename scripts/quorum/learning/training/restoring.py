@@ -98,8 +98,7 @@ def announce_replacement(
     if key is None:
         reason = "it is now a baseline or a linear probe"
     elif old_keys and not _has_key(old, key):
-        # In a tie, a key that it was kept for knows more than an earlier version's record.
-        closest = min(reversed(old_keys), key=lambda each: len(each.differences(key)))
+        closest = min(old_keys, key=lambda each: len(each.differences(key)))
         reason = closest.describe_changes(key)
     else:
         reason = "its files can't be used"
@@ -122,8 +121,7 @@ def _was_trained_with(model: SavedModel, key: ModelKey) -> bool:
 
 def _can_keep(model: SavedModel, key: ModelKey) -> bool:
     keys = model.read_keys()
-    # The keys that it was kept for also know what an earlier version's record lacks.
-    return bool(keys) and all(each.differs_only_in_code(key) for each in keys[1:] or keys)
+    return bool(keys) and keys[0].differs_only_in_code(key)
 
 
 def _is_usable(model: SavedModel) -> bool:

@@ -97,7 +97,8 @@ class SavedModel:
         """Return the key of its training, then those it was kept for; none if it is unreadable."""
         try:
             kept_for = map(ModelKey.read, sorted(self.folder.glob(f"{_KEPT_FOR}/*.yaml")))
-            return [load_record(self.files.record).key, *kept_for]
+            key = load_record(self.files.record).key
+            return [key, *kept_for] if key else []
         except InputError:
             return []
 
@@ -206,7 +207,7 @@ def list_earlier(root: Path) -> list[SavedModel]:
 
 
 def save_outputs(results: Path) -> None:
-    """Save a study's trained networks that have no copy, such as those of version 1.4."""
+    """Save a study's trained networks that have no copy, because it was deleted or never made."""
     for model in sorted(results.glob("train_model/*/*/model.pt")):
         files = RunFiles.in_folder(model.parent)
         store = ModelStore(results / SAVED_MODELS, model.parents[1].name, model.parent.name)
@@ -223,6 +224,6 @@ def find_model_files(folder: Path) -> list[Path]:
 
 
 def _record_text(path: Path, study_digest: str | None = None) -> str:
-    """Return a record with another study digest. Validating it would add this version's fields."""
+    """Return a record with another study digest."""
     record = json.loads(read_text(path, _MAX_RECORD_MB)) | {"study_digest": study_digest}
     return json.dumps(record, indent=1, sort_keys=True) + "\n"

@@ -383,9 +383,8 @@ class Predictions:
 
     def _read_masks(self, sample_id: str, box: tuple[slice, ...]) -> LabelMap:
         if "label_map" not in self.arrays:
-            what = f"{self.path} has no masks, like the predictions of cubes up to version 2.0"
-            fix = "run the study again, with --config keep_models=true"
-            raise InputError(what, "masks beside the probabilities", fix)
+            what = f"{self.path} has no masks"
+            raise InputError(what, "masks beside the probabilities", _PREDICT_AGAIN)
         row = self.row_of[sample_id]
         with self._reading(), open_predictions(self.path) as file:
             values, table = file[f"label_map/{row}"], file[f"label_table/{row}"]

@@ -81,6 +81,6 @@ def _describe_mark(inputs: ReportInputs) -> str:
     if test is None:
         return "These data allow no claim that the methods differ."
     return (
-        f"An asterisk marks a significant difference from {inputs.reference_experiment}, after correction "
-        f"for {test['num_tests']} tests ({test['correction'].capitalize()})."
+        f"An asterisk marks a significant difference from {inputs.reference_experiment}, "
+        f"after correction for {test['num_tests']} tests ({test['correction'].capitalize()})."
     )
