@@ -78,12 +78,6 @@ class StudyConfig(Settings):
 
     pathvars: PathVariables = PathVariables()
     """The output folders."""
-    keep_results: bool = False
-    """Whether to go on after `.snakemake` was deleted, or the results were moved without it.
-
-    Results whose recorded settings, inputs and code still match are kept; the others are made
-    again. One run with this setting is enough.
-    """
     keep_models: bool = False
     """Whether to keep a trained model if only Quorum's code has changed, as after an upgrade.
 

@@ -124,7 +124,8 @@ def train_model(
         checkpoints: Folder for the checkpoints, which are deleted once the run succeeds.
         resume: A folder of this run's checkpoints that is elsewhere.
         saved_models: Folder that keeps a copy of each trained network. If one has this run's
-            settings, data, starting weights and code, it is restored instead of training.
+            settings, data, starting weights and code, it is restored instead of training,
+            unless Snakemake was told to force the job.
         keep_models: Also restore this experiment's network if only Quorum's code differs.
         expected_digests: Those of the code and its files when the workflow started. If one differs
             now, the job stops, so that all folds and seeds have the same network.
@@ -199,6 +200,8 @@ def train_model(
             store.save(outputs)
         elif store:
             store.forget_latest()
+        if store:
+            store.end_forcing()
     if result.checkpoint_folder:
         remove_folder(result.checkpoint_folder)
 

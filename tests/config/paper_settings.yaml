@@ -68,7 +68,6 @@ luna16/luna16_detection:
   chosen_against: others
   speed: {precision: auto, is_channels_last: auto, is_compiled: auto}
   is_deterministic: false
-  repetition: 0
   auto: []
 recipe2021/recipe2021:
   spacing_mm: [1.0, 1.0, 1.0]
@@ -143,5 +142,4 @@ recipe2021/recipe2021:
   chosen_against: others
   speed: {precision: auto, is_channels_last: auto, is_compiled: auto}
   is_deterministic: false
-  repetition: 0
   auto: []

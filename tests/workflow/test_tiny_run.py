@@ -13,6 +13,7 @@ from script_files import script_files
 from workflow_copy import failed_logs, planned_jobs, tiny
 
 from quorum.core.output_folders import MANIFEST_NAME
+from quorum.jobs.console import outcome_lines
 from quorum.jobs.params import step_code
 from quorum.learning.training.model_files import load_model
 
@@ -185,6 +186,15 @@ def test_an_edit_of_the_training_loop_trains_anew_but_one_of_a_comment_does_not(
     loop.write_text(loop.read_text().replace("optimizer.zero_grad()", "optimizer.zero_grad(False)"))
     assert "train_model:unet" in dry_run(tiny_copy)
     assert is_trained()
+
+
+@pytest.mark.slow
+def test_touched_results_still_end_with_their_report(tiny_copy):
+    shutil.rmtree(tiny_copy / ".snakemake")
+    result = tiny(tiny_copy, "--touch", "--forceall")
+    assert result.returncode == 0, result.stdout[-4000:]
+    assert dry_run(tiny_copy) == set()
+    assert any(line.startswith("report: ") for line in outcome_lines(tiny_copy / "results"))
 
 
 @pytest.mark.slow

@@ -78,5 +78,5 @@ def _require_same_code(record: RunRecord) -> None:
             f"(digest {trained_digest}, now {current_digest})",
             "the code that trained the model, so that its network is the same",
             "pass --other-code True if the network's code hasn't changed, or else train it again "
-            "with a higher train_model.repetition",
+            "with --forcerun train_model",
         )

@@ -4,7 +4,7 @@ from pathlib import Path
 from typing import Annotated, TypeAlias
 
 import yaml
-from pydantic import AfterValidator, Field, JsonValue, NonNegativeInt
+from pydantic import AfterValidator, Field, JsonValue, NonNegativeInt, field_validator
 
 from quorum.config.losses import as_loss_blocks
 from quorum.config.sweeps import SWEEP_SEPARATOR, expand_sweep
@@ -75,6 +75,14 @@ class Experiment(Settings):
     """What it inherits, if its file has `recipe_of`."""
     plan: Plan | None = None
     """The planner's choices, if any setting was `auto`."""
+
+    @field_validator("settings", mode="before")
+    @classmethod
+    def _drop_repetition(cls, settings: object) -> object:
+        """The files of a model of version 2.1 have this setting, which never changed a model."""
+        if not isinstance(settings, dict):
+            return settings
+        return {key: value for key, value in settings.items() if key != "repetition"}
 
     @property
     def is_sweep_point(self) -> bool:

@@ -397,8 +397,6 @@ class TrainingConfig(AugmentationSettings):
     """Settings for speed."""
     is_deterministic: bool = False
     """Whether to use only deterministic algorithms, which are slower."""
-    repetition: NonNegativeInt = 0
-    """Raise it to train anew with the same settings and seed, instead of restoring the model."""
 
     auto: tuple[str, ...] = ()
     """Which of `AUTO_KEYS` were given as `auto`. They hold defaults until they are chosen."""

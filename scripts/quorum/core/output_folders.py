@@ -336,6 +336,15 @@ def file_digests(folder: Path) -> dict[str, str]:
     return {name: sha256_file(folder / name) for name in _content_names(folder)}
 
 
+def updated_at(path: Path) -> float:
+    """Return when a rule last wrote or touched a file [s since the epoch].
+
+    If the rule's output is the file's folder, `--touch` only renews Snakemake's marker in it.
+    """
+    files = (path, path.with_name(_SNAKEMAKE_MARKER))
+    return max(file.stat().st_mtime for file in files if file.is_file())
+
+
 def _content_names(folder: Path) -> list[str]:
     """Return the relative paths of the files and links below a folder, without its manifest."""
     paths = (path for path in folder.rglob("*") if path.is_symlink() or not path.is_dir())

@@ -9,6 +9,7 @@ from quorum.config.cohort import INSIDE_LOCAL_VOLUME, IS_LOCAL_SERIES
 from quorum.core import advice
 from quorum.core.data_kinds import label_of
 from quorum.core.extensions import extension_rule_names
+from quorum.core.output_folders import updated_at
 from quorum.core.pseudonyms import key_id
 from quorum.core.walking import UNREADABLE, UnusedFile, unreadable_warning
 from quorum.data.samples.sample import WHOLE_SCAN
@@ -62,7 +63,7 @@ def outcome_lines(results: Path, started_s: float = 0.0) -> list[str]:
             "run again without naming a target to update them"
         )
     elif report.is_file():
-        if report.stat().st_mtime < started_s:
+        if updated_at(report) < started_s:
             lines.append("the report and the scores below are from an earlier run")
         lines += [f"report: {report.resolve()}", *_unscored_lines(report, results)]
     elif any(results.glob("make_samples/*.h5")):
@@ -218,7 +219,7 @@ def _unscored_lines(report: Path, results: Path) -> list[str]:
 def _trained_since(result: Path, results: Path, experiment: str | None = None) -> list[str]:
     if not result.is_file():
         return []
-    written_s = result.stat().st_mtime
+    written_s = updated_at(result)
     models = sorted(results.glob(f"train_model/{experiment or '*'}/*/model.pt"))
     newer = (model.parent for model in models if model.stat().st_mtime > written_s)
     return [f"{run.parent.name}/{run.name}" for run in newer]

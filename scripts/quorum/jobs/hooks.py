@@ -35,7 +35,6 @@ from quorum.jobs.environment import (
     explaining_missing_packages,
     set_job_environment,
 )
-from quorum.jobs.history import copy_history, require_history
 from quorum.jobs.locks import register_run, wait_for_leftover_jobs
 from quorum.jobs.precedence import (
     check_named_files,
@@ -47,17 +46,25 @@ from quorum.jobs.precedence import (
 )
 from quorum.jobs.profiles import Site
 from quorum.jobs.repeats import outdated_shard_warnings
-from quorum.jobs.results_folder import claim_results, is_claimed, refuse_other_results
+from quorum.jobs.results_folder import (
+    claim_results,
+    is_claimed,
+    refuse_other_results,
+    require_history,
+)
 from quorum.jobs.slurm import check_gpu_type, check_slurm, keep_slurm_conf
 from quorum.jobs.snakemake_internals import (
+    before_dag,
     check_major_version,
     check_reruns,
     command_line_files,
     command_line_settings,
     command_line_targets,
     default_resources,
+    forced_outputs,
     has_own_config,
     in_module_folders,
+    is_all_forced,
     is_dry_run,
     is_module,
     mend_partial_runs,
@@ -65,7 +72,7 @@ from quorum.jobs.snakemake_internals import (
 )
 from quorum.jobs.status import Job
 from quorum.jobs.study import Study
-from quorum.learning.training.saved_models import REPLACING, save_outputs
+from quorum.learning.training.saved_models import REPLACING, force_trainings, save_outputs
 
 if TYPE_CHECKING:
     from snakemake_interface_executor_plugins.workflow import WorkflowExecutorInterface
@@ -91,14 +98,13 @@ def load_study(workflow: "WorkflowExecutorInterface", config: Block) -> Study:
         study = Study.from_config(content, name=study_name(files))
         if is_module(workflow):
             study = in_module_folders(workflow, study)
-        for included in [study, *study.paper_studies.ready.values()]:
-            refuse_other_results(included.config.results, included.config.source)
-            require_history(included.config.results, may_restore=study.config.keep_results)
-            # Not in `start_run`, which `--delete-all-output` and `--no-hooks` skip.
-            if workflow.is_main_process and not is_dry_run(workflow):
-                save_outputs(included.config.results)
+        refuse_other_results(study.config.results, study.config.source)
+        # Not in `start_run`, which `--delete-all-output` and `--no-hooks` skip.
+        if workflow.is_main_process and not is_dry_run(workflow):
+            save_outputs(study.config.results)
         if workflow.is_main_process:
             require_key_of(study.config.results)
+            before_dag(workflow, lambda: _require_history(workflow, study))
     use_folders(workflow, study)
     return study
 
@@ -121,7 +127,7 @@ def prepare_jobs(workflow: "WorkflowExecutorInterface", study: Study) -> None:
     mend_partial_runs(workflow)
     with one_line_errors():
         set_job_environment()
-        allow_classes(study.named_classes(command_line_targets(workflow)))
+    before_dag(workflow, lambda: allow_classes(study.named_classes(command_line_targets(workflow))))
     methods = _deployment_methods(workflow)
     os.environ[DEPLOYED_BY] = " ".join(sorted(methods)).lower().replace("_", "-")
     if "CONDA" in methods:
@@ -148,7 +154,7 @@ def start_run(workflow: "WorkflowExecutorInterface", study: Study) -> None:
         for config in configs:
             claim_results(config.results, config.source)
             check_rule_folders(config.results)
-        copy_history(workflow, [config.results for config in configs])
+            force_trainings(config.results, forced_outputs(workflow))
     if executor != "local":
         logs = [Path(config.pathvars.resolve("<logs>")) for config in configs]
         threading.Thread(target=_show_replacements, args=(logs,), daemon=True).start()
@@ -186,6 +192,12 @@ def end_on_sigterm() -> None:
     thread holds it. It would also wait hours for a cluster's jobs.
     """
     signal.signal(signal.SIGTERM, _terminate_jobs)
+
+
+def _require_history(workflow: "WorkflowExecutorInterface", study: Study) -> None:
+    # That flag records every job anew, whether it runs or is only touched.
+    if not is_all_forced(workflow):
+        require_history(study.config.results)
 
 
 def _show_replacements(log_folders: list[Path]) -> None:

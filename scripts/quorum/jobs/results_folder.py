@@ -96,18 +96,13 @@ def claim_results(results: Path, source: SourceConfig) -> None:
     if isinstance(source, FolderSource):
         owner.splits_digest = source.splits_file.digest if source.splits_file else ""
     write_text(marker, owner.model_dump_json(indent=1) + "\n")
-    note_history(results)
+    if history := _history_file(results):
+        write_text(history, str(results))
 
 
 def is_claimed(folder: Path) -> bool:
     """Return whether a run has used a folder. A new clone's `results` only holds `published`."""
     return os.path.isfile(folder / _MARKER)
-
-
-def note_history(results: Path) -> None:
-    """Note in `.snakemake` that it has the history of a results folder."""
-    if path := _history_file(results):
-        write_text(path, str(results))
 
 
 def known_results(folder: Path) -> list[Path]:
@@ -119,15 +114,24 @@ def known_results(folder: Path) -> list[Path]:
     return sorted(distinct.values())
 
 
-def has_lost_history(results: Path) -> bool:
-    """Return whether `.snakemake` was deleted, or a results folder was moved here without it."""
+def require_history(results: Path) -> None:
+    """Check that `.snakemake` has the records of a results folder.
+
+    They say with which settings, inputs and code each file was made. Without them, Snakemake would
+    keep every file, whatever has changed.
+
+    Raises:
+        InputError: If `.snakemake` was deleted, or the results were moved here without it.
+    """
     path = _history_file(results)
-    return path is not None and not path.is_file()
-
-
-def results_of(output: str) -> Path | None:
-    """Return the results folder that a file belongs to. One can be inside another."""
-    return next(filter(is_claimed, Path(output).parents), None)
+    if path and not path.is_file():
+        raise InputError(
+            f"the folder .snakemake doesn't record the settings that {results} was made with, as "
+            "if it had been deleted, or the results had been moved",
+            "the two folders together",
+            f"restore .snakemake, or run once with {advice.flags('--touch --forceall')}, which "
+            "declares that the results match the present settings",
+        )
 
 
 def other_results(results: Path, source: SourceConfig) -> list[Path]:

@@ -5,16 +5,13 @@ message. A change in what it reruns could cost downloads and trainings, so `chec
 each new release on a tiny workflow before that release may touch existing results.
 """
 
-import base64
-import contextlib
 import importlib.metadata
-import json
 import subprocess
 import sys
 import tempfile
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any
 
 from packaging.version import Version
 
@@ -28,21 +25,6 @@ if TYPE_CHECKING:
 
 _NEWEST_TESTED = Version("9.27.2")
 _TRIAL = WORKFLOW / "rerun_trial.smk"
-_RECORD_KINDS = ("metadata", "incomplete")
-
-
-class Record(NamedTuple):
-    """What Snakemake knows about an output.
-
-    Attributes:
-        kind: `metadata` for how it was made, or `incomplete` while its job hasn't ended.
-        output: Its path.
-        content: The record's JSON; None if the record was deleted.
-    """
-
-    kind: str
-    output: str
-    content: object
 
 
 def untracked(param: Callable[["Wildcards"], str]) -> Callable[["Wildcards", "ResourceList"], str]:
@@ -136,7 +118,7 @@ def command_line_settings(workflow: Any) -> dict[str, Any]:
 
 
 def command_line_targets(workflow: Any) -> list[str]:
-    """Return the files and rules that the user asks for. A cluster's job has none."""
+    """Return the files and rules that the user asks for; see `before_dag`. A job has none."""
     if not (workflow.is_main_process and workflow.dag_settings):
         return []
     return list(map(str, workflow.dag_settings.targets))
@@ -188,51 +170,47 @@ def use_folders(workflow: Any, study: "Study") -> None:
     workflow.pathvars.update(Pathvars.from_module(study.config.pathvars.to_dict()))
 
 
-def read_records(folder: Path) -> Iterator[Record]:
-    """Yield the records in `.snakemake` of the outputs below a folder."""
-    for kind in _RECORD_KINDS:
-        root = Path(".snakemake", kind)
-        for path in root.rglob("*"):
-            # A record is named by its output in Base64. A long name is cut into folders with `@`.
-            name = "".join(path.relative_to(root).parts).replace("@", "")
-            # Snakemake also ignores damaged records.
-            with contextlib.suppress(IsADirectoryError, FileNotFoundError, ValueError):
-                output = base64.urlsafe_b64decode(name).decode()
-                if Path(output).is_relative_to(folder):
-                    yield Record(kind, output, json.loads(path.read_bytes()))
+def before_dag(workflow: Any, action: Callable[[], None]) -> None:
+    """Call a function before the DAG is built, also in a dry run.
+
+    Snakemake only gets the targets and `--forceall` after it has read the Snakefile.
+    """
+    # A release without this method must still run whole studies.
+    if not hasattr(workflow, "_build_dag"):
+        action()
+        return
+    build_dag = workflow._build_dag
+
+    def act_and_build_dag() -> None:
+        with one_line_errors():
+            action()
+        build_dag()
+
+    workflow._build_dag = act_and_build_dag
 
 
-def write_records(records: Iterable[Record]) -> None:
-    """Write records to `.snakemake`, or delete those without content."""
-    from snakemake.persistence.file import FilePersistence
-
-    persistence: Any = FilePersistence()
-    for kind, output, content in records:
-        if kind not in _RECORD_KINDS:
-            continue
-        if content is None:
-            persistence._io_delete(str(persistence.path / kind), output)
-        else:
-            persistence._io_write(str(persistence.path / kind), content, output)
+def is_all_forced(workflow: Any) -> bool:
+    """Return whether `--forceall` was given; see `before_dag`."""
+    return bool(workflow.dag_settings and workflow.dag_settings.forceall)
 
 
-def watch_records(workflow: Any, notify: Callable[[Record], None]) -> bool:
-    """Pass on each record that a run writes or deletes. Return False if they aren't in files."""
-    persistence = workflow.persistence
-    if not hasattr(persistence, "_io_write"):
-        return False
-    write, delete = persistence._io_write, persistence._io_delete
+def forced_outputs(workflow: Any) -> set[Path]:
+    """Return the outputs of the jobs that `--forceall`, `--forcerun` or `--force` names.
 
-    def write_and_notify(folder: str, content: object, output: str) -> None:
-        write(folder, content, output)
-        notify(Record(Path(folder).name, output, content))
-
-    def delete_and_notify(folder: str, output: str) -> object:
-        notify(Record(Path(folder).name, output, None))
-        return delete(folder, output)
-
-    persistence._io_write, persistence._io_delete = write_and_notify, delete_and_notify
-    return True
+    Only the main process can tell, since every job on a cluster gets `--force`. Snakemake's own
+    list of forced files also has those of `--rerun-incomplete`.
+    """
+    if workflow.touch:
+        return set()
+    settings = workflow.dag_settings
+    named = [*settings.forcerun, *(settings.targets if settings.forcetargets else ())]
+    files = {Path(name).absolute() for name in named}
+    forced = set()
+    for job in workflow.dag.jobs:
+        outputs = {Path(path).absolute() for path in job.output}
+        if job.rule in workflow.dag.forcerules or outputs & files:
+            forced |= outputs
+    return forced
 
 
 def has_locks(folder: Path) -> bool:

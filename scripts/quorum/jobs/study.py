@@ -280,7 +280,7 @@ class Study:
     def shareable_config(self) -> Block:
         """Return the settings for pages that quote them: without the folders of this machine."""
         content = self.config.to_dict()
-        del content["pathvars"], content["keep_results"], content["keep_models"]
+        del content["pathvars"], content["keep_models"]
         content["experiments"] = self.config.experiment_names()
         return {key: _without_folders(value) for key, value in content.items()}
 

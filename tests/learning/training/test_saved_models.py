@@ -13,7 +13,7 @@ from model_factory import QUICK, Cohort, history_of, make_cohort, tiny_experimen
 from quorum.cli import workflow
 from quorum.config.experiment import Experiment, Plan
 from quorum.core import code_digest
-from quorum.core.errors import InputError
+from quorum.core.errors import InputError, Preempted
 from quorum.core.files import remove, write_text
 from quorum.data.samples.native_masks import digest_native_masks
 from quorum.jobs import hooks, snakemake_internals
@@ -25,6 +25,7 @@ from quorum.learning.training.saved_models import (
     REPLACING,
     SAVED_MODELS,
     find_model_files,
+    force_trainings,
     list_earlier,
     list_saved,
     save_outputs,
@@ -77,7 +78,22 @@ def test_undoing_a_change_brings_the_model_back(job, caplog):
     assert f"max_steps was 1 and is 2. The old one is in {earlier.folder.parent}" in caplog.text
     assert not job()
     assert outputs() == first
-    assert job(repetition=1)
+
+
+def test_a_forced_run_trains_until_it_has_finished_and_keeps_the_old_model(
+    job, caplog, monkeypatch
+):
+    job()
+    force_trainings(RESULTS, [(OUT / "model.pt").absolute()])
+    with monkeypatch.context() as patch, pytest.raises(Preempted):
+        patch.setattr("scripts.train.train_model.write_run", Mock(side_effect=Preempted))
+        job()
+    assert job()
+    assert "its training was forced" in caplog.text
+    assert len(list_earlier(SAVED)) == 1
+    forced = outputs()
+    assert not job()
+    assert outputs() == forced
 
 
 def test_what_cannot_change_the_predictions_trains_nothing(job, caplog):

@@ -59,8 +59,11 @@ def compute_digests(
 def find_saved(store: ModelStore, key: ModelKey, *, keep_models: bool) -> SavedModel | None:
     """Return a model with a key; or else, with `keep_models`, one that other code has trained.
 
-    Another experiment's model comes last, and only if it was trained with this key.
+    Another experiment's model comes last, and only if it was trained with this key. A forced
+    run finds none.
     """
+    if store.is_forced:
+        return None
     models = store.models()
     own = [model for model in models if model.experiment == store.experiment]
     matches = [model for model in own if _has_key(model, key)]
@@ -78,7 +81,7 @@ def restore(saved: SavedModel, store: ModelStore, key: ModelKey, outputs: RunFil
     current = store.save(outputs)
     if not _has_key(current, key):
         current.keep_for(key)
-    LOG.info("restored %s; to train anew, raise train_model.repetition", saved.folder)
+    LOG.info("restored %s; to train anew, use --forcerun train_model", saved.folder)
 
 
 def announce_replacement(
@@ -97,6 +100,8 @@ def announce_replacement(
     old_keys = old.read_keys()
     if key is None:
         reason = "it is now a baseline or a linear probe"
+    elif store.is_forced:
+        reason = "its training was forced"
     elif old_keys and not _has_key(old, key):
         closest = min(old_keys, key=lambda each: len(each.differences(key)))
         reason = closest.describe_changes(key)
@@ -105,7 +110,7 @@ def announce_replacement(
     line = f"{REPLACING} of {store.experiment}: {reason}. The old one is in {old.folder.parent}"
     if restored:
         line += f", and the one in {restored.folder.parent} is restored"
-    elif key and _can_keep(old, key) and _is_usable(old):
+    elif key and not store.is_forced and _can_keep(old, key) and _is_usable(old):
         line += f". To keep it, stop and run again with {advice.flags('--config keep_models=true')}"
     LOG.warning("%s", line)
 

@@ -2,6 +2,7 @@
 
     saved_models/<experiment>-<digest>/fold0_seed0/   a run's files; one ensemble shares a digest
     saved_models/latest/<experiment>/fold0_seed0      names the copy that was last in train_model
+    saved_models/forced/<experiment>/fold0_seed0      exists until a forced training has finished
 
 The Snakefile imports this module, so it imports no torch.
 """
@@ -10,7 +11,7 @@ import contextlib
 import itertools
 import json
 import shutil
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
@@ -175,6 +176,23 @@ class ModelStore:
         return saved
 
     @property
+    def is_forced(self) -> bool:
+        """Whether the run has to train, even if a saved model is equal."""
+        return self._forced_file.is_file()
+
+    def force(self) -> None:
+        """Let the run restore nothing until `end_forcing`, so that a killed training resumes."""
+        write_text(self._forced_file, "")
+
+    def end_forcing(self) -> None:
+        """Note that the run has been trained anew."""
+        self._forced_file.unlink(missing_ok=True)
+
+    @property
+    def _forced_file(self) -> Path:
+        return self.root / "forced" / self.experiment / self.run
+
+    @property
     def _latest_file(self) -> Path:
         return self.root / "latest" / self.experiment / self.run
 
@@ -210,17 +228,28 @@ def save_outputs(results: Path) -> None:
     """Save a study's trained networks that have no copy, because it was deleted or never made."""
     for model in sorted(results.glob("train_model/*/*/model.pt")):
         files = RunFiles.in_folder(model.parent)
-        store = ModelStore(results / SAVED_MODELS, model.parents[1].name, model.parent.name)
         # The record isn't validated: it may name an extension that the user has just forgotten.
         with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
             if json.loads(read_text(files.record, _MAX_RECORD_MB))["training"]["num_steps"]:
-                store.save(files)
+                _store_of(model, results).save(files)
+
+
+def force_trainings(results: Path, outputs: Iterable[Path]) -> None:
+    """Let those of a study's runs train anew whose models are among some absolute paths."""
+    folder = (results / "train_model").absolute()
+    for path in outputs:
+        if path.name == "model.pt" and path.is_relative_to(folder):
+            _store_of(path, results).force()
 
 
 def find_model_files(folder: Path) -> list[Path]:
     """Return each `model.pt` below a folder, without the copies that its studies have saved."""
     paths = sorted(folder.rglob("model.pt"))
     return [path for path in paths if SAVED_MODELS not in path.relative_to(folder).parts[-4:-3]]
+
+
+def _store_of(model: Path, results: Path) -> ModelStore:
+    return ModelStore(results / SAVED_MODELS, model.parents[1].name, model.parent.name)
 
 
 def _record_text(path: Path, study_digest: str | None = None) -> str:

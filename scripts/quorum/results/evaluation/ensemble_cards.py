@@ -8,6 +8,7 @@ import pandas as pd
 from quorum.agreement.lesion_scores.summary import LesionScores
 from quorum.agreement.measures import MEASURES
 from quorum.agreement.presence import PRESENCE_MEASURES
+from quorum.core.output_folders import updated_at
 from quorum.core.provenance import installed_versions
 from quorum.core.tables import read_table, read_tables
 from quorum.core.yaml_files import load_yaml
@@ -84,7 +85,7 @@ def _held_out_scores(run: RunSpec, files: Sequence[Path]) -> list[HeldOutScore]:
     trained_s = max(path.stat().st_mtime for path in files)
 
     def is_current(path: Path) -> bool:
-        return path.is_file() and path.stat().st_mtime >= trained_s
+        return path.is_file() and updated_at(path) >= trained_s
 
     if is_current(path := results / "score_other_tasks" / experiment / "classifier_summary.csv"):
         scores = read_table(path.with_name("classifier_scores.csv"), "classifier_scores")

@@ -1,0 +1,63 @@
+"""Snakemake's flags that force or touch jobs: the real rules, with substitutes for steps."""
+
+import shutil
+
+import pytest
+from substitute_steps import rules_run, substitute_steps
+from workflow_copy import failed_logs, planned_jobs, snakemake
+
+from quorum.learning.training.saved_models import SAVED_MODELS, ModelStore
+
+pytestmark = pytest.mark.slow
+
+MODELS = [f"results/train_model/unet/fold{fold}_seed0/model.pt" for fold in (0, 1)]
+STUDY = ["--config", "source={kind: idc}", "plan_shards={num_shards: 1}"]
+
+
+@pytest.fixture
+def trained(project):
+    substitute_steps(project)
+    run(project, *MODELS)
+    assert "download_images" in rules_run(project)
+    return project
+
+
+def run(project, *flags) -> None:
+    result = snakemake(project, *flags, "--cores", "2", *STUDY)
+    assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
+
+
+def forced_folds(project) -> list[int]:
+    """Return the folds that would train although a saved model is equal, and forget them."""
+    root = project / "results" / SAVED_MODELS
+    stores = {fold: ModelStore(root, "unet", f"fold{fold}_seed0") for fold in (0, 1)}
+    folds = [fold for fold, store in stores.items() if store.is_forced]
+    for store in stores.values():
+        store.end_forcing()
+    return folds
+
+
+def test_only_the_trainings_that_the_user_forces_are_forced(trained):
+    for flags, folds in [
+        ([*MODELS, "--forcerun", "train_model"], [0, 1]),
+        ([MODELS[1], "--force"], [1]),
+        ([MODELS[0], "--forceall"], [0]),
+        ([*MODELS, "--forcerun", "split_patients"], []),
+        ([*MODELS, "--forceall", "-n"], []),
+    ]:
+        run(trained, *flags)
+        assert forced_folds(trained) == folds, flags
+
+
+def test_results_without_their_records_need_touching_once(trained):
+    shutil.rmtree(trained / ".snakemake")
+    refused = snakemake(trained, *MODELS, "-n", *STUDY)
+    assert refused.returncode
+    assert "--touch --forceall" in refused.stdout
+
+    run(trained, *MODELS, "--touch", "--forceall")
+    run(trained, *MODELS)
+    assert rules_run(trained) == []
+    assert forced_folds(trained) == []
+    changed = snakemake(trained, *MODELS, "-n", *STUDY, "train_model={max_steps: 7}")
+    assert planned_jobs(changed) == {"plan_experiment:unet", "train_model:unet"}
