@@ -31,7 +31,7 @@ quoted = '$(subst ','\'',$(1))'
 # each of a run's jobs compiles the library anew.
 unexport MAKEFLAGS MFLAGS ARGS TORCH PYTHONDONTWRITEBYTECODE
 
-.PHONY: env env-nnunet env-radiomics run test test-integration test-side-topics test-data test-full release-check coverage check-gpu benchmark rehearsal lint lint-style lint-types lint-workflow lint-js docs pictures clean help test-env env-export env-extensions system-packages FORCE
+.PHONY: env env-nnunet env-radiomics run test test-integration test-side-topics test-data test-full release-check coverage check-gpu benchmark rehearsal lint lint-style lint-types lint-workflow lint-js docs pictures clean help test-env dev-env env-export env-extensions system-packages FORCE
 .DEFAULT_GOAL := help
 
 # An extension that needs an environment of its own adds its target to EXTENSION_ENVS.
@@ -45,34 +45,33 @@ env: $(VENV)/.installed  ## create .venv and install the pinned packages; TORCH=
 run: env  ## run the pipeline and print the report's path; DATA=folder for your own images
 	@$(QUORUM) train $(if $(DATA),--data $(call quoted,$(DATA))) $(ARGS)
 
-test: test-env  ## run the quick tests, with one end-to-end run on a few simulated scans
-	$(PYTEST) -m "not (slow or integration or release)" --no-integration-files \
-	  $(WORKERS) -n logical --maxprocesses 4 $(ARGS)
+test: test-env  ## test the pipeline's steps, measures and geometry, with one end-to-end run on a few simulated scans
+	$(PYTEST) -m quick --only-quick-files $(WORKERS) -n logical --maxprocesses 4 $(ARGS)
 
-test-integration: test-env  ## run the slow tests: end-to-end runs, servers, browsers and real data
-	$(PYTEST) -m "(slow or integration) and not (side_topic or release)" $(WORKERS) $(ARGS)
+test-integration: dev-env  ## run the other tests: commands, networks, end-to-end runs, servers, browsers and real data
+	$(PYTEST) -m "not (quick or side_topic or release)" $(WORKERS) $(ARGS)
 
-test-full: test-env  ## run all tests that CI runs: those of test and of test-integration
+test-full: dev-env  ## run all tests that CI runs: those of test and of test-integration
 	$(PYTEST) -m "not (side_topic or release)" $(WORKERS) $(ARGS)
 
-test-side-topics: test-env  ## run the slow tests of `quorum read` and the extensions, which CI leaves out
+test-side-topics: dev-env  ## run the slow tests of `quorum read` and the extensions, which CI leaves out
 	$(PYTEST) -m "side_topic and not release" $(WORKERS) $(ARGS)
 
-test-data: test-env  ## download public files for the tests on real data (1.5 GB)
+test-data: dev-env  ## download public files for the tests on real data (1.5 GB)
 	PYTHONPATH=scripts:tests/helpers $(BIN)/python workflow/tools/download_test_data.py --out-folder "$(QUORUM_REAL_DATA)"
 
 # With CI set, a test whose requirement is missing fails instead of being skipped.
-release-check: test-env env-nnunet env-radiomics $(EXTENSION_ENVS)  ## build all environments, run the tests that CI leaves out, and then `make rehearsal`
+release-check: dev-env env-nnunet env-radiomics $(EXTENSION_ENVS)  ## build all environments, run the tests that CI leaves out, and then `make rehearsal`
 	CI=true $(PYTEST) -m "side_topic or release" $(WORKERS) --timeout 3600 --durations 25
 	@$(REHEARSE)
 
-coverage: test-env  ## run test-full and test-side-topics, and write which lines they reach to build/coverage
-	$(PYTEST) -m "not release" $(WORKERS) --cov --cov-report=term --cov-report=html:build/coverage $(ARGS)
+coverage: dev-env  ## run test-full and test-side-topics, and write which lines they reach to build/coverage
+	$(PYTEST) -m "not release" $(WORKERS) -p pytest_cov --cov --cov-report=term --cov-report=html:build/coverage $(ARGS)
 
-check-gpu: test-env  ## run each task and network, and a tiny study, on this machine's GPU
+check-gpu: test-env env-extensions  ## run each task and network, and a tiny study, on this machine's GPU
 	@PYTHONPATH=scripts:tests/helpers $(BIN)/python tests/check_gpu.py
 
-rehearsal: test-env  ## run config/studies/lidc.yaml on a simulated cluster; ARGS="--patients 12" is short
+rehearsal: dev-env  ## run config/studies/lidc.yaml on a simulated cluster; ARGS="--patients 12" is short
 	@$(REHEARSE) $(ARGS)
 
 benchmark: env-extensions  ## train and score on the public sets in SETS=folder, into results/published; RUNS="..." for some
@@ -83,7 +82,7 @@ benchmark: env-extensions  ## train and score on the public sets in SETS=folder,
 lint: lint-types lint-workflow lint-js  ## check style, types and imports: ruff, mypy, import-linter, snakefmt, snakemake --lint
 
 # This takes a second, so the slow linters wait for it.
-lint-style: test-env
+lint-style: dev-env
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 
@@ -98,14 +97,14 @@ lint-workflow: lint-style
 lint-js: env  ## check the JavaScript: prettier, biome, tsc; ARGS=--fix formats it
 	$(BIN)/python tests/lint_js.py $(ARGS)
 
-docs: test-env  ## write the reference pages, and build the site in build/site
+docs: dev-env  ## write the reference pages, and build the site in build/site
 	PYTHONPATH=scripts $(BIN)/python workflow/tools/write_reference.py
 	$(BIN)/python workflow/tools/draw_optimizers.py
 	$(BIN)/python workflow/benchmark/summarize.py > /dev/null
 	$(BIN)/python -m mkdocs build
 	@echo 'site: build/site/index.html'
 
-pictures: test-env test-data  ## redraw docs/images from real runs, with Chromium; ARGS="--only reading viewer" for some
+pictures: dev-env test-data  ## redraw docs/images from real runs, with Chromium; ARGS="--only reading viewer" for some
 	PYTHONPATH="$(CURDIR)/scripts" $(BIN)/python workflow/tools/draw_pictures.py --data "$(QUORUM_REAL_DATA)" $(ARGS)
 
 clean:  ## remove checkpoints, partial downloads, temporary files
@@ -141,6 +140,11 @@ $(VENV)/.installed-test: envs/requirements-test.txt $(VENV)/.installed
 	@$(BIN)/python $(PIP_INSTALL) -r envs/requirements-test.txt -c $(PINS)
 	@touch $@
 
+$(VENV)/.installed-dev: envs/requirements-dev.txt $(VENV)/.installed
+	@echo 'installing the linters, the site builder, and servers for the integration tests'
+	@$(BIN)/python $(PIP_INSTALL) -r envs/requirements-dev.txt -c $(PINS)
+	@touch $@
+
 $(VENV)/.installed-export: envs/requirements-export.txt $(VENV)/.installed
 	@echo 'installing packages for exports'
 	@$(BIN)/python $(PIP_INSTALL) -r envs/requirements-export.txt -c $(PINS)
@@ -156,7 +160,9 @@ $(VENV)/.installed-radiomics: envs/requirements-radiomics.txt $(VENV)/.installed
 	@$(BIN)/python $(PIP_INSTALL) -r envs/requirements-radiomics.txt -c $(PINS)
 	@touch $@
 
-test-env: $(VENV)/.installed-test $(VENV)/.installed-export $(VENV)/.installed-extensions
+test-env: $(VENV)/.installed-test
+
+dev-env: test-env $(VENV)/.installed-dev env-export env-extensions
 
 env-nnunet: $(NNUNET)/.installed  ## install nnU-Net, for train_nnunet
 

@@ -26,6 +26,18 @@ from workflow_copy import copy_folder, copy_project, fill_code_caches, run_tiny
 if TYPE_CHECKING:
     from model_factory import Cohort
 
+# `make test`: the tiny run, the pipeline's steps, the measures and the geometry.
+QUICK_TESTS = [
+    ROOT / "tests" / path
+    for path in (
+        "workflow/test_tiny_run.py",
+        "steps",
+        "data/samples",
+        "agreement",
+        "metrics",
+        "images",
+    )
+]
 # The slowest comes first.
 INTEGRATION_FOLDERS = ("slurm", "whole_runs", "workflow", "docs", "faults", "browser")
 MARK_OF_WHOLE_FILE = re.compile(
@@ -47,18 +59,28 @@ hypothesis.settings.load_profile("patient")
 def pytest_addoption(parser: pytest.Parser) -> None:
     """Add the flag of `make test`."""
     parser.addoption(
-        "--no-integration-files",
+        "--only-quick-files",
         action="store_true",
-        help="save the time to import the files that have only slow or integration tests",
+        help="import only the files that have quick tests, which need few packages",
     )
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """Apply `--no-integration-files`. None leaves the decision to pytest."""
-    if not config.getoption("--no-integration-files") or not collection_path.match("test_*.py"):
+    """Apply `--only-quick-files`. None leaves the decision to pytest."""
+    if not config.getoption("--only-quick-files"):
+        return None
+    if collection_path.is_dir():
+        has_any = any(path.is_relative_to(collection_path) for path in QUICK_TESTS)
+        return None if has_any or may_be_quick(collection_path) else True
+    if not collection_path.match("test_*.py"):
         return None
     is_marked = MARK_OF_WHOLE_FILE.search(collection_path.read_text(encoding="utf-8"))
-    return True if is_marked or is_integration(collection_path) else None
+    return True if is_marked or not may_be_quick(collection_path) else None
+
+
+def may_be_quick(path: Path) -> bool:
+    """Return whether the unmarked tests in a file or a folder belong to `make test`."""
+    return any(path.is_relative_to(quick) for quick in QUICK_TESTS)
 
 
 def is_integration(path: Path) -> bool:
@@ -94,7 +116,7 @@ def pytest_make_collect_report(
 
 @pytest.hookimpl(wrapper=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> Generator[None, None, None]:
-    """Mark the integration tests and the side topics, and run the slowest tests first.
+    """Mark the quick tests, the integration tests and the side topics, and run the slowest tests first.
 
     One worker makes the tiny run. Tests that need it come later, so that no other worker waits,
     and so do those that can take LIDC-IDRI's tables from it.
@@ -104,6 +126,9 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> Generator[None, N
             item.add_marker(pytest.mark.integration)
         if is_side_topic(item):
             item.add_marker(pytest.mark.side_topic)
+        marks = {mark.name for mark in item.iter_markers()}
+        if may_be_quick(item.path) and marks.isdisjoint({"slow", "integration", "release"}):
+            item.add_marker(pytest.mark.quick)
 
     files_with_tiny_run = {item.path for item in items if "tiny_run" in item.fixturenames}
     files_with_real_data = {item.path for item in items if "real_data" in item.fixturenames}

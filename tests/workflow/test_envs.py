@@ -118,8 +118,8 @@ def test_every_required_package_is_pinned():
     assert with_dependencies(required(*WORKFLOW_LISTS)) <= set(CONSTRAINTS)
     assert with_dependencies(required("requirements-export", EXTENSIONS_LIST)) <= set(CONSTRAINTS)
     # The packages for tests are checked without their dependencies.
-    lines = (ROOT / "envs" / "requirements-test.txt").read_text().splitlines()
-    for line in lines:
+    lists = [ROOT / "envs" / f"requirements-{name}.txt" for name in ("test", "dev")]
+    for line in "".join(path.read_text() for path in lists).splitlines():
         if line and not line.startswith("#"):
             need = Requirement(line)
             assert normalized(need.name) in CONSTRAINTS

@@ -102,6 +102,14 @@ def test_only_the_target_system_packages_installs_system_packages():
     assert "apt-get update" not in commands_of(*targets - {"system-packages"})
 
 
+def test_the_quick_tests_install_no_linter_site_builder_or_mlflow():
+    commands = call(ROOT, "make", "--dry-run", "--always-make", "test").stdout
+    lists = re.findall(r"-r (envs/\S+)", commands)
+    assert "envs/requirements-test.txt" in lists
+    packages = "".join((ROOT / path).read_text() for path in lists)
+    assert not re.search("^(ruff|mypy|snakefmt|mkdocs|mlflow)", packages, re.MULTILINE)
+
+
 def test_a_failed_installation_is_not_marked_as_installed(folder):
     fake_environment(folder)
     binary = folder / ".venv" / "bin" / "python"
@@ -168,7 +176,7 @@ def test_the_progress_counts_the_installed_packages():
 @pytest.mark.parametrize("failing", ["lint", "test", "test-integration"])
 def test_ci_ends_with_the_first_target_that_fails(tmp_path, failing):
     shutil.copytree(ROOT / ".ci", tmp_path / ".ci")
-    targets = ["system-packages", "test-env", "lint", "test", "test-integration"]
+    targets = ["system-packages", "dev-env", "lint", "test", "test-integration"]
     recipe = f"echo $@ >> calls.txt; [ $@ != {failing} ]"
     (tmp_path / "Makefile").write_text(f"{' '.join(targets)}:\n\t{recipe}\n")
     assert call(tmp_path, ".ci/run").returncode != 0

@@ -19,7 +19,7 @@ from quorum.results.prediction.prediction_files import open_predictions
 from quorum.study_config import StudyConfig
 
 SEGMENTERS = names_of_kind("segmenter")
-# Its gradients are compared in `make test`, and all others' in `make test-full`.
+# Its gradients are compared in a quick case, and all others' in slow ones.
 QUICK = "strided_unet"
 
 
