@@ -6,6 +6,7 @@ Example:
         --model results/train_model/unet/fold0_seed0/model.pt \
         --splits results/split_patients/splits.csv \
         --shards results/make_samples/*.h5 \
+        --consensus-files results/build_consensus/*.h5 \
         --out-maps out/maps.h5 \
         --out-sanity out/sanity.csv \
         --out-tests out/tests.csv \
@@ -47,6 +48,7 @@ def explain_predictions(
     predictions: Path | None = None,
     splits: Path,
     shards: list[Path],
+    consensus_files: Sequence[Path] = (),
     slices: Path | None = None,
     features: Path | None = None,
     out_maps: Path,
@@ -75,6 +77,7 @@ def explain_predictions(
         predictions: For a segmenter, the run's file of predict_samples.
         splits: Table `splits`.
         shards: The samples, from make_samples.
+        consensus_files: Their consensus, from build_consensus.
         slices: Table `slices`; only needed if the position is an input.
         features: For a linear probe, the file of extract_features.
         out_maps: HDF5 file to write; `quorum.results.prediction.explanations.files` has its layout.
@@ -90,7 +93,7 @@ def explain_predictions(
     """
     torch.set_num_threads(threads)
     planned = Experiment.read(experiment)
-    samples = open_shards(shards)
+    samples = open_shards(shards, consensus_files)
     (trained,) = load_models([model], planned, samples.data_kind, planned.settings.task.name)
     if trained.is_baseline:
         what = f"{planned.name} is not a network"

@@ -5,6 +5,7 @@ Example:
         --model results/train_model/unet/fold0_seed0/model.pt \
         --splits results/split_patients/splits.csv \
         --shards results/make_samples/*.h5 \
+        --consensus-files results/build_consensus/*.h5 \
         --out-fit out/fit.csv \
         --out-predictions out/predictions.h5
 """
@@ -49,6 +50,7 @@ def measure_fit(
     model: Path,
     splits: Path,
     shards: list[Path],
+    consensus_files: Sequence[Path] = (),
     out_fit: Path,
     out_predictions: Path,
     threads: int = 1,
@@ -63,6 +65,7 @@ def measure_fit(
         model: A run's `model.pt`.
         splits: Table `splits`.
         shards: The samples, from make_samples.
+        consensus_files: Their consensus, from build_consensus.
         out_fit: Table `training_fit` to write.
         out_predictions: HDF5 file to write, with the model's masks of these cases.
         threads: Number of threads.
@@ -71,7 +74,7 @@ def measure_fit(
         InputError: If the model isn't a segmenter for this kind of images.
     """
     torch.set_num_threads(threads)
-    samples = open_shards(shards)
+    samples = open_shards(shards, consensus_files)
     trained = load_model(model, "segmentation")
     trained.check_data_kind(samples.data_kind)
     run = trained.run

@@ -6,6 +6,7 @@ Example:
         --models results/train_model/unet/fold0_seed0/model.pt \
         --splits results/split_patients/splits.csv \
         --shards results/make_samples/*.h5 \
+        --consensus-files results/build_consensus/*.h5 \
         --out-predictions out/predictions.h5
 """
 
@@ -55,6 +56,7 @@ def predict_samples(
     models: list[Path],
     splits: Path,
     shards: list[Path],
+    consensus_files: Sequence[Path] = (),
     slices: Path | None = None,
     frozen_plan: Path | None = None,
     out_predictions: Path,
@@ -86,6 +88,7 @@ def predict_samples(
         models: The `model.pt` of one of its runs; for the test set, of all of them.
         splits: Table `splits`.
         shards: The samples, from make_samples.
+        consensus_files: Their consensus, from build_consensus.
         slices: Table `slices`; only needed if the position is an input.
         frozen_plan: The analysis plan of freeze_plan. With it, the test set is predicted.
         out_predictions: HDF5 file to write; `prediction.prediction_files` has its layout.
@@ -107,7 +110,7 @@ def predict_samples(
             "pass one model, or --frozen-plan to predict the test set",
         )
     planned = Experiment.read(experiment)
-    samples = open_shards(shards)
+    samples = open_shards(shards, consensus_files)
     trained = load_models(models, planned, samples.data_kind, "segmentation")
     add_positions(samples, planned.settings, slices)
 

@@ -4,6 +4,7 @@ Example:
     python scripts/evaluate/score_segmentations.py \
         --predictions results/predict_samples/unet/fold0_seed0.h5 \
         --shards results/make_samples/*.h5 \
+        --consensus-files results/build_consensus/*.h5 \
         --splits results/split_patients/splits.csv \
         --consensus majority \
         --out-scores out/scores.csv \
@@ -15,7 +16,7 @@ Example:
 import functools
 from abc import ABC, abstractmethod
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -31,6 +32,7 @@ from quorum.agreement.scoring import (
     MODEL,
     CaseScores,
     all_measures,
+    lesion_scorer,
     score_case,
 )
 from quorum.agreement.summarizing import model_against
@@ -66,6 +68,7 @@ def score_segmentations(
     *,
     predictions: Path,
     shards: list[Path],
+    consensus_files: Sequence[Path] = (),
     splits: Path | None = None,
     agreement: Path | None = None,
     frozen_plan: Path | None = None,
@@ -100,6 +103,7 @@ def score_segmentations(
     Args:
         predictions: HDF5 file of predict_samples, or one like it.
         shards: HDF5 files of make_samples.
+        consensus_files: Their consensus, from build_consensus.
         splits: Table `splits`. Only another study's model, which predicts all samples, needs none.
         agreement: Table `agreement`, for the surface Dice at the distance between readers.
         frozen_plan: The file of freeze_plan, for the rules of scoring. The test set needs it.
@@ -117,7 +121,7 @@ def score_segmentations(
         InputError: If the predictions are of other samples, another part of the split, or the test
             set under another plan; or if they would use up the test set without a verdict.
     """
-    samples = open_shards(shards)
+    samples = open_shards(shards, consensus_files)
     split_table = read_table(splits, "splits") if splits else make_table([], "splits")
     run = Predictions(predictions)
     scorer_type = _scorer_type(samples)
@@ -278,7 +282,7 @@ class _WholeImageScorer(_Scorer):
             key = self._key(sample, number)
             if key["structure"] in self._samples.legend.lesions:
                 lesions = [each for each in objects if each.structure == key["structure"]]
-                self._add_lesions(scored.lesion_scorer().score_model(mask, lesions, key))
+                self._add_lesions(lesion_scorer(scored).score_model(mask, lesions, key))
 
     def baseline_dice(self, scores: pd.DataFrame, training_patients: set[str]) -> pd.Series:
         """Return the Dice of these patients' average full mask with the consensus."""

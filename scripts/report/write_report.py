@@ -5,6 +5,7 @@ Example:
         --study '{}' \
         --tables results/check_samples/*.csv \
         --shards results/make_samples/*.h5 \
+        --consensus-files results/build_consensus/*.h5 \
         --out-report out/report
 """
 
@@ -33,6 +34,7 @@ def write_report(
     study: StudyFlag,
     tables: Sequence[Path] = (),
     shards: Sequence[Path] = (),
+    consensus_files: Sequence[Path] = (),
     predictions: Sequence[Path] = (),
     explanations: Sequence[Path] = (),
     documents: Sequence[Path] = (),
@@ -51,6 +53,7 @@ def write_report(
         study: The study's settings.
         tables: Any CSV tables of the pipeline, or folders of them.
         shards: The samples.
+        consensus_files: Their consensus, from build_consensus.
         predictions: The predictions of every run.
         explanations: The heat maps of every run.
         documents: The cards, to link to.
@@ -69,7 +72,7 @@ def write_report(
         study=study,
         tables=study_tables.tables,
         origins=study_tables.origins,
-        samples=open_shards(shards) if shards else None,
+        samples=open_shards(shards, consensus_files) if shards else None,
         predictions=[Predictions(path) for path in predictions],
         explanations=[Explanations(path) for path in explanations],
         catalog=read_catalog(datasets) if datasets else {},

@@ -55,9 +55,8 @@ def make_samples(
 ) -> None:
     """Make one shard's samples: cubes around nodules, or whole images, with the readers' masks.
 
-    With `shape_vox`, `CubeMaker` resamples each nodule and its readers' masks, adds their STAPLE
-    consensus, and cuts a cube. Otherwise, `WholeImageMaker` resamples whole images. Memory holds
-    one image.
+    With `shape_vox`, `CubeMaker` resamples each nodule and its readers' masks, and cuts a cube.
+    Otherwise, `WholeImageMaker` resamples whole images. Memory holds one image.
 
     Args:
         assignment: Table `listed_samples` with the shard's samples.
@@ -97,7 +96,7 @@ def make_samples(
             structures=maker.structures,
             legend=data_set.legend,
             fields=maker.fields,
-            attributes=data_set.source.shard_attributes(grid),
+            attributes=data_set.source.shard_attributes(),
         ) as shard:
             dropped_rows = _fill_shard(shard, maker, listed, data_set.source)
         write_table(maker.sample_rows, out_samples, "samples")

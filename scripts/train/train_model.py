@@ -5,6 +5,7 @@ Example:
         --experiment results/plan_experiment/unet.yaml \
         --splits results/split_patients/splits.csv \
         --shards results/make_samples/*.h5 \
+        --consensus-files results/build_consensus/*.h5 \
         --fold 0 \
         --num-folds 5 \
         --seed 0 \
@@ -15,6 +16,7 @@ Example:
 
 import json
 import time
+from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Annotated
@@ -75,6 +77,7 @@ def train_model(
     experiment: Path,
     splits: Path,
     shards: list[Path],
+    consensus_files: Sequence[Path] = (),
     slices: Path | None = None,
     features: Path | None = None,
     start: Path | None = None,
@@ -110,6 +113,7 @@ def train_model(
         experiment: The file of plan_experiment.
         splits: Table `splits`.
         shards: The samples, from make_samples.
+        consensus_files: Their consensus, from build_consensus.
         slices: Table `slices`; only needed if the position is an input.
         features: For a linear probe, the file of extract_features.
         start: The file that `start_from.weights` stands for: another experiment's model, or that
@@ -142,7 +146,7 @@ def train_model(
         torch.set_num_threads(hardware.threads)
         planned = complete_experiment(Experiment.read(experiment))
         _import_unchanged(planned.settings, expected_digests or {})
-        samples = open_shards(shards)
+        samples = open_shards(shards, consensus_files)
         study_digest = digest_study(samples, splits)
         add_features(samples, features)
         split_table = read_table(splits, "splits")

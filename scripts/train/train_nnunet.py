@@ -4,6 +4,7 @@ Example:
     python scripts/train/train_nnunet.py \
         --splits results/split_patients/splits.csv \
         --shards results/make_samples/*.h5 \
+        --consensus-files results/build_consensus/*.h5 \
         --python .venv-nnunet/bin/python \
         --folder out/nnunet \
         --experiment nnunet_small \
@@ -19,6 +20,7 @@ Example:
 import json
 import shutil
 import time
+from collections.abc import Sequence
 from itertools import chain
 from pathlib import Path
 from typing import Annotated
@@ -67,6 +69,7 @@ def train_nnunet(
     *,
     splits: Path,
     shards: list[Path],
+    consensus_files: Sequence[Path] = (),
     nodules: Path | None = None,
     slices: list[Path] | None = None,
     contours: Path | None = None,
@@ -106,6 +109,7 @@ def train_nnunet(
     Args:
         splits: Table `splits`.
         shards: HDF5 files of make_samples.
+        consensus_files: Their consensus, from build_consensus.
         nodules: Table `nodules`, for native inputs.
         slices: Tables `series_slices`, for native inputs.
         contours: Table `contours`, for native inputs.
@@ -135,7 +139,7 @@ def train_nnunet(
     device = choose_nnunet_device(python)
 
     # Choose the images, the samples of each role, and the schedule.
-    samples = open_shards(shards)
+    samples = open_shards(shards, consensus_files)
     if objects := samples.legend.object_kind:
         what = f"nnU-Net predicts plain masks, but this study has {objects}"
         raise InputError(what, "a study of masks", "remove the block train_nnunet")

@@ -8,7 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from quorum.agreement.settings import BOTH_TIES, Ties
-from quorum.agreement.staple import PADDING_VOX, estimate_staple, staple_of_patterns
+from quorum.agreement.staple import PADDING_VOX, staple_of_patterns
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, ReaderBits
 from quorum.core.errors import InputError
 from quorum.images.label_map import LabelMap
@@ -18,14 +18,6 @@ from quorum.images.label_map import LabelMap
 TIE_RULE = "a voxel is inside when at least half of the readers segmented it (2 of 4, 2 of 3)"
 MAJORITY_LEVEL = 0.5
 STAPLE_THRESHOLD = 0.5
-# ASSUME: STAPLE sees the box of all readers' voxels plus a fixed padding. With a tight box, 20 of
-# 222 nodules differ from the majority vote by more than 10 % in size, with a padding of 8 voxels
-# fewer than a tenth do (measured on LIDC-IDRI). So the padding is stored with the shard.
-STAPLE_RULE = (
-    "STAPLE of the readers' masks on the cube's grid, in the box of all their voxels "
-    "padded by staple_padding_vox; readers without a voxel are left out; where fewer than two are "
-    "left, all agree, or STAPLE does not converge to a number: the readers' share"
-)
 
 # Keeps 0.75 of 4 readers at exactly 3, despite rounding.
 _ROUNDING = 1e-6
@@ -184,23 +176,6 @@ def leave_one_out_mask(
     return majority_of_votes(count_readers(other_readers), num_readers - 1, ties)
 
 
-def staple_probability(readers: ReaderBits, num_readers: int) -> NDArray[np.float64]:
-    """Return STAPLE's probability that each voxel is inside; all 0 if no reader marked a voxel.
-
-    STAPLE weights the readers by their agreement (Warfield, Zou and Wells 2004, IEEE TMI 23(7),
-    903-921). See `STAPLE_RULE` for the cases in which it can't.
-
-    Args:
-        readers: The readers' masks, (z, y, x), in a box that is already padded.
-        num_readers: How many readers there are.
-    """
-    all_masks = [(readers >> reader & 1).astype(bool) for reader in range(num_readers)]
-    masks = [mask for mask in all_masks if mask.any()]
-    if not masks:
-        return np.zeros(readers.shape)
-    return estimate_staple(masks)
-
-
 def count_patterns(readers: ReaderBits) -> tuple[IntArray, IntArray]:
     """Return the distinct values of `readers`, ascending from 0, and how many voxels have each."""
     # Most voxels are background, which needs no sorting.
@@ -209,7 +184,9 @@ def count_patterns(readers: ReaderBits) -> tuple[IntArray, IntArray]:
 
 
 def staple_table(masks: LabelMap, labelled_by: ReaderBits, coverage: Array) -> FloatArray:
-    """Estimate STAPLE in each structure's box, up to the image's border. It is 0 outside all masks.
+    """Estimate STAPLE in each structure's padded box. It is 0 outside all masks.
+
+    The padding continues beyond the image's border, so that cropping an image changes nothing.
 
     Args:
         masks: An image's masks.
@@ -226,6 +203,7 @@ def staple_table(masks: LabelMap, labelled_by: ReaderBits, coverage: Array) -> F
         probabilities[:, structure] = share_of_readers(patterns, max(bits.bit_count(), 1))
         box = masks.box(structure, margin=PADDING_VOX)
         covered, counts = count_patterns(masks.readers(structure, box)[coverage[box] > 0])
+        counts[0] += _count_padding_beyond(masks.box(structure), box, masks.shape)
         if covered.any():
             seen = covered[counts > 0]
             votes = (seen[:, None] >> np.array(reader_indices(bits)) & 1) > 0
@@ -233,3 +211,25 @@ def staple_table(masks: LabelMap, labelled_by: ReaderBits, coverage: Array) -> F
             rows = np.isin(patterns, seen) & (patterns != 0)
             probabilities[rows, structure] = estimates[np.searchsorted(seen, patterns[rows])]
     return probabilities
+
+
+def lesion_staple_table(masks: LabelMap) -> FloatArray:
+    """Return the `staple_table` of one lesion's masks, such as a nodule's in its cube.
+
+    All of its readers marked the lesion. So an empty mask is no vote against it, and is left out.
+    The padding also counts where the scan has no data.
+    """
+    with_voxels = np.bitwise_or.reduce(masks.table, axis=0)
+    return staple_table(masks, with_voxels, coverage=np.ones(masks.shape, bool))
+
+
+def _count_padding_beyond(
+    tight: tuple[slice, ...], clipped: tuple[slice, ...], shape: tuple[int, ...]
+) -> int:
+    """Return how many voxels a padded box has lost by being clipped to its image."""
+    padded_sides = [
+        # A 2D image isn't padded across its slice.
+        side.stop - side.start + (2 * PADDING_VOX if length > 1 else 0)
+        for side, length in zip(tight, shape, strict=True)
+    ]
+    return int(math.prod(padded_sides) - math.prod(side.stop - side.start for side in clipped))

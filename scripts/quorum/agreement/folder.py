@@ -17,7 +17,7 @@ from quorum.agreement.lesion_scores.scoring import covered_part
 from quorum.agreement.measuring import measure_structure
 from quorum.agreement.objects import CaseObjects
 from quorum.agreement.settings import MeasuringConfig, ReaderNames
-from quorum.agreement.structure import StructureMasks
+from quorum.agreement.structure import StructureMasks, staple_of
 from quorum.agreement.tables import CASE_TABLES, COVARIATE_PREFIX, FolderLesions, as_tables
 from quorum.core.arrays import Array
 from quorum.core.errors import Dropped, InputError
@@ -221,8 +221,9 @@ class ComparedFolder:
             majority.append(
                 NewMask(structure, compared.majority(config.ties), compared.soft, compared.start)
             )
-            is_inside = compared.staple >= STAPLE_THRESHOLD
-            staple.append(NewMask(structure, is_inside, compared.staple, compared.start))
+            probability = staple_of(compared)
+            is_inside = probability >= STAPLE_THRESHOLD
+            staple.append(NewMask(structure, is_inside, probability, compared.start))
 
         has_several_readers = len(case.legend.readers) - len(self.models) > 1
         if consensus and majority and has_several_readers:

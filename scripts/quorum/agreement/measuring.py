@@ -8,9 +8,9 @@ import numpy as np
 from quorum.agreement.consensus import STAPLE_THRESHOLD
 from quorum.agreement.measures import COMMON_MEASURES, DICE, EmptyMasks, Measure
 from quorum.agreement.rules import ScoringRules
-from quorum.agreement.scoring import ALL_SCORES, CaseScores, Measurer, score_case
+from quorum.agreement.scoring import ALL_SCORES, CaseScores, Measurer, lesion_scorer, score_case
 from quorum.agreement.settings import MeasuringConfig
-from quorum.agreement.structure import StructureMasks
+from quorum.agreement.structure import StructureMasks, staple_of
 from quorum.core.arrays import BoolArray
 from quorum.core.tables import Row
 from quorum.images.lesions import match_readers, number_masks
@@ -150,7 +150,7 @@ def _mask_rows(scored: CaseScores, *, has_lesions: bool) -> list[Row]:
         if has_reference and mean_size:
             row["volume_bias"] = mask.num_voxels / mean_size - 1
         if has_reference and has_lesions:
-            _, counts = scored.lesion_scorer().score(whole[name], left_out=name)
+            _, counts = lesion_scorer(scored).score(whole[name], left_out=name)
             row["num_lesions_found"] = counts.num_found
             row["num_lesions_missed"] = counts.num_lesions - counts.num_found
             row["num_lesions_extra"] = counts.num_false_positives
@@ -170,7 +170,7 @@ def _case_row(structure: StructureMasks, config: MeasuringConfig) -> Row:
         "is_2d": structure.is_2d,
         "conformity_index": intersections / unions if unions else np.nan,
         **structure.volumes(config.ties),
-        "volume_staple_mm3": (structure.staple >= STAPLE_THRESHOLD).sum() * voxel_mm3,
+        "volume_staple_mm3": (staple_of(structure) >= STAPLE_THRESHOLD).sum() * voxel_mm3,
     }
 
 

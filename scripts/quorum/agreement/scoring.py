@@ -3,7 +3,7 @@
 import functools
 import math
 import statistics
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import chain, combinations, product
 from typing import NamedTuple, TypeAlias
@@ -12,7 +12,7 @@ from quorum.agreement.consensus import single_reader
 from quorum.agreement.lesion_scores.scoring import LesionScorer
 from quorum.agreement.measures import MEASURES, EmptyMasks
 from quorum.agreement.rules import Reference, ScoringRules
-from quorum.agreement.structure import StructureMasks
+from quorum.agreement.structure import StructureMasks, consensus_of
 from quorum.agreement.votes import Votes
 from quorum.core.tables import Row
 from quorum.metrics.masks import GridMask, MaskPair
@@ -27,7 +27,6 @@ LATENT: Reference = "latent"
 HIT_IOU = 0.1
 
 _OF_MODELS: tuple[Reference, ...] = (CONSENSUS, "readers", "others", LATENT)
-_OF_READERS: tuple[Reference, ...] = ("others", CONSENSUS, "readers", "repeats")
 
 Measurer: TypeAlias = Callable[[MaskPair, EmptyMasks], dict[str, float]]
 """Returns some measures of two masks, by their columns."""
@@ -99,14 +98,6 @@ class CaseScores:
             masks.coverage,
         )
 
-    def lesion_scorer(self) -> LesionScorer:
-        """Return what scores a mask's lesions; against one reader if that is the consensus."""
-        masks = self.masks
-        readers = masks.whole_readers
-        if single_reader(self.rules.consensus):
-            readers = {CONSENSUS: masks.uncropped(masks.consensus(self.rules.consensus))}
-        return LesionScorer(readers, masks.geometry, masks.whole_coverage, self.rules.min_lesion)
-
 
 def score_case(
     masks: StructureMasks, rules: ScoringRules, measurers: Mapping[Reference, Measurer]
@@ -118,23 +109,32 @@ def score_case(
         rules: The same for all models that will be compared.
         measurers: The references to score against, each with its measures; usually `ALL_SCORES`.
     """
+    comparisons = chain(
+        _model_comparisons(masks, rules, measurers),
+        _left_out_comparisons(masks, measurers),
+        _consensus_comparisons(masks, rules, measurers),
+        _pair_comparisons(masks, measurers),
+    )
+    return _score(masks, rules, measurers, comparisons)
 
-    # A single reader is also the consensus, and distances between large surfaces are slow.
-    @functools.cache
-    def measure(measurer: Measurer, pair: MaskPair, empty: EmptyMasks) -> dict[str, float]:
-        return measurer(pair, empty)
 
-    scores = []
-    for is_model, reference in chain(product([True], _OF_MODELS), product([False], _OF_READERS)):
-        if reference not in measurers:
-            continue
-        comparisons = _model_comparisons if is_model else _reader_comparisons
-        empty = rules.empty_masks(masks, reference)
-        for subject, reader, compared in comparisons(masks, rules, reference):
-            pairs = [masks.pair(*two, rules.readers_distance_mm) for two in compared]
-            values = mean_values([measure(measurers[reference], pair, empty) for pair in pairs])
-            scores.append(Score(subject, is_model, reference, reader, pairs, values))
-    return CaseScores(masks, rules, scores)
+def score_readers(
+    masks: StructureMasks, rules: ScoringRules, measurers: Mapping[Reference, Measurer]
+) -> CaseScores:
+    """Score only the readers against each other, as `score_case` does. That needs no consensus."""
+    comparisons = chain(
+        _left_out_comparisons(masks, measurers), _pair_comparisons(masks, measurers)
+    )
+    return _score(masks, rules, measurers, comparisons)
+
+
+def lesion_scorer(scored: CaseScores) -> LesionScorer:
+    """Return what scores a mask's lesions; against one reader if that is the consensus."""
+    masks, rules = scored.masks, scored.rules
+    readers = masks.whole_readers
+    if single_reader(rules.consensus):
+        readers = {CONSENSUS: masks.uncropped(consensus_of(masks, rules.consensus))}
+    return LesionScorer(readers, masks.geometry, masks.whole_coverage, rules.min_lesion)
 
 
 def all_measures(
@@ -162,40 +162,85 @@ def mean_values(rows: Sequence[Mapping[str, float]]) -> dict[str, float]:
     return means
 
 
-# The `subject` and the `reader` of each score, and the masks of its pairs.
-_Comparisons: TypeAlias = Iterator[tuple[str, str, Iterator[tuple[GridMask, GridMask]]]]
+class _Comparison(NamedTuple):
+    """A `Score` before it is measured."""
+
+    subject: str
+    is_model: bool
+    reference: Reference
+    reader: str
+    masks: Iterable[tuple[GridMask, GridMask]]
+
+
+def _score(
+    masks: StructureMasks,
+    rules: ScoringRules,
+    measurers: Mapping[Reference, Measurer],
+    comparisons: Iterable[_Comparison],
+) -> CaseScores:
+    # A single reader is also the consensus, and distances between large surfaces are slow.
+    @functools.cache
+    def measure(measurer: Measurer, pair: MaskPair, empty: EmptyMasks) -> dict[str, float]:
+        return measurer(pair, empty)
+
+    scores = []
+    for subject, is_model, reference, reader, compared in comparisons:
+        empty = rules.empty_masks(masks, reference)
+        pairs = [masks.pair(*two, rules.readers_distance_mm) for two in compared]
+        values = mean_values([measure(measurers[reference], pair, empty) for pair in pairs])
+        scores.append(Score(subject, is_model, reference, reader, pairs, values))
+    return CaseScores(masks, rules, scores)
 
 
 def _model_comparisons(
+    masks: StructureMasks, rules: ScoringRules, wanted: Collection[Reference]
+) -> Iterator[_Comparison]:
+    for reference in _OF_MODELS:
+        by_reader = _references(masks, rules, reference) if reference in wanted else {}
+        for model, reader in product(masks.models, by_reader):
+            compared = product([masks.models[model]], by_reader[reader])
+            yield _Comparison(model, True, reference, reader, compared)
+
+
+def _references(
     masks: StructureMasks, rules: ScoringRules, reference: Reference
-) -> _Comparisons:
-    references: Mapping[str, Sequence[GridMask]] = {}
+) -> Mapping[str, Sequence[GridMask]]:
+    """Return the masks that a model is compared with, by the `reader` of its scores."""
     if reference == CONSENSUS:
-        references = {"": [masks.consensus(rules.consensus)]}
-    elif reference == "readers":
-        references = masks.readings
-    elif reference == "others":
-        references = masks.others()
-    elif reference in masks.stored:
-        references = {"": [masks.stored[reference]]}
-    for model, reader in product(masks.models, references):
-        yield model, reader, product([masks.models[model]], references[reader])
+        return {"": [consensus_of(masks, rules.consensus)]}
+    if reference == "readers":
+        return masks.readings
+    if reference == "others":
+        return masks.others()
+    return {"": [masks.stored[reference]]} if reference in masks.stored else {}
 
 
-def _reader_comparisons(
-    masks: StructureMasks, rules: ScoringRules, reference: Reference
-) -> _Comparisons:
-    if reference == CONSENSUS and len(masks.readers) > 1:
-        consensus = masks.consensus(rules.consensus)
-        for reader, mask in masks.readers.items():
-            yield reader, "", product([mask], [consensus])
-    elif reference == "readers":
-        for first, second in combinations(masks.readers, 2):
-            yield first, second, product(masks.readings[first], masks.readings[second])
-    elif reference == "others":
+def _left_out_comparisons(
+    masks: StructureMasks, wanted: Collection[Reference]
+) -> Iterator[_Comparison]:
+    if "others" in wanted:
         for reader, majorities in masks.others().items():
-            yield reader, reader, product([masks.readers[reader]], majorities)
-    elif reference == "repeats":
+            compared = product([masks.readers[reader]], majorities)
+            yield _Comparison(reader, False, "others", reader, compared)
+
+
+def _consensus_comparisons(
+    masks: StructureMasks, rules: ScoringRules, wanted: Collection[Reference]
+) -> Iterator[_Comparison]:
+    if CONSENSUS in wanted and len(masks.readers) > 1:
+        consensus = consensus_of(masks, rules.consensus)
+        for reader, mask in masks.readers.items():
+            yield _Comparison(reader, False, CONSENSUS, "", [(mask, consensus)])
+
+
+def _pair_comparisons(
+    masks: StructureMasks, wanted: Collection[Reference]
+) -> Iterator[_Comparison]:
+    if "readers" in wanted:
+        for first, second in combinations(masks.readers, 2):
+            compared = product(masks.readings[first], masks.readings[second])
+            yield _Comparison(first, False, "readers", second, compared)
+    if "repeats" in wanted:
         for reader, readings in masks.readings.items():
             if len(readings) > 1:
-                yield reader, reader, combinations(readings, 2)
+                yield _Comparison(reader, False, "repeats", reader, combinations(readings, 2))

@@ -36,14 +36,15 @@ class StructureMasks:
         has_spacing: False if that grid is in pixels.
         coverage: The voxels that count, if some are to be ignored. Where they end inside the
             image, a mask has no surface.
-        stored: References that don't follow from the readings: a phantom's `latent` shape, and the
-            `staple` of a nodule, which may extend beyond its cube.
+        stored: References that are given: a phantom's `latent` shape, and the `consensus` that
+            build_consensus has stored.
 
     Attributes:
         readings: By a reader's name, all of that reader's cropped masks.
         readers: The first of each. Later readings aren't further opinions.
         whole_readers: The same before they were cropped; likewise for the models and the coverage.
         numbers: Their numbers in the legend, from 1.
+        by_number: Every reading's cropped mask, by its number in the legend.
         models: The models' cropped masks.
         coverage: The box's voxels that count.
         start: The index of the box's first voxel on the grid.
@@ -81,19 +82,19 @@ class StructureMasks:
         # Equal masks share their surfaces, and equal pairs their distances.
         self._distinct: list[GridMask] = []
         self.pair = functools.cache(MaskPair)
-        self.models = {name: self._on_grid(mask.within(box)) for name, mask in models.items()}
-        self.stored = {name: self._on_grid(mask.within(box)) for name, mask in stored.items()}
+        self.models = {name: self.on_grid(mask.within(box)) for name, mask in models.items()}
+        self.stored = {name: self.on_grid(mask.within(box)) for name, mask in stored.items()}
 
         legend = legend or Legend(readers=tuple(readings))
         self.readings: dict[str, list[GridMask]] = {}
         self.whole_readers: dict[str, Mask] = {}
         self.numbers: dict[str, int] = {}
-        self._by_number: dict[int, GridMask] = {}
+        self.by_number: dict[int, GridMask] = {}
         for name, mask in readings.items():
             reader = aliases[legend.reader_of(name)] if aliases else legend.reader_of(name)
             number = legend.reader_number(name)
-            self._by_number[number] = self._on_grid(mask.within(box))
-            self.readings.setdefault(reader, []).append(self._by_number[number])
+            self.by_number[number] = self.on_grid(mask.within(box))
+            self.readings.setdefault(reader, []).append(self.by_number[number])
             self.whole_readers.setdefault(reader, mask)
             self.numbers.setdefault(reader, number)
         self.readers = {reader: first for reader, (first, *_) in self.readings.items()}
@@ -111,39 +112,18 @@ class StructureMasks:
     @property
     def is_absent(self) -> bool:
         """Whether no reader marked the structure."""
-        return not any(reading.num_voxels for reading in self._by_number.values())
+        return not any(reading.num_voxels for reading in self.by_number.values())
 
     def uncropped(self, mask: GridMask) -> Mask:
         """Return a mask of the box on the whole grid."""
         return Mask(self.geometry.shape, self._box, mask.mask).tightened()
-
-    def consensus(self, rule: str | float) -> GridMask:
-        """Return the `consensus_mask` of all readings, which is also what a network learns from.
-
-        Raises:
-            InputError: If the rule is unknown, or names a reader who isn't one of several.
-        """
-        readings = list(self._by_number.values())
-        if rule == "staple" and rule in self.stored:
-            return self.stored["staple"]
-        if len(readings) == 1:
-            return readings[0]
-        if rule == "staple":
-            probability = _staple_of([reading.mask for reading in readings], self.coverage)
-            return self._on_grid(probability >= STAPLE_THRESHOLD)
-        if number := single_reader(rule):
-            if number not in self._by_number:
-                raise missing_reader_error(number - 1, len(readings))
-            return self._by_number[number]
-        votes: IntArray = np.sum([reading.mask for reading in readings], axis=0, dtype=np.int16)
-        return self._on_grid(votes >= min_votes(len(readings), rule))
 
     def others(self) -> dict[str, list[GridMask]]:
         """Return the majority without each reader, by each rule for ties; none for one reader."""
         num_others = len(self.readers) - 1
         return {
             reader: [
-                self._on_grid(majority_of_votes(self.votes - left_out.mask, num_others, rule))
+                self.on_grid(majority_of_votes(self.votes - left_out.mask, num_others, rule))
                 for rule in BOTH_TIES
             ]
             for reader, left_out in self.readers.items()
@@ -168,18 +148,8 @@ class StructureMasks:
         """The share of the readers who drew each voxel."""
         return self.votes / np.float32(len(self.readers))
 
-    @functools.cached_property
-    def staple(self) -> FloatArray:
-        """STAPLE's probability. Its box is the readers' own, so that models don't change it.
-
-        The box's margin continues beyond the grid, so that a crop doesn't change it either.
-        """
-        margins = [(PADDING_VOX * (length > 1),) for length in self.geometry.shape]
-        masks = [np.pad(reader.mask, margins) for reader in self.readers.values()]
-        probability = _staple_of(masks, np.pad(self.coverage, margins, constant_values=True))
-        return probability[np.pad(np.ones_like(self.coverage), margins)].reshape(self.votes.shape)
-
-    def _on_grid(self, mask: BoolArray) -> GridMask:
+    def on_grid(self, mask: BoolArray) -> GridMask:
+        """Return an array of the box as a mask that can be measured."""
         new = GridMask(
             mask,
             self.spacing_mm,
@@ -194,13 +164,49 @@ class StructureMasks:
         return new
 
 
-def _staple_of(masks: Sequence[BoolArray], coverage: BoolArray) -> FloatArray:
-    union = np.logical_or.reduce(masks)
+# These aren't methods, so that make_samples, which compares readers, doesn't depend on their code.
+
+
+def consensus_of(masks: StructureMasks, rule: str | float) -> GridMask:
+    """Return the `consensus_mask` of all readings, which is also what a network learns from.
+
+    Raises:
+        InputError: If the rule is unknown, or names a reader who isn't one of several.
+    """
+    readings = list(masks.by_number.values())
+    if "consensus" in masks.stored:
+        return masks.stored["consensus"]
+    if len(readings) == 1:
+        return readings[0]
+    if rule == "staple":
+        return masks.on_grid(_estimate_staple(masks, readings) >= STAPLE_THRESHOLD)
+    if number := single_reader(rule):
+        if number not in masks.by_number:
+            raise missing_reader_error(number - 1, len(readings))
+        return masks.by_number[number]
+    votes: IntArray = np.sum([reading.mask for reading in readings], axis=0, dtype=np.int16)
+    return masks.on_grid(votes >= min_votes(len(readings), rule))
+
+
+def staple_of(masks: StructureMasks) -> FloatArray:
+    """Return STAPLE's probability from each reader's first reading, in the masks' box."""
+    return _estimate_staple(masks, list(masks.readers.values()))
+
+
+def _estimate_staple(masks: StructureMasks, readings: Sequence[GridMask]) -> FloatArray:
+    """Estimate STAPLE in the readings' own padded box, so that models don't change it.
+
+    The padding continues beyond the grid, so that a crop doesn't change it either.
+    """
+    margins = [(PADDING_VOX * (length > 1),) for length in masks.geometry.shape]
+    padded = [np.pad(reading.mask, margins) for reading in readings]
+    union = np.logical_or.reduce(padded)
     is_counted = np.zeros(union.shape, bool)
     is_counted[tight_box(union, margin=PADDING_VOX)] = True
-    is_counted &= coverage
+    is_counted &= np.pad(masks.coverage, margins, constant_values=True)
     probability = np.zeros(union.shape, np.float32)
     if union.any():
-        probability[is_counted] = estimate_staple([mask[is_counted] for mask in masks])
+        probability[is_counted] = estimate_staple([mask[is_counted] for mask in padded])
     probability[~union] = 0
-    return probability
+    is_in_box = np.pad(np.ones_like(masks.coverage), margins)
+    return probability[is_in_box].reshape(masks.votes.shape)

@@ -75,7 +75,7 @@ def export_masks(
     Args:
         experiment: The experiment whose predictions are exported.
         out_folder: The folder to write. Its masks.csv is the table `exported_masks`.
-        results: The results folder, with those of check_images, make_samples and predict_samples.
+        results: The results folder of a study that has predicted its samples.
         fold: The run's held-out fold.
         seed: The run's seed.
         ensemble: Export the ensemble's predictions on the test set instead of a run's.
@@ -93,9 +93,11 @@ def export_masks(
         predictions = Predictions(results_folder.ensemble_predictions(experiment))
     else:
         predictions = Predictions(results_folder.predictions(experiment, fold, seed))
-    run = RunMasks(
-        predictions, open_shards(results_folder.shards("make_samples", ".h5")), consensus
+    samples = open_shards(
+        results_folder.shards("make_samples", ".h5"),
+        results_folder.shards("build_consensus", ".h5"),
     )
+    run = RunMasks(predictions, samples, consensus)
     if kind := run.cubes.legend.object_kind:
         raise InputError(
             f"this study predicts {kind}, and only plain masks are exported here",

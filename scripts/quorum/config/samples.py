@@ -58,11 +58,6 @@ class SamplesConfig(Settings):
 
     For your own CTs, `auto` fits it to the largest lesion, up to 128 voxels a side.
     """
-    staple_padding_vox: PositiveInt = 8
-    """Margin around the readers' masks within which STAPLE is estimated [voxels].
-
-    Source: measured; a margin under 8 changes the result's size in 1 of 11 nodules.
-    """
 
     @property
     def fixed_shape_vox(self) -> tuple[int, int, int] | None:

@@ -1,5 +1,6 @@
 """Open the HDF5 files that Quorum writes."""
 
+import math
 from pathlib import Path
 
 import h5py
@@ -8,6 +9,8 @@ from quorum.core.errors import InputError, reading
 
 # HDF5 caches 8 MB of each dataset by default, which is too much for hundreds of open shards.
 _CHUNK_CACHE_BYTES = 1 << 20
+# Files are untrusted. This limits one array.
+_MAX_BYTES = 4 << 30
 
 
 def open_hdf5(path: str | Path, schema: str, version: int, *, made_by: str) -> h5py.File:
@@ -33,3 +36,30 @@ def open_hdf5(path: str | Path, schema: str, version: int, *, made_by: str) -> h
         what = f"{path} has the schema {actual_schema!r} version {actual_version}"
         raise InputError(what, expected, f"recreate it with {made_by}")
     return file
+
+
+def checked_dataset(group: h5py.Group, name: str) -> h5py.Dataset:
+    """Return a dataset of an untrusted file, without reading it.
+
+    Raises:
+        ValueError: If it is missing, lies outside the file, or is too large to read.
+    """
+    dataset = checked_member(group, name, h5py.Dataset)
+    if dataset.is_virtual or dataset.external:
+        raise ValueError(f"{dataset.name} lies outside the file")
+    if math.prod(dataset.shape) * dataset.dtype.itemsize > _MAX_BYTES:
+        raise ValueError(f"{dataset.name} is too large")
+    return dataset
+
+
+def checked_member(group: h5py.Group, name: str, kind: type[h5py.HLObject]) -> h5py.HLObject:
+    """Return a group or a dataset of an untrusted file.
+
+    Raises:
+        ValueError: If it is missing, of another kind, or lies outside the file.
+    """
+    # HDF5 would follow other links to any file.
+    is_in_file = isinstance(group.get(name, getlink=True), h5py.HardLink)
+    if not (is_in_file and isinstance(group[name], kind)):
+        raise ValueError(f"{name} is missing from {group.name}, or lies outside the file")
+    return group[name]

@@ -3,7 +3,6 @@
 import numpy as np
 from numpy.typing import ArrayLike
 
-from quorum.agreement.consensus import staple_probability
 from quorum.config.samples import SamplesConfig
 from quorum.core.arrays import Array, BoolArray, ReaderBits, paste
 from quorum.core.errors import Dropped
@@ -13,7 +12,6 @@ from quorum.data.samples.maker import SampleMaker, require_contrast, sample_row
 from quorum.data.samples.reader_masks import resample_readers
 from quorum.data.samples.sample import ListedSample, Sample
 from quorum.data.samples.shard_writer import ShardWriter
-from quorum.images.cropping import crop_with_margin
 from quorum.images.geometry import Geometry, cube_geometry
 from quorum.images.label_map import LabelMap
 from quorum.images.scans import read_cube
@@ -35,9 +33,8 @@ class CubeMaker(SampleMaker):
 def cut_cube(listed: ListedSample, lesion: AnnotatedLesion, config: SamplesConfig) -> Sample:
     """Return the cube around a lesion, resampled to `config.spacing_mm`: by default, 1 mm.
 
-    It has each reader's mask as one bit of an array (z, y, x), and their STAPLE consensus. The
-    majority isn't stored: `quorum.agreement.consensus.consensus_mask` computes it from these bits
-    for scoring, and `quorum.learning.tasks.segmentation.targets.make_targets` for training.
+    It has each reader's mask as one bit of an array (z, y, x). The rule build_consensus combines
+    them later.
 
     Raises:
         Dropped: If the scan has no data in the cube.
@@ -52,13 +49,8 @@ def cut_cube(listed: ListedSample, lesion: AnnotatedLesion, config: SamplesConfi
         raise Dropped("outside the images", "the series has no data in the cube")
     whole_masks, start = resample_readers(lesion.masks, cube)
 
-    # Add STAPLE. It sees the whole lesion, even where that extends beyond the cube.
-    whole_masks, start = crop_with_margin(whole_masks, start, config.staple_padding_vox)
-    whole_staple = staple_probability(whole_masks, lesion.masks.num_readers)
-
-    # Cut the masks and STAPLE to the cube.
+    # Cut the masks to the cube.
     readers = paste(whole_masks, start, shape)
-    staple = paste(whole_staple.astype(np.float16), start, shape)
     is_truncated = _count_visible(lesion, readers, coverage) < np.count_nonzero(whole_masks)
     return Sample(
         sample_id=listed.sample_id,
@@ -70,7 +62,7 @@ def cut_cube(listed: ListedSample, lesion: AnnotatedLesion, config: SamplesConfi
         ignored=_ignored_in_cube(lesion, readers, cube),
         geometry=cube,
         data_kind=scan.data_kind,
-        labels={**_lesion_labels(lesion, cube), "staple": staple, "is_truncated": is_truncated},
+        labels={**_lesion_labels(lesion, cube), "is_truncated": is_truncated},
         repairs=lesion.repairs,
     )
 

@@ -73,7 +73,6 @@ CT_IMAGE = SampleField("image", None, f"channel {GRID}", "HU", "CT")
 
 CUBE_FIELDS = (
     SampleField("image", "int16", f"channel {GRID}", "HU", "the scan; uncovered: nearest covered"),
-    SampleField("staple", "float16", GRID, "probability", "STAPLE's probability of being inside"),
     SampleField("center_lps_mm", "float64", (3,), "mm", "the nodule's centre: x y z in LPS"),
     SampleField("native_spacing_mm", "float64", (3,), "mm", "voxel spacing of the series: z y x"),
     SampleField(

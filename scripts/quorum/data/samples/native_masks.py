@@ -4,10 +4,8 @@ A shard keeps them in the group `native_masks/<row>` if resampling has changed t
 or if readers marked objects.
 """
 
-import functools
 import hashlib
-import math
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
 import h5py
@@ -16,6 +14,7 @@ import numpy as np
 from quorum.agreement.consensus import consensus_table, reader_indices, staple_table
 from quorum.config.types import Consensus
 from quorum.core.arrays import Array, BoolArray, FloatArray, ReaderBits
+from quorum.core.hdf5 import checked_dataset, checked_member
 from quorum.data.samples.sample import Sample
 from quorum.images.geometry import Axis, Geometry
 from quorum.images.instances import Instance
@@ -27,8 +26,6 @@ NATIVE_MASKS = "native_masks"
 
 _OBJECTS = "objects"
 _AXES = ("z_mm", "y_mm", "x_mm")
-# Shards are untrusted. This limits one array.
-_MAX_BYTES = 4 << 30
 
 
 @dataclass(frozen=True, eq=False)
@@ -43,15 +40,17 @@ class NativeMasks:
     """Which readers labelled each structure: (structure,)."""
     instances: dict[int, list[Instance]] = field(default_factory=dict)
     """If the legend has an `object_kind`: the objects of each reader, counted from 0."""
+    stored_table: Callable[[Consensus | str], Array] | None = None
+    """If these are the sample's own masks: its `SampleSet.consensus_table`, given the rule."""
 
-    @functools.cached_property
-    def staple_table(self) -> FloatArray:
-        """STAPLE's probability for each row of the masks' table: (value, structure)."""
-        return staple_table(self.masks, self.drawn_by, self.coverage)
-
-    def consensus_map(self, rule: Consensus) -> LabelMap:
+    def consensus_map(self, rule: Consensus | str) -> LabelMap:
         """Return the reference masks by a rule of `consensus_mask`, as those of one reader."""
-        staple = self.staple_table if rule == "staple" else None
+        if self.stored_table:
+            return LabelMap(self.masks.values, self.stored_table(rule))
+        # build_consensus only knows the sample's grid, so here the readers' bits are counted.
+        staple = None
+        if rule == "staple":
+            staple = staple_table(self.masks, self.drawn_by, self.coverage)
         table = consensus_table(self.masks.table, self.drawn_by, staple, rule)
         return LabelMap(self.masks.values, table.astype(np.uint8))
 
@@ -92,7 +91,7 @@ def find_native_group(shard: h5py.File, row: int) -> h5py.Group | None:
     for name in (NATIVE_MASKS, str(row)):
         if group.get(name, getlink=True) is None:
             return None
-        group = _member(group, name, h5py.Group)
+        group = checked_member(group, name, h5py.Group)
     return group
 
 
@@ -107,7 +106,7 @@ def read_native_geometry(group: h5py.Group, direction: FloatArray) -> Geometry:
         Axis.uneven(_read(group, name).ravel(), float(spacing_mm))
         for name, spacing_mm in zip(_AXES, spacings_mm, strict=True)
     )
-    if _dataset(group, "label_map").shape != (len(z), len(y), len(x)):
+    if checked_dataset(group, "label_map").shape != (len(z), len(y), len(x)):
         raise ValueError(f"the masks of {group.name} have another size than their grid")
     return Geometry((z, y, x), np.reshape(group.attrs["origin_lps_mm"], 3), direction)
 
@@ -131,9 +130,9 @@ def read_native_masks(
         coverage = _read(group, "coverage").reshape(geometry.shape) > 0
     instances = {}
     if _OBJECTS in group:
-        by_reader = _member(group, _OBJECTS, h5py.Group)
+        by_reader = checked_member(group, _OBJECTS, h5py.Group)
         for reader in reader_indices(drawn_by[0]):
-            objects = _member(by_reader, str(reader), h5py.Group)
+            objects = checked_member(by_reader, str(reader), h5py.Group)
             instances[reader] = _read_instances(objects, geometry.shape, structures)
     return NativeMasks(LabelMap(values, table), coverage, geometry, drawn_by, instances)
 
@@ -149,7 +148,7 @@ def digest_native_masks(group: h5py.Group) -> str:
     def add(name: str, member: h5py.HLObject) -> None:
         if not isinstance(member, h5py.Dataset):
             return
-        if _dataset(group, name).chunks and member.size:
+        if checked_dataset(group, name).chunks and member.size:
             for chunk in member.iter_chunks():
                 _, content = member.id.read_direct_chunk([side.start for side in chunk])
                 digest.update(content)
@@ -179,21 +178,4 @@ def _write_volume(group: h5py.Group, name: str, values: Array) -> None:
 
 
 def _read(group: h5py.Group, name: str) -> Array:
-    return np.asarray(_dataset(group, name))
-
-
-def _dataset(group: h5py.Group, name: str) -> h5py.Dataset:
-    dataset = _member(group, name, h5py.Dataset)
-    if dataset.is_virtual or dataset.external:
-        raise ValueError(f"{dataset.name} lies outside the file")
-    if math.prod(dataset.shape) * dataset.dtype.itemsize > _MAX_BYTES:
-        raise ValueError(f"{dataset.name} is too large")
-    return dataset
-
-
-def _member(group: h5py.Group, name: str, kind: type[h5py.HLObject]) -> h5py.HLObject:
-    # HDF5 would follow other links to any file.
-    is_in_file = isinstance(group.get(name, getlink=True), h5py.HardLink)
-    if not (is_in_file and isinstance(group[name], kind)):
-        raise ValueError(f"{name} is missing from {group.name}, or lies outside the file")
-    return group[name]
+    return np.asarray(checked_dataset(group, name))

@@ -1,6 +1,6 @@
 """Read shards, the HDF5 files of samples, as one sequence.
 
-    samples = open_shards(["results/make_samples/shard00.h5", ...])
+    samples = open_shards(["make_samples/shard00.h5", ...], ["build_consensus/shard00.h5", ...])
     samples.sample_id[0], samples.image(0), samples.label_map(0), samples.columns["diameter_mm"][0]
 
 docs/explanations/shards.md explains the format, and shows how to read it with plain h5py.
@@ -22,13 +22,14 @@ import numpy as np
 from numpy.typing import ArrayLike, DTypeLike, NDArray
 from pydantic import TypeAdapter
 
-from quorum.agreement.consensus import consensus_mask, consensus_table, staple_table
+from quorum.agreement.consensus import consensus_table
 from quorum.config.types import Consensus
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, ReaderBits, paste
 from quorum.core.errors import InputError, reading
 from quorum.core.files import is_file_name
 from quorum.core.hdf5 import open_hdf5
 from quorum.core.pseudonyms import key_id
+from quorum.data.samples.consensus_files import ConsensusFiles, StoredName
 from quorum.data.samples.fields import COMMON_FIELDS
 from quorum.data.samples.native_masks import (
     NATIVE_MASKS,
@@ -74,14 +75,21 @@ _MAX_BYTES = 4 << 30
 _Datasets: TypeAlias = dict[str, h5py.Dataset]
 
 
-def open_shards(paths: str | Path | Iterable[str | Path]) -> "SampleSet":
+def open_shards(
+    paths: str | Path | Iterable[str | Path], consensus_files: Sequence[str | Path] = ()
+) -> "SampleSet":
     """Return the samples of one or several shards, in the order of the paths.
 
+    Args:
+        paths: The files of make_samples.
+        consensus_files: Those of build_consensus, in the same order. Without them, there is no
+            STAPLE, and the majority is counted like any other level.
+
     Raises:
-        InputError: If a shard is damaged, if the shards differ in spacing or fields, or if they
-            mix simulated and real images.
+        InputError: If a file is damaged, if the shards differ in spacing or fields, if they mix
+            simulated and real images, or if the consensus files are those of other shards.
     """
-    return SampleSet([paths] if isinstance(paths, str | Path) else paths)
+    return SampleSet([paths] if isinstance(paths, str | Path) else paths, consensus_files)
 
 
 def digest_study(samples: "SampleSet", splits: Path) -> str:
@@ -125,13 +133,15 @@ class SampleSet:
             faster. It is 0 unless a task sets it.
     """
 
-    def __init__(self, paths: Iterable[str | Path]) -> None:
+    def __init__(
+        self, paths: Iterable[str | Path], consensus_files: Sequence[str | Path] = ()
+    ) -> None:
         self.paths = [str(path) for path in paths]
         if not self.paths:
             raise InputError("no shard was given", "at least one .h5 file", "pass the shards")
         self._open_shards: dict[str, _Datasets] = {}
         self._opened_by_pid: int | None = None
-        self._staple_tables: dict[int, FloatArray] = {}
+        self._stored_tables: dict[tuple[StoredName, int], Array] = {}
         self.cache_bytes = 0
         self._cache: dict[tuple[str, int], Array] = {}
 
@@ -166,6 +176,11 @@ class SampleSet:
         counts = [header.num_samples for header in headers]
         self._shard_numbers = np.repeat(np.arange(len(headers)), counts)
         self._rows = np.concatenate([np.arange(count) for count in counts])
+
+        self._consensus_files = None
+        if consensus_files:
+            shard_columns = [header.columns for header in headers]
+            self._consensus_files = ConsensusFiles(consensus_files, shard_columns)
 
     def __len__(self) -> int:
         return len(self._rows)
@@ -322,29 +337,32 @@ class SampleSet:
 
         Values other than 0 may belong to no structure.
         """
-        masks = self.label_map(index)
-        if rule == "staple" and "staple" in self.arrays:
-            # A nodule's is stored, because it may extend beyond its cube.
-            staple = self.array("staple", index)[None]
-            num_readers = int(self.num_readers[index])
-            return LabelMap.from_readers(
-                consensus_mask(masks.to_readers(), num_readers, staple, rule)
-            )
-        return LabelMap(masks.values, self.consensus_table(index, rule))
+        return LabelMap(self.array("label_map", index), self.consensus_table(index, rule))
 
     def consensus_table(self, index: int, rule: Consensus | str) -> NDArray[np.uint8]:
-        """Return the table of a whole image's `consensus_map`, for its `label_map`'s values."""
-        staples = self.staple_table(index) if rule == "staple" else None
+        """Return the table of a sample's `consensus_map`, for its `label_map`'s values.
+
+        The study's consensus and the majority are read from the files of build_consensus. For any
+        other level, the readers' bits are counted.
+        """
+        if self._consensus_files and self.num_readers[index] > 1:
+            if str(rule) == self._consensus_files.rule:
+                return self._stored_table("consensus", index)
+            if rule == "majority":
+                return self._stored_table("majority", index)
+        staple = self.staple_table(index) if rule == "staple" else None
         readers = self.columns["label_table"][index]
-        return consensus_table(readers, self.drawn_by[index], staples, rule).astype(np.uint8)
+        return consensus_table(readers, self.drawn_by[index], staple, rule).astype(np.uint8)
 
     def staple_table(self, index: int) -> FloatArray:
-        """Return STAPLE's probability for each row of a sample's `label_table`, in its shape."""
-        if index not in self._staple_tables:
-            self._staple_tables[index] = staple_table(
-                self.label_map(index), self.drawn_by[index], self.coverage(index)
-            )
-        return self._staple_tables[index]
+        """Return STAPLE's probability for each row of a sample's `label_table`, in its shape.
+
+        Raises:
+            InputError: If the sample has several readers, and no consensus files were opened.
+        """
+        if self.num_readers[index] > 1:
+            return self._stored_table("staple", index)
+        return np.asarray(self.columns["label_table"][index] > 0, np.float32)
 
     def geometry(self, index: int) -> Geometry:
         """Return where a sample's arrays are in the patient."""
@@ -362,7 +380,13 @@ class SampleSet:
         with self._native_group(index) as group:
             if group is not None:
                 return read_native_masks(group, geometry, drawn_by, self.structures)
-        return NativeMasks(self.label_map(index), self.coverage(index) > 0, geometry, drawn_by)
+        return NativeMasks(
+            self.label_map(index),
+            self.coverage(index) > 0,
+            geometry,
+            drawn_by,
+            stored_table=functools.partial(self.consensus_table, index),
+        )
 
     def native_digest(self, index: int) -> str:
         """Return a digest of a sample's `native_masks`; empty if they are the sample's own."""
@@ -474,6 +498,19 @@ class SampleSet:
                 datasets["sample_id"].file.close()
         self._open_shards = {}
         self._opened_by_pid = None
+
+    def _stored_table(self, name: StoredName, index: int) -> Array:
+        if self._consensus_files is None:
+            raise InputError(
+                "STAPLE is needed, but the shards were opened without their consensus",
+                "the files of build_consensus",
+                "pass them too, as --consensus-files or to open_shards",
+            )
+        if (name, index) not in self._stored_tables:
+            shard = self._shard_numbers[index]
+            table = self._consensus_files.read_table(name, shard, self, index)
+            self._stored_tables[name, index] = table
+        return self._stored_tables[name, index]
 
     @contextmanager
     def _native_group(self, index: int) -> Iterator[h5py.Group | None]:

@@ -334,7 +334,7 @@ class SourceConfig(Settings):
         """Return a field for each value in the samples' `labels`."""
         return ()
 
-    def shard_attributes(self, grid: SamplesConfig) -> dict[str, JsonValue]:
+    def shard_attributes(self) -> dict[str, JsonValue]:
         """Return what else a shard's HDF5 attributes should say of how its samples were made."""
         return {}
 

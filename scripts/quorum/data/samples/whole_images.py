@@ -8,7 +8,7 @@ from quorum.agreement.consensus import reader_indices
 from quorum.agreement.measures import STORED_MEASURES
 from quorum.agreement.measuring import measure_pair, only_dice, pair_rows
 from quorum.agreement.rules import ScoringRules
-from quorum.agreement.scoring import score_case
+from quorum.agreement.scoring import score_readers
 from quorum.agreement.structure import StructureMasks
 from quorum.core.tables import Row
 from quorum.data.samples.context import ReadContext
@@ -107,7 +107,7 @@ class WholeImageMaker(SampleMaker):
 
     def _volumes_and_dice(self, native: Sample, structure: int) -> Row:
         masks = _structure_masks(native, structure, self._legend)
-        scored = score_case(masks, ScoringRules(), {"readers": only_dice, "others": only_dice})
+        scored = score_readers(masks, ScoringRules(), {"readers": only_dice, "others": only_dice})
         return {
             **masks.volumes("inside"),
             "pairs_dice": scored.mean_dice("readers", masks.readers),
@@ -125,7 +125,7 @@ class WholeImageMaker(SampleMaker):
         rows = []
         for number, structure in enumerate(self.structures):
             masks = _structure_masks(native, number, legend)
-            scored = score_case(masks, ScoringRules(), {"readers": measure})
+            scored = score_readers(masks, ScoringRules(), {"readers": measure})
             rows += [key | {"structure": structure} | row for row in pair_rows(scored)]
         return rows
 

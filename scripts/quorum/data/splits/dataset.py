@@ -208,7 +208,11 @@ def _open_samples(results: Path) -> SampleSet:
         )
     # The folder may also have shards that an earlier, larger cohort left behind.
     names = read_table(results / "plan_shards" / "shards.csv", "shard_sizes")["shard"]
-    return open_shards(results / "make_samples" / f"{Path(name).name}.h5" for name in names)
+    files = [f"{Path(name).name}.h5" for name in names]
+    return open_shards(
+        [results / "make_samples" / file for file in files],
+        [results / "build_consensus" / file for file in files],
+    )
 
 
 def _planned_network(results: Path) -> Experiment | None:

@@ -11,8 +11,15 @@ from typing import NamedTuple, TypeVar
 from quorum.agreement.consensus import single_reader
 from quorum.agreement.lesion_scores.instances import InstanceScorer
 from quorum.agreement.rules import ScoringRules
-from quorum.agreement.scoring import ALL_SCORES, CONSENSUS, MODEL, CaseScores, score_case
-from quorum.agreement.structure import StructureMasks
+from quorum.agreement.scoring import (
+    ALL_SCORES,
+    CONSENSUS,
+    MODEL,
+    CaseScores,
+    lesion_scorer,
+    score_case,
+)
+from quorum.agreement.structure import StructureMasks, consensus_of
 from quorum.core.arrays import BoolArray
 from quorum.core.errors import Dropped
 from quorum.core.tables import Row
@@ -161,7 +168,7 @@ class Scorer:
                 outputs = self.structures[name].outputs
                 objects = [each for each in predicted.objects if each.structure in outputs]
                 mask = scored.masks.whole_models[MODEL]
-                lesions, counts = scored.lesion_scorer().score_model(mask, objects, key)
+                lesions, counts = lesion_scorer(scored).score_model(mask, objects, key)
                 rows[LESION_SCORES] += lesions
                 rows[LESION_COUNTS] += counts
         read_image = cache(partial(read_channels, case, root))
@@ -308,7 +315,7 @@ def scored_image(
     case: Case, image: CaseImage, structure: StructureMasks, consensus: str | float
 ) -> ScoredImage:
     """Return an image with the model's mask of one structure, and its reference."""
-    reference = structure.uncropped(structure.consensus(consensus))
+    reference = structure.uncropped(consensus_of(structure, consensus))
     prediction = structure.uncropped(structure.models[MODEL])
     return _with_outlines(case, image, mask_outlines(reference, prediction))
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import numpy as np
 
-from quorum.agreement.consensus import consensus_mask, staple_probability
+from quorum.agreement.consensus import consensus_table, lesion_staple_table
 from quorum.config.types import Consensus
 from quorum.core.arrays import Array, BoolArray, FloatArray, paste
 from quorum.core.errors import Dropped, InputError
@@ -19,8 +19,8 @@ from quorum.core.tables import read_table, read_tables
 from quorum.data.samples.reader_masks import rasterize_readers, resample_readers
 from quorum.data.samples.shards import SampleSet
 from quorum.images.contours import Contour, contours_by_annotation, split_annotation_id
-from quorum.images.cropping import crop_with_margin
 from quorum.images.geometry import Axis, Geometry, Range
+from quorum.images.label_map import LabelMap
 from quorum.images.resampling import apply_weights, axis_weights
 from quorum.images.scans import Scan, choose_scan, read_cube, scans_of
 
@@ -205,16 +205,12 @@ class NativeInputs(SampleInputs):
         annotation_ids = self._nodules[str(self.samples.sample_id[index])].annotation_ids
         contours = [self._contours_of(annotation_id) for annotation_id in annotation_ids]
         reader_masks = rasterize_readers(contours, scan.raster, margin_mm=max(grid.spacing_mm))
-        padding_vox = int(self.samples.attributes["staple_padding_vox"])
-        readers, start = crop_with_margin(*resample_readers(reader_masks, grid), padding_vox)
+        readers, start = resample_readers(reader_masks, grid)
+        masks = LabelMap.from_readers(paste(readers, start, grid.shape)[None])
 
-        num_readers = int(self.samples.num_readers[index])
-        staple = None
-        if self.consensus == "staple":
-            staple = paste(staple_probability(readers, num_readers), start, grid.shape)
-        return consensus_mask(
-            paste(readers, start, grid.shape), num_readers, staple, self.consensus
-        )
+        staple = lesion_staple_table(masks) if self.consensus == "staple" else None
+        table = consensus_table(masks.table, self.samples.drawn_by[index], staple, self.consensus)
+        return table[masks.values, 0]
 
     def _contours_of(self, annotation_id: str) -> list[Contour]:
         return [

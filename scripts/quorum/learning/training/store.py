@@ -1,9 +1,9 @@
 """Samples for training: all in memory on the device, or read from the shards batch by batch.
 
-In memory, a nodule's cube takes 4 bytes per voxel (image int16, label map and coverage uint8;
-two more with STAPLE): 1.0 MB for (40, 80, 80), 0.9 GB for all 897 nodules. Samples that differ in
-size stay in the host's memory, unpadded. Of larger sets, only the crops of each batch are read, by
-worker processes that open the shards themselves.
+In memory, a nodule's cube takes 4 bytes per voxel (image int16, label map and coverage uint8):
+1.0 MB for (40, 80, 80), 0.9 GB for all 897 nodules. Samples that differ in size stay in the host's
+memory, unpadded. Of larger sets, only the crops of each batch are read, by worker processes that
+open the shards themselves.
 """
 
 import functools
@@ -18,6 +18,9 @@ import numpy as np
 import torch
 from torch import Tensor
 
+from quorum.agreement.consensus import consensus_table
+from quorum.config.types import Consensus
+from quorum.core.arrays import Array
 from quorum.core.errors import InputError
 from quorum.data.samples.shards import SampleSet
 from quorum.learning.training import memory
@@ -42,7 +45,8 @@ COMMON_COLUMNS = (
 """What every batch needs. Not all samples have `drawn_by`, `position` and `clinical`."""
 
 STAPLE_TABLE = "staple_table"
-"""A column that is computed on request: STAPLE's probability, in the shape of `label_table`."""
+"""A column that is read on request: STAPLE's probability, in the shape of `label_table`."""
+_CONSENSUS_TABLE = "consensus_table:"
 
 BYTES_PER_VOX = 7
 """What a voxel of a CT needs with all its masks, including those computed from them."""
@@ -53,6 +57,11 @@ _MIN_SAMPLES_FOR_WORKERS = 64
 _SMALL_SAMPLE_VOX = 64 * 64
 # ASSUME: samples may use half of the available memory; the rest is for the network.
 _MEMORY_SHARE = 0.5
+
+
+def consensus_column(rule: Consensus) -> str:
+    """Return the name of a column that is read on request: `SampleSet.consensus_table`."""
+    return f"{_CONSENSUS_TABLE}{rule}"
 
 
 class LabelCrops(NamedTuple):
@@ -120,6 +129,21 @@ class Store(ABC):
     def readers(self) -> Tensor:
         """The whole samples' masks as one array (n, structure, z, y, x). That suits nodules."""
         return LabelCrops(self.arrays["label_map"], self.columns["label_table"]).readers
+
+    def consensus_tables(self, rule: Consensus) -> Tensor:
+        """Return which rows of the label tables are inside a consensus: bool (n, value, structure).
+
+        A store that was made without the rule's `consensus_column` counts the readers' bits.
+        """
+        if consensus_column(rule) in self.columns:
+            return self.columns[consensus_column(rule)] > 0
+        tables = self.columns["label_table"]
+        drawn_by = self.drawn_by.expand(-1, tables.shape[-1])
+        counted = [
+            consensus_table(table, bits, None, rule)
+            for table, bits in zip(tables.numpy(), drawn_by.numpy(), strict=True)
+        ]
+        return torch.from_numpy(np.stack(counted))
 
     @abstractmethod
     def to(self, device: Device) -> "Store":
@@ -392,15 +416,25 @@ def _read_columns(
     samples: SampleSet, indices: list[int], names: Sequence[str]
 ) -> dict[str, Tensor]:
     """Return the named columns and the common ones, each (sample, ..), for some samples."""
-    if STAPLE_TABLE in names:
-        stored = _read_columns(samples, indices, [name for name in names if name != STAPLE_TABLE])
-        tables = np.reshape([samples.staple_table(k) for k in indices], stored["label_table"].shape)
-        return stored | {STAPLE_TABLE: torch.from_numpy(tables)}
-    if missing := set(names) - set(samples.columns):
+    common = [name for name in COMMON_COLUMNS if name in samples.columns]
+    return {
+        name: torch.from_numpy(_read_column(samples, indices, name)) for name in [*common, *names]
+    }
+
+
+def _read_column(samples: SampleSet, indices: list[int], name: str) -> Array:
+    if name in samples.columns:
+        return samples.columns[name][indices]
+    tables: list[Array]
+    if name == STAPLE_TABLE:
+        tables = [samples.staple_table(index) for index in indices]
+    elif name.startswith(_CONSENSUS_TABLE):
+        rule = name.removeprefix(_CONSENSUS_TABLE)
+        tables = [samples.consensus_table(index, rule) for index in indices]
+    else:
         raise InputError(
-            f"the samples have no {min(missing)}",
+            f"the samples have no {name}",
             "a data set that has it",
             "choose another experiment for this data set",
         )
-    common = [name for name in COMMON_COLUMNS if name in samples.columns]
-    return {name: torch.from_numpy(samples.columns[name][indices]) for name in [*common, *names]}
+    return np.reshape(tables, (len(indices), *samples.columns["label_table"].shape[1:]))

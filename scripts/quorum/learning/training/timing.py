@@ -9,7 +9,7 @@ from quorum.learning.training.experiments import complete_experiment
 from quorum.learning.training.loop import Trainer
 from quorum.learning.training.processes import ProcessGroup
 from quorum.learning.training.run_spec import RunSpec
-from quorum.learning.training.store import MemoryStore, Stores
+from quorum.learning.training.store import STAPLE_TABLE, MemoryStore, Stores
 from quorum.learning.training.task import create_task
 from quorum.learning.training.trial_steps import time_steps
 
@@ -61,11 +61,11 @@ def _blank_nodule(shape_vox: tuple[int, int, int]) -> MemoryStore:
         "image": torch.randint(-1000, 400, (1, 1, *shape_vox), generator=rng, dtype=torch.int16),
         "label_map": torch.zeros((1, *shape_vox), dtype=torch.uint8),
         "coverage": torch.ones((1, *shape_vox), dtype=torch.uint8),
-        "staple": torch.zeros((1, *shape_vox), dtype=torch.float16),
     }
     columns = {
         "num_readers": torch.tensor([_NUM_READERS]),
         "coverage_box": torch.tensor([[0, 0, 0, *shape_vox]]),
+        STAPLE_TABLE: torch.zeros((1, 256, 1)),  # for each value of the default table
         "ratings": torch.ones((1, _NUM_RATINGS, _NUM_READERS)),
     }
     return MemoryStore(["blank"], arrays, columns)

@@ -4,9 +4,9 @@ import functools
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from quorum.agreement.consensus import STAPLE_THRESHOLD, reader_indices
+from quorum.agreement.consensus import reader_indices
 from quorum.agreement.rules import ScoringRules
-from quorum.agreement.scoring import LATENT
+from quorum.agreement.scoring import CONSENSUS, LATENT
 from quorum.agreement.structure import StructureMasks
 from quorum.core.tables import Row
 from quorum.data.samples.native_masks import NativeMasks
@@ -47,7 +47,7 @@ class ScoredSample:
             native.geometry,
             legend=legend,
             coverage=native.coverage,
-            stored=self._stored,
+            stored=self._stored(structure, rules),
         )
 
     def key(self, structure: int) -> Row:
@@ -64,11 +64,14 @@ class ScoredSample:
             "diameter_mm": columns["diameter_mm"][index] if "diameter_mm" in columns else None,
         }
 
-    @functools.cached_property
-    def _stored(self) -> dict[str, Mask]:
-        names = (name for name in (LATENT, "staple") if name in self.samples.arrays)
-        arrays = {name: self.samples.array(name, self.index) for name in names}
-        return {
-            name: Mask.of(array > 0 if name == LATENT else array >= STAPLE_THRESHOLD)
-            for name, array in arrays.items()
-        }
+    def _stored(self, structure: int, rules: ScoringRules) -> dict[str, Mask]:
+        """Return a phantom's true shape, and the consensus that the sample has on this grid."""
+        stored: dict[str, Mask] = {}
+        if LATENT in self.samples.arrays:
+            stored[LATENT] = Mask.of(self.samples.array(LATENT, self.index) > 0)
+        if self.native.stored_table and self.samples.num_readers[self.index] > 1:
+            is_inside = self.native.stored_table(rules.consensus)[:, structure] > 0
+            masks = self.native.masks
+            box = masks.box(structure)
+            stored[CONSENSUS] = Mask(masks.shape, box, is_inside[masks.values[box]])
+        return stored

@@ -6,6 +6,7 @@ Example:
         --experiment results/plan_experiment/bixnas.yaml \
         --splits results/split_patients/splits.csv \
         --shards results/make_samples/*.h5 \
+        --consensus-files results/build_consensus/*.h5 \
         --fold 0 \
         --num-folds 5 \
         --seed 0 \
@@ -13,6 +14,7 @@ Example:
         --out-tried out/tried.csv
 """
 
+from collections.abc import Sequence
 from pathlib import Path
 
 import numpy as np
@@ -53,6 +55,7 @@ def search_skips(
     experiment: Path,
     splits: Path,
     shards: list[Path],
+    consensus_files: Sequence[Path] = (),
     out_architecture: Path,
     out_tried: Path,
     fold: int,
@@ -76,6 +79,7 @@ def search_skips(
         experiment: The file of plan_experiment, for the experiment `bixnas`.
         splits: Table `splits`.
         shards: The samples, from make_samples.
+        consensus_files: Their consensus, from build_consensus.
         out_architecture: YAML file of an experiment to write. Copy it to config/experiments to
             train it.
         out_tried: Table `tried_skips` to write, one row per architecture.
@@ -97,7 +101,7 @@ def search_skips(
             "an experiment whose network is bixnas",
             "pass the file of the experiment bixnas",
         )
-    samples = open_shards(shards)
+    samples = open_shards(shards, consensus_files)
     if samples.data_kind == "empty":
         raise InputError("the shards hold no samples", "nodules to search on", "check the source")
     check_size(planned.settings, samples)
@@ -133,8 +137,8 @@ def _load_stores(
     validation = samples_of(samples, splits, parts.validate)
     scored = choose_nodules(validation, num_scored, seed=task.run.seed)
     return Stores(
-        train=load_store(samples, training, arrays=task.arrays),
-        validation=load_store(samples, scored, arrays=task.arrays),
+        train=load_store(samples, training, arrays=task.arrays, columns=task.columns),
+        validation=load_store(samples, scored, arrays=task.arrays, columns=task.columns),
     )
 
 

@@ -7,6 +7,7 @@ Example:
         --models results/train_model/unet/fold0_seed0/model.pt \
         --splits results/split_patients/splits.csv \
         --shards results/make_samples/*.h5 \
+        --consensus-files results/build_consensus/*.h5 \
         --out-membership out/membership.csv
 """
 
@@ -45,6 +46,7 @@ def infer_membership(
     models: list[Path],
     splits: Path,
     shards: list[Path],
+    consensus_files: Sequence[Path] = (),
     slices: Path | None = None,
     out_membership: Path,
     config: BootstrapConfig,
@@ -63,6 +65,7 @@ def infer_membership(
         models: Its runs.
         splits: Table `splits`.
         shards: The samples.
+        consensus_files: Their consensus, from build_consensus.
         slices: Table `slices`; only needed if the position is an input.
         out_membership: Table `membership` to write, one row per run.
         config: The bootstrap.
@@ -73,7 +76,7 @@ def infer_membership(
     """
     torch.set_num_threads(threads)
     planned = Experiment.read(experiment)
-    samples = open_shards(shards)
+    samples = open_shards(shards, consensus_files)
     add_positions(samples, planned.settings, slices)
     trained = load_models(models, planned, samples.data_kind, task="segmentation")
     split_table = read_table(splits, "splits")

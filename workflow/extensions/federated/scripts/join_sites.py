@@ -5,6 +5,7 @@ Example:
         --experiment results/plan_experiment/sites_federated.yaml \
         --splits results/split_patients/splits.csv \
         --shards results/make_samples/*.h5 \
+        --consensus-files results/build_consensus/*.h5 \
         --fold 0 \
         --num-folds 5 \
         --seed 0 \
@@ -18,6 +19,7 @@ Example:
 """
 
 import time
+from collections.abc import Sequence
 from pathlib import Path
 
 import torch
@@ -47,6 +49,7 @@ def join_sites(
     experiment: Path,
     splits: Path,
     shards: list[Path],
+    consensus_files: Sequence[Path] = (),
     slices: Path | None = None,
     start: Path | None = None,
     out_model: Path,
@@ -69,6 +72,7 @@ def join_sites(
         experiment: The file of plan_experiment; all sites have the same.
         splits: Table `splits` of this site.
         shards: This site's samples.
+        consensus_files: Their consensus, from build_consensus.
         slices: Table `slices`; only needed if the position is an input.
         start: The file of download_weights, if the experiment starts from published weights.
         out_model: `model.pt` to write: the global weights, calibrated here.
@@ -96,7 +100,7 @@ def join_sites(
         FederatedConfig.of(planned.settings).check(planned.settings)
         task, data = prepare_run(
             with_start_file(planned, start),
-            open_shards(shards),
+            open_shards(shards, consensus_files),
             read_table(splits, "splits"),
             fold=fold,
             num_folds=num_folds,

@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING, ClassVar
 
 from pydantic import JsonValue
 
-from quorum.config.samples import SamplesConfig
 from quorum.data.samples.fields import BY_READER, CUBE_FIELDS, TEXT, SampleField
 from quorum.data.samples.sample import MAX_READERS, ListedSample
 from quorum.data.samples.source import SourceConfig
@@ -84,9 +83,8 @@ class LidcNodulesConfig(SourceConfig):
         """Return the fields of a cube."""
         return NODULE_FIELDS
 
-    def shard_attributes(self, grid: SamplesConfig) -> dict[str, JsonValue]:
-        """Return the rules by which the cubes are resampled, and their readers combined."""
-        from quorum.agreement.consensus import STAPLE_RULE, TIE_RULE
+    def shard_attributes(self) -> dict[str, JsonValue]:
+        """Return the rules by which the cubes are resampled."""
         from quorum.chest.rating_scales import RATINGS
         from quorum.images.resampling import COVERAGE_RULE, IMAGE_KERNEL, MASK_RULE
 
@@ -94,8 +92,5 @@ class LidcNodulesConfig(SourceConfig):
             "mask_rule": MASK_RULE,
             "image_kernel": IMAGE_KERNEL,
             "coverage_rule": COVERAGE_RULE,
-            "staple_rule": STAPLE_RULE,
-            "staple_padding_vox": grid.staple_padding_vox,
-            "tie_rule": TIE_RULE,
             "rating_names": list(RATINGS),
         }

@@ -10,7 +10,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from quorum.agreement.consensus import consensus_mask, leave_one_out_mask, rules_for_ties
+from quorum.agreement.consensus import leave_one_out_mask, rules_for_ties
 from quorum.chest.nodule_masks import threshold_mask
 from quorum.config.types import Consensus
 from quorum.inference.crf import crf_probability
@@ -18,7 +18,7 @@ from quorum.inference.point_postprocessing import postprocess_by_choice
 from quorum.learning.training.crops import center_crops
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
-from quorum.learning.training.store import Store
+from quorum.learning.training.store import LabelCrops, Store
 from quorum.metrics.overlap import dice_of_counts
 
 Reference: TypeAlias = Literal["others", "consensus"]
@@ -187,12 +187,8 @@ def _dice(masks: Tensor, references: Tensor, reference_sizes: Tensor) -> Tensor:
 
 def _consensus_masks(store: Store, consensus: Consensus) -> Tensor:
     """Return the covered part of each cube's consensus: bool (batch, 1, z, y, x), on the CPU."""
-    readers = store.readers[:, 0].cpu().numpy()
-    masks = []
-    for row, num_readers in enumerate(store.columns["num_readers"].clamp(min=1).tolist()):
-        staple = store.arrays["staple"][row].cpu().numpy() if "staple" in store.arrays else None
-        masks.append(consensus_mask(readers[row], num_readers, staple, consensus))
-    return torch.from_numpy(np.stack(masks))[:, None] & _is_covered(store)
+    labels = LabelCrops(store.arrays["label_map"].cpu(), store.columns["label_table"])
+    return labels.look_up(store.consensus_tables(consensus)) & _is_covered(store)
 
 
 def _leave_one_out_masks(store: Store, consensus: Tensor) -> Tensor:

@@ -37,7 +37,7 @@ def make_targets(
     *,
     present: Tensor,
     sampled_reader: Tensor,
-    staple: Tensor | None = None,
+    stored: Tensor | None = None,
     num_readers: int = 0,
 ) -> Targets:
     """Return the targets of one structure.
@@ -47,16 +47,17 @@ def make_targets(
         readers: One bit per reader who drew the voxel: (batch, z, y, x).
         present: One bit per reader whom the sample has: (batch,).
         sampled_reader: For `random_reader`, each sample's reader at this visit, from 0: (batch,).
-        staple: For `staple`, its probability: (batch, z, y, x).
+        stored: For `staple` and `majority`, their values from build_consensus: (batch, z, y, x).
+            Without them, the majority is counted.
         num_readers: For `per_reader`, as in `num_heads`.
     """
     if target == "per_reader":
         return _per_reader_targets(readers, present, num_heads(target, num_readers))
     is_labelled = present != 0
-    if target == "staple":
-        if staple is None:
-            raise ValueError("the target staple needs STAPLE's probability")
-        values = staple[:, None].float()
+    if stored is not None:
+        values = stored[:, None].float()
+    elif target == "staple":
+        raise ValueError("the target staple needs STAPLE's probability")
     elif target == "reader1":
         values = (readers & 1)[:, None].float()
         is_labelled = present & 1

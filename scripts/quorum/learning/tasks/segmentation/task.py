@@ -35,7 +35,7 @@ from quorum.learning.training.batches import BatchKey, BatchSpec, Stream
 from quorum.learning.training.crops import crop_batch
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
-from quorum.learning.training.store import STAPLE_TABLE, Store, Stores
+from quorum.learning.training.store import STAPLE_TABLE, Store, Stores, consensus_column
 from quorum.learning.training.task import (
     AnyTask,
     CalibrationT,
@@ -51,6 +51,8 @@ _GROUND_GLASS_BELOW = TEXTURES[0][0]
 _PRIOR_LOGIT = -4.0
 # A shorter trial might never leave that start, and would end without any mask to show.
 _MIN_STEPS_FOR_PRIOR = 200
+# The columns of the targets that build_consensus has made.
+_STORED_TARGETS = {"majority": consensus_column("majority"), "staple": STAPLE_TABLE}
 
 
 class SegmentationBatch(NamedTuple):
@@ -119,11 +121,10 @@ class SegmentationTask(Task[AnySegmentationBatch, CalibrationT]):
         super().__init__(run)
         names = run.structures or [structure.name for structure in run.legend.structures[:1]]
         self._training_dice = TrainingDice(names or ["nodule"], run.settings, "Dice")
-
-    @property
-    def needs_staple(self) -> bool:
-        """Whether the target or the consensus is STAPLE's estimate."""
-        return "staple" in (self.settings.target, self.run.consensus)
+        self.columns = (*self.columns, consensus_column(run.consensus))
+        self._target_column = _STORED_TARGETS.get(self.settings.target)
+        if self._target_column:
+            self.columns = (*self.columns, self._target_column)
 
     def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
         """Return the samples that have masks.
@@ -171,17 +172,16 @@ class SegmentationTask(Task[AnySegmentationBatch, CalibrationT]):
         def by_structure(rows: Tensor) -> Tensor:
             return rows.mT.reshape(-1, num_values, 1, 1)
 
-        staple = None
-        if STAPLE_TABLE in store.columns:
-            staple = by_structure(store.columns[STAPLE_TABLE][spec.sample])
+        stored = None
+        if self._target_column in store.columns:
+            stored = by_structure(store.columns[self._target_column][spec.sample])
         drawn_by = store.drawn_by[spec.sample].expand(batch_size, num_structures)
-        is_stored = self.settings.target == "staple" and "staple" in crops.masks
         targets = make_targets(
-            "soft" if is_stored else self.settings.target,
+            self.settings.target,
             by_structure(table),
             present=drawn_by.flatten(),
             sampled_reader=spec.reader.repeat_interleave(num_structures),
-            staple=staple,
+            stored=stored,
             num_readers=self.run.num_readers,
         )
         if self.settings.activation == "softmax" and self.run.structures:
@@ -189,11 +189,7 @@ class SegmentationTask(Task[AnySegmentationBatch, CalibrationT]):
             has_reader = targets.has_reader.reshape(batch_size, num_structures, -1)
             labels = ClassLabels.of(crops.labels, by_value, has_reader, crops.is_valid)
             return CategoricalBatch(crops.inputs, labels)
-        if is_stored:
-            # A nodule's STAPLE is an array of its own.
-            target = crops.masks["staple"][:, None].float()
-        else:
-            target = crops.labels.look_up(targets.values.reshape(batch_size, -1, num_values).mT)
+        target = crops.labels.look_up(targets.values.reshape(batch_size, -1, num_values).mT)
         has_reader = targets.has_reader.reshape(batch_size, -1, 1, 1, 1).to(target.device)
         counted = crops.is_valid[:, None].float() * has_reader
         return SegmentationBatch(crops.inputs, target, counted)
@@ -251,10 +247,8 @@ class NoduleTask(SegmentationTask[NoduleCalibration]):
         super().__init__(run)
         self.config = config
         self._hard_sample_ids: set[str] = set()
-        if self.needs_staple:
-            self.arrays = (*self.arrays, "staple")
         if config.favours_ground_glass:
-            self.columns = ("ratings",)
+            self.columns = (*self.columns, "ratings")
 
     def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
         """Return the samples that have masks, and note those with a hard shape."""
@@ -319,8 +313,6 @@ class WholeImageTask(SegmentationTask[WholeImageCalibration]):
         for name in self.settings.try_largest_component:
             remedy = "correct train_model.try_largest_component"
             check_name(name, run.structures, "structure", remedy)
-        if self.needs_staple:
-            self.columns = (*self.columns, STAPLE_TABLE)
         if self.settings.lesion_crop_share:
             self.columns = (*self.columns, whole_images.LESION_CENTERS)
 

@@ -11,7 +11,6 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from quorum.agreement.consensus import consensus_table
 from quorum.config.training import TrainingConfig
 from quorum.core.arrays import Array, FloatArray, IntArray
 from quorum.data.samples.grid import LOCATIONS_PER_STRUCTURE
@@ -23,7 +22,7 @@ from quorum.learning.training.batches import BatchSpec, clip_starts, fixed_spec
 from quorum.learning.training.crops import crop_batch, read_crops
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
-from quorum.learning.training.store import STAPLE_TABLE, Store
+from quorum.learning.training.store import Store
 from quorum.metrics.overlap import dice_of_counts
 
 LESION_CENTERS = "lesion_centers"
@@ -214,14 +213,12 @@ def _sample_dice(
         # A volume's window may hold all of it, which would cost as much as many steps.
         crop_vox = run.settings.train_crop_vox
     starts = validation_starts(sample, 0, crop_vox)
-    table = sample.columns["label_table"][0].numpy()
-    num_structures = table.shape[1]
+    consensus = sample.consensus_tables(run.consensus)[0]
+    num_structures = consensus.shape[1]
     drawn_by = sample.drawn_by[0].expand(num_structures)
-    staple = sample.columns[STAPLE_TABLE][0].numpy() if STAPLE_TABLE in sample.columns else None
-    consensus = torch.from_numpy(consensus_table(table, drawn_by.numpy(), staple, run.consensus))
     if run.legend.object_kind:
         # Borders and cores are compared separately, so that merging two objects lowers the score.
-        consensus = torch.eye(len(table), run.num_labels + 1, dtype=torch.bool)[:, 1:]
+        consensus = torch.eye(len(consensus), run.num_labels + 1, dtype=torch.bool)[:, 1:]
 
     num_shared = torch.zeros(consensus.shape[1], len(thresholds))
     num_total = torch.zeros_like(num_shared)
