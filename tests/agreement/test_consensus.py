@@ -10,13 +10,14 @@ from shard_factory import ball
 from quorum.agreement.consensus import (
     consensus_mask,
     leave_one_out_mask,
+    lesion_staple_table,
     level_mask,
     reader_mask,
     share_of_readers,
-    staple_probability,
 )
 from quorum.agreement.staple import estimate_staple
 from quorum.core.errors import InputError
+from quorum.images.label_map import LabelMap
 
 ALL_PATTERNS = np.arange(16, dtype=np.uint8)  # every combination of four readers
 VOTES = np.bitwise_count(ALL_PATTERNS)
@@ -106,38 +107,44 @@ def readers_of(*masks):
     return np.bitwise_or.reduce([mask.astype(np.uint8) << bit for bit, mask in enumerate(masks)])
 
 
+def lesion_staple(readers):
+    """Return STAPLE's probability (z, y, x) for the bits of a lesion's readers."""
+    masks = LabelMap.from_readers(readers[None])
+    return lesion_staple_table(masks)[masks.values, 0]
+
+
 def test_staple_has_the_size_of_the_vote_when_readers_nearly_agree():
     radii = (9.0, 9.5, 10.0, 10.5)
     readers = readers_of(*[ball(SHAPE, (17.5,) * 3, radius) for radius in radii])
-    inside = staple_probability(readers, 4) >= 0.5
+    inside = lesion_staple(readers) >= 0.5
     assert inside.sum() == pytest.approx(level_mask(readers, 4, level=0.5).sum(), rel=0.1)
 
 
 def test_staple_of_equal_readers_is_their_mask():
     mask = ball(SHAPE, (17, 17, 17), 6)
-    assert np.array_equal(staple_probability(readers_of(mask, mask, mask), 3), mask)
+    assert np.array_equal(lesion_staple(readers_of(mask, mask, mask)), mask)
 
 
 def test_staple_leaves_an_empty_reader_out():
     masks = [ball(SHAPE, (17, 17, 17 + k), 6) for k in range(3)]
     empty = np.zeros(SHAPE, np.uint8)
-    probability = staple_probability(readers_of(masks[0], empty, masks[1], masks[2]), 4)
-    assert np.array_equal(probability, staple_probability(readers_of(*masks), 3))
+    probability = lesion_staple(readers_of(masks[0], empty, masks[1], masks[2]))
+    assert np.array_equal(probability, lesion_staple(readers_of(*masks)))
 
 
 def test_staple_of_one_reader_is_that_reader():
     mask = ball(SHAPE, (17, 17, 17), 6)
-    probability = staple_probability(readers_of(np.zeros(SHAPE), mask), 2)
+    probability = lesion_staple(readers_of(np.zeros(SHAPE), mask))
     assert np.array_equal(probability, mask)
 
 
 def test_staple_of_empty_masks_is_zero():
-    assert not staple_probability(np.zeros((4, 4, 4), np.uint8), 4).any()
+    assert not lesion_staple(np.zeros((4, 4, 4), np.uint8)).any()
 
 
 def test_staple_is_finite_where_readers_are_apart():
     masks = [ball(SHAPE, (17, 8, 8), 4), ball(SHAPE, (17, 26, 26), 4)]
-    probability = staple_probability(readers_of(*masks), 2)
+    probability = lesion_staple(readers_of(*masks))
     assert np.isfinite(probability).all()
     assert 0 <= probability.min() <= probability.max() <= 1
 

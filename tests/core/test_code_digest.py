@@ -7,6 +7,7 @@ from script_files import script_files
 
 from quorum.core import code_digest as code
 from quorum.core.errors import InputError
+from quorum.data.samples.source import DATASETS
 
 SCRIPT = """\
 '''Doc.'''
@@ -18,6 +19,7 @@ def run():
     return add(1)
 """
 HELPER = "def add(number):\n    return number + 1\n"
+SOURCES = [{"kind": "idc"}, {"kind": "node21"}, {"kind": "folder", "root": "images"}]
 
 
 @pytest.fixture
@@ -108,6 +110,7 @@ FULL_HELPER = """\
 from math import floor as to_int
 from quorum import __version__
 from quorum.core.errors import InputError
+from quorum.data.samples.source import DATASETS
 from quorum.core.logs import LOG
 TABLE = {}
 TABLE["limit"] = 7
@@ -194,6 +197,7 @@ def test_an_import_for_type_checkers_is_not_followed(project):
 RETURN_ONE = "def add(number):\n    return 1\n"
 IMPORTS_OF_MESSAGES = """\
 from quorum.core.errors import InputError
+from quorum.data.samples.source import DATASETS
 from quorum.core.logs import LOG, progress
 """
 
@@ -291,3 +295,34 @@ def test_no_bundled_step_depends_on_the_whole_package(root, monkeypatch):
     forget_files()
     monkeypatch.setattr(code, "_whole_package", pytest.fail)
     code.code_digest(*script_files(root).values())
+
+
+@pytest.mark.parametrize(
+    ("module", "old", "new"),
+    [
+        ("staple.py", "_CONVERGED = 1e-7", "_CONVERGED = 1e-6"),
+        ("consensus.py", "STAPLE_THRESHOLD = 0.5", "STAPLE_THRESHOLD = 0.6"),
+        ("consensus.py", "is_inside = np.zeros", "is_inside = np.ones"),
+    ],
+)
+def test_the_code_of_the_consensus_is_not_that_of_the_samples(root, monkeypatch, module, old, new):
+    scripts = script_files(root)
+    sources = [type(DATASETS.parse(source)).__module__ for source in SOURCES]
+
+    def digests() -> tuple[str, str]:
+        forget_files()
+        samples = code.code_digest(scripts["make_samples"], *sources)
+        return samples, code.code_digest(scripts["build_consensus"])
+
+    def read_edited(path: Path) -> bytes:
+        content = read_bytes(path)
+        is_edited = path.parts[-2:] == ("agreement", module)
+        return content.replace(old.encode(), new.encode()) if is_edited else content
+
+    samples_before, consensus_before = digests()
+    read_bytes = Path.read_bytes
+    monkeypatch.setattr(Path, "read_bytes", read_edited)
+    samples_after, consensus_after = digests()
+    forget_files()
+    assert consensus_after != consensus_before
+    assert samples_after == samples_before

@@ -14,6 +14,7 @@ from needs import RealData, require
 from phantom_inputs import write_inputs
 from prediction_factory import write_predicted_masks
 from sample_steps import make_cubes, write_assignment
+from shard_factory import make_consensus
 
 from quorum.config.cohort import CohortConfig
 from quorum.core.tables import read_table
@@ -134,5 +135,6 @@ def _write_results(
         issues=issues,
         slices=checked_slices,
     )
+    make_consensus([results / "make_samples/shard00.h5"])
     write_predictions(results, cubes)
     return results

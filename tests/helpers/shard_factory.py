@@ -16,14 +16,16 @@ from pathlib import Path
 
 import numpy as np
 
-from quorum.agreement.consensus import MAJORITY_LEVEL, TIE_RULE, level_mask
+from quorum.agreement.consensus import MAJORITY_LEVEL, level_mask
 from quorum.chest.rating_scales import RATINGS
+from quorum.config.types import Consensus
 from quorum.data.samples.fields import SampleField
 from quorum.data.samples.sample import MAX_READERS, Sample
 from quorum.data.samples.shard_writer import ShardWriter
 from quorum.data.samples.source import DATASETS
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
+from scripts.samples.build_consensus import build_consensus
 
 SHAPE = (40, 80, 80)
 
@@ -35,9 +37,6 @@ _ATTRIBUTES = {
     "mask_rule": "synthetic balls",
     "image_kernel": "synthetic",
     "coverage_rule": "synthetic",
-    "staple_rule": "the readers' share",
-    "staple_padding_vox": 8,
-    "tie_rule": TIE_RULE,
     "rating_names": list(RATINGS),
     "made_by": '{"script": "shard_factory"}',
 }
@@ -84,6 +83,19 @@ def make_shard(
     radii_mm = [None] * num_samples if radii_mm is None else list(radii_mm)[:num_samples]
     Path(path).write_bytes(_shard_bytes(spec, first, tuple(radii_mm)))
     return path
+
+
+def make_consensus(shards: Sequence[Path], consensus: Consensus = "majority") -> list[Path]:
+    """Run build_consensus on some shards, and return its files, which are in a folder beside them.
+
+    For shards in a folder `make_samples`, that is where a study has them.
+    """
+    paths = []
+    for shard in shards:
+        results = shard.parents[1] if shard.parent.name == "make_samples" else shard.parent
+        paths.append(results / "build_consensus" / shard.name)
+        build_consensus(shard=shard, out_consensus=paths[-1], consensus=consensus)
+    return paths
 
 
 def cube_fields(data_kind: str = "phantom") -> tuple[SampleField, ...]:
@@ -187,7 +199,6 @@ def _labels(
     scan_number = number // 2  # each patient has one scan with two nodules
     images_uid = f"2.25.{10**9 + scan_number}"
     return {
-        "staple": (np.bitwise_count(readers) / spec.num_readers).astype(np.float16),
         "center_lps_mm": np.zeros(3),
         "native_spacing_mm": np.array([2.5, 0.7, 0.7]),
         "volume_native_mm3": np.where(has_marked, volumes_mm3, np.nan),

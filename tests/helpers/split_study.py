@@ -3,7 +3,7 @@
 import json
 from pathlib import Path
 
-from shard_factory import make_shard
+from shard_factory import make_consensus, make_shard
 
 from quorum.config.cohort import SplitConfig
 from quorum.core.files import write_text
@@ -23,6 +23,7 @@ def write_nodules(results: Path, **options) -> SampleSet:
 
 def write_folds(results: Path, samples: SampleSet, **training) -> dict[str, str]:
     """Deal the patients of shard00 to the `PARTS`, plan `unet`, and return each patient's part."""
+    make_consensus([results / "make_samples/shard00.h5"])
     patients = sorted(set(samples.patient_id))
     part_of = {patient: PARTS[number % len(PARTS)] for number, patient in enumerate(patients)}
     rows = [

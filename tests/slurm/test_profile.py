@@ -58,7 +58,7 @@ def test_the_whole_collection_submits_few_jobs(project, tmp_path, monkeypatch):
 def test_a_shards_rules_are_one_group_except_the_download():
     groups = load_yaml(ROOT / PROFILE / "config.yaml")["groups"]
     assert set(groups.values()) == {"{shard}"}
-    assert {"check_images", "make_samples"} <= set(groups)
+    assert {"check_images", "make_samples", "build_consensus"} <= set(groups)
     assert "download_images" in read_local_rules() - set(groups)
 
 

@@ -9,6 +9,7 @@ from workflow_copy import planned_jobs, snakemake
 
 RULES_OF_EVERY_SOURCE = {
     "make_samples",
+    "build_consensus",
     "check_images",
     "train_model",
     "score_segmentations",

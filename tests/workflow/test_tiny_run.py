@@ -26,6 +26,7 @@ SCORES = {"score_segmentations:ball", "score_segmentations:unet"}
 MODELS = TRAININGS | {"predict_baseline:ball", "predict_samples:unet"} | SCORES
 EXPERIMENTS = {"plan_experiment:ball", "plan_experiment:unet"}
 CHECKS = {"check_samples", "accept_samples"}
+CONSENSUS = {f"build_consensus:{shard}" for shard in SHARDS}
 PAGES = {"write_cards", "write_report"}
 AFTER_SCORES = {"compare_experiments", "describe_splits", "judge_fifth_reader"} | PAGES
 AFTER_PREDICTIONS = AFTER_SCORES | {"explain_predictions:unet"}
@@ -154,6 +155,7 @@ def test_touched_files_and_edited_comments_rerun_at_most_the_report(tiny_copy):
     [
         ("compare_experiments", {"compare_experiments"} | PAGES),
         ("split_patients", {"split_patients"} | CHECKS | MODELS | AFTER_TRAINING),
+        ("build_consensus", CONSENSUS | MODELS | AFTER_TRAINING),
         ("measure_agreement", {"measure_agreement", "summarize_agreement"} | SCORES | AFTER_SCORES),
     ],
 )
@@ -243,6 +245,7 @@ def test_a_changed_network_reruns_its_own_experiments_only(tiny_copy):
         ("compare_experiments={bootstrap_resamples: 101}", AFTER_SCORES),
         ("predict_samples={flips: true}", MODELS - TRAININGS | AFTER_PREDICTIONS),
         ("train_model={batch_size: 2}", EXPERIMENTS | MODELS | AFTER_TRAINING),
+        ("consensus=staple", CONSENSUS | EXPERIMENTS | MODELS | AFTER_TRAINING),
         ("split_patients={seed: 5}", {"split_patients"} | CHECKS | MODELS | AFTER_TRAINING),
     ],
 )

@@ -76,6 +76,17 @@ def test_a_new_measure_scores_again_and_trains_nothing(project):
     assert not changed & {"plan_experiment", "train_model", "fit", "task", "predict_samples"}
 
 
+def test_another_consensus_needs_no_server(project, server):
+    with server as source:
+        make_samples(project, source)
+
+    edit(project, "agreement/staple.py", "_CONVERGED = 1e-7", "_CONVERGED = 1e-6")
+    for flags in ((), ("--config", "consensus=staple")):
+        printed = make_samples(project, source, *flags)
+        assert re.search(r"steps done.*: build_consensus$", printed, re.M)
+        assert "--forcerun" not in printed
+
+
 def test_a_new_version_and_new_wording_keep_all_steps_and_checkpoints(project):
     before = code_digests(project)
     edit(project, "__init__.py", __version__, "99.0")

@@ -52,6 +52,7 @@ LIDC_PAGE = "https://doi.org/10.7937/k9/tcia.2015.lo9ql9sx"
 ROOT = DATA.root
 
 SHARD_FILES = DATA.all_shards("<results>/make_samples/{shard}.h5")
+CONSENSUS_FILES = DATA.all_shards("<results>/build_consensus/{shard}.h5")
 COHORT_TABLES = {name: f"<results>/{path}" for name, path in SOURCE.cohort_tables.items()}
 SAMPLE_VOXELS = expected_voxels(SOURCE, CONFIG.make_samples, CONFIG.train_model.budget)
 

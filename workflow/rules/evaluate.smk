@@ -13,6 +13,7 @@ rule predict_samples:
         splits=rules.split_patients.output.splits,
         slices=RUNS.position_slices,
         shards=SHARD_FILES,
+        consensus_files=CONSENSUS_FILES,
         frozen_plan=RUNS.frozen_plan,
     output:
         predictions="<results>/predict_samples/{experiment}/{run}.h5",
@@ -91,6 +92,7 @@ rule score_segmentations:
         RUNS.scores_of_planned_network,
         predictions=RUNS.predictions_of,
         shards=SHARD_FILES,
+        consensus_files=CONSENSUS_FILES,
         splits=SCORED_SPLITS,
         agreement=COHORT_TABLES.get("agreement", []),
         frozen_plan="<results>/freeze_plan/plan.json",
@@ -219,6 +221,7 @@ rule explain_predictions:
         slices=RUNS.position_slices,
         features=RUNS.features,
         shards=SHARD_FILES,
+        consensus_files=CONSENSUS_FILES,
     output:
         maps="<results>/explain_predictions/{experiment}/fold{fold}_seed{seed}.h5",
         sanity="<results>/explain_predictions/{experiment}/fold{fold}_seed{seed}.sanity.csv",

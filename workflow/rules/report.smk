@@ -129,6 +129,7 @@ rule write_report:
     input:
         tables=REPORT_TABLES,
         shards=SHARD_FILES,
+        consensus_files=CONSENSUS_FILES,
         predictions=[
             *map(RUNS.prediction_file, RUNS.scored_runs("{run}")),
             # Without held-out cases, the pictures show the masks of training cases.

@@ -3,7 +3,7 @@
 
 # Frozen: another command, param or input would download deleted scans again. See CONTRIBUTING.md.
 rule make_samples:
-    """Resample one shard's images and masks, cut any cubes with their STAPLE, and write HDF5."""
+    """Resample one shard's images and masks, cut any cubes, and write them as HDF5."""
     input:
         DATA.wait_for_shard_lists,
         DATA.folders_of_other_studies,
@@ -41,6 +41,32 @@ rule make_samples:
         num_voxels=round(SAMPLE_VOXELS) if SOURCE.is_streamed else None,
     shell:
         "python {params.scripts:q}/samples/make_samples.py {params.files} {params.settings}"
+        " > {log:q} 2>&1"
+
+
+rule build_consensus:
+    """Combine the readers' masks of one shard: the majority, STAPLE and the study's consensus."""
+    input:
+        shard=rules.make_samples.output.shard,
+    output:
+        consensus="<results>/build_consensus/{shard}.h5",
+    log:
+        "<logs>/build_consensus/{shard}.log",
+    benchmark:
+        "<benchmarks>/build_consensus/{shard}.tsv"
+    conda:
+        "../../envs/quorum.yaml"
+    resources:
+        # Measured: MEASURED
+        mem_mb=RESOURCES.for_samples(1000, bytes_per_vox=20, kb_per_image=10),
+        runtime=SITE.runtime(20, RESOURCES.minutes("shard", ms_per_image=10, ns_per_sample_vox=100)),
+    params:
+        scripts=SCRIPTS,
+        files=file_flags,
+        code=step_code("build_consensus"),
+        settings=as_flags(consensus=CONFIG.consensus),
+    shell:
+        "python {params.scripts:q}/samples/build_consensus.py {params.files} {params.settings}"
         " > {log:q} 2>&1"
 
 

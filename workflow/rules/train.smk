@@ -70,6 +70,7 @@ rule train_model:
         features=RUNS.features,
         start=RUNS.starting_model,
         shards=SHARD_FILES,
+        consensus_files=CONSENSUS_FILES,
     output:
         model="<results>/train_model/{experiment}/fold{fold}_seed{seed}/model.pt",
         history="<results>/train_model/{experiment}/fold{fold}_seed{seed}/history.csv",

@@ -97,7 +97,6 @@ def test_masks_lie_on_the_image_that_they_segment(tmp_path, direction):
     assert cubes.columns["consensus_native_mm3"][0] == pytest.approx(7 * 2 * 7.5 * 5.5)
     assert (readers > 0).sum() == pytest.approx(7 * 2 * 7.5 * 5.5, abs=0.5)
     assert not cubes.columns["is_truncated"][0]
-    assert np.array_equal(cubes.array("staple", 0) >= 0.5, readers > 0)
 
 
 def test_a_nodule_larger_than_the_cube_is_kept_and_marked(tmp_path):

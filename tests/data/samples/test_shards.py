@@ -485,13 +485,13 @@ def test_shards_of_scans_and_of_cut_outs_together_count_as_cut_outs(tmp_path):
     assert open_shards(paths).data_kind == "cut_out"
 
 
-WITHOUT_STAPLE = {name: value for name, value in SMALL_CUBE.labels.items() if name != "staple"}
+WITHOUT_RATINGS = {name: value for name, value in SMALL_CUBE.labels.items() if name != "ratings"}
 
 
 @pytest.mark.parametrize(
     ("changes", "complaint"),
     [
-        ({"labels": WITHOUT_STAPLE}, "staple"),
+        ({"labels": WITHOUT_RATINGS}, "ratings"),
         ({"labels": SMALL_CUBE.labels | {"more": 1}}, "more"),
         ({"coverage": SMALL_CUBE.coverage[1:]}, "coverage"),
         ({"geometry": Geometry.regular(SMALL, (2, 1, 1))}, "mm"),

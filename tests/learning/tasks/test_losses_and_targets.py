@@ -34,7 +34,7 @@ def test_each_kind_of_target_from_four_readers_masks():
             readers,
             present=torch.tensor([present]),
             sampled_reader=torch.tensor([2]),  # counted from 0
-            staple=readers.half() / 15,
+            stored=readers.half() / 15 if name == "staple" else None,
         )
 
     def values(name, present=0b1111):

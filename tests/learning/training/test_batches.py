@@ -30,7 +30,7 @@ def store(tmp_path_factory):
     """Six cubes of (20, 40, 40) whose first and last three slices are uncovered."""
     path = tmp_path_factory.mktemp("shards") / "shard00.h5"
     make_shard(path, 6, shape=(20, 40, 40), uncovered_slices=3, seed=3)
-    return load_store(open_shards(path), range(6), arrays=(*DEFAULT_ARRAYS, "staple"))
+    return load_store(open_shards(path), range(6), arrays=(*DEFAULT_ARRAYS, "latent"))
 
 
 def spec_of(store, settings, number, *, seed=0, rank=0, world_size=1):
@@ -46,7 +46,7 @@ def is_same_spec(first, second) -> bool:
 
 def masks_of(crops) -> list[torch.Tensor]:
     """Return all of the crops' masks in a list, followed by the mask `is_valid`."""
-    return [crops.labels.readers, crops.masks["staple"], crops.is_valid]
+    return [crops.labels.readers, crops.masks["latent"], crops.is_valid]
 
 
 def tensors_of(crops) -> list[torch.Tensor]:
@@ -138,14 +138,14 @@ def test_a_crop_larger_than_the_cube_is_refused():
 def test_a_crop_without_augmentation_is_a_cut_of_the_cubes_arrays(store):
     settings = tiny_settings()
     crops = crop_batch(store, fixed_spec(sample=[4], start=[[2, 5, 7]]), CROP, settings)
-    image, labels, coverage, staple = (
+    image, labels, coverage, latent = (
         array[4, ..., 2:18, 5:37, 7:39] for array in store.arrays.values()
     )
     assert torch.equal(crops.inputs[0], normalize(image.float(), settings.intensity_window))
     assert torch.equal(
         crops.labels.readers[0, 0], store.columns["label_table"][4, labels.long(), 0]
     )
-    assert torch.equal(crops.masks["staple"][0], staple)
+    assert torch.equal(crops.masks["latent"][0], latent)
     assert torch.equal(crops.is_valid[0], coverage > 0)
 
 

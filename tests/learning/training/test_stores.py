@@ -13,7 +13,7 @@ import pytest
 import torch
 from model_factory import QUICK, SHAPE, assert_same_run, tiny_task
 from needs import ROOT
-from shard_factory import make_shard
+from shard_factory import make_consensus, make_shard
 
 from quorum.core.errors import InputError
 from quorum.data.samples.sample import Sample
@@ -47,9 +47,11 @@ def test_streamed_cubes_give_the_very_same_run(cohort, tmp_path):
     experiment = cohort.write_experiment(
         max_steps=4, accumulate_batches=2, target="staple", **QUICK
     )
+    files = make_consensus(cohort.shards)
     digests = set()
     for loading in ("memory", "workers"):
-        cohort.train(experiment, tmp_path / loading, hardware=Hardware(loading=loading))
+        hardware = Hardware(loading=loading)
+        cohort.train(experiment, tmp_path / loading, consensus_files=files, hardware=hardware)
         digests.add(load_record(tmp_path / loading / "record.json").training.data_sha256)
     assert_same_run(tmp_path / "memory", tmp_path / "workers")
     assert len(digests) == 1
@@ -132,9 +134,9 @@ def test_an_input_error_in_a_streaming_worker_keeps_its_message(cohort, tmp_path
 def test_loading_with_two_workers_gives_the_same_arrays(cohort, monkeypatch):
     cubes = open_shards(cohort.shards)
     indices = [5, 2, 17, 9]
-    alone = load_store(cubes, indices, arrays=("label_map", "staple"))
+    alone = load_store(cubes, indices, arrays=("label_map", "latent"))
     monkeypatch.setattr(store_module, "_MIN_SAMPLES_FOR_WORKERS", 1)
-    together = load_store(cubes, indices, arrays=("label_map", "staple"), workers=2)
+    together = load_store(cubes, indices, arrays=("label_map", "latent"), workers=2)
     torch.testing.assert_close(together.arrays, alone.arrays, rtol=0, atol=0)
 
 

@@ -10,6 +10,7 @@ import pytest
 from model_factory import make_cohort
 from prediction_factory import read_masks, replace_masks
 from score_factory import changed_plan, freeze
+from shard_factory import make_consensus
 
 from quorum.agreement.votes import Votes
 from quorum.core.errors import InputError
@@ -124,8 +125,9 @@ def model_dice(scores) -> pd.DataFrame:
 
 
 @pytest.mark.parametrize("consensus", ["staple", 0.75])
-def test_the_consensus_can_be_staple_or_a_share_of_the_readers(score, of_fold, consensus):
-    assert model_dice(score(of_fold, consensus))["consensus"].gt(0).all()
+def test_the_consensus_can_be_staple_or_a_share_of_the_readers(cohort, score, of_fold, consensus):
+    scores = score(of_fold, consensus, consensus_files=make_consensus(cohort.shards, consensus))
+    assert model_dice(scores)["consensus"].gt(0).all()
 
 
 def test_the_consensus_can_be_a_single_reader(score, of_fold):

@@ -4,6 +4,7 @@ import h5py
 import pandas as pd
 import pytest
 from model_factory import QUICK, history_of
+from shard_factory import make_consensus
 
 from quorum.core.command_line import call_with_flags
 from quorum.core.errors import InputError
@@ -63,7 +64,8 @@ def test_the_seed_alone_changes_the_run(cohort, tmp_path):
     ],
 )
 def test_other_targets_optimizers_and_crops_train_without_nan(cohort, tmp_path, changes):
-    cohort.train(cohort.write_experiment(max_steps=2, **QUICK | changes), tmp_path)
+    experiment = cohort.write_experiment(max_steps=2, **QUICK | changes)
+    cohort.train(experiment, tmp_path, consensus_files=make_consensus(cohort.shards))
     assert history_of(tmp_path)["loss"].notna().all()
 
 

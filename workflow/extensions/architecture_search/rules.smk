@@ -13,6 +13,7 @@ rule search_skips:
         experiment="<results>/plan_experiment/bixnas.yaml",
         splits=rules.split_patients.output.splits,
         shards=SHARD_FILES,
+        consensus_files=CONSENSUS_FILES,
     output:
         architecture="<results>/search_skips/fold{fold}_seed{seed}.yaml",
         tried="<results>/search_skips/fold{fold}_seed{seed}.csv",

@@ -9,6 +9,7 @@ rule infer_membership:
         splits=rules.split_patients.output.splits,
         slices=RUNS.position_slices,
         shards=SHARD_FILES,
+        consensus_files=CONSENSUS_FILES,
     output:
         membership="<results>/infer_membership/{experiment}.csv",
     log:

@@ -54,7 +54,9 @@ groups:
   download_images: "{shard}"
   check_images: "{shard}"
   make_samples: "{shard}"
+  build_consensus: "{shard}"
   # The same for the study of the paper recipe2021.
   recipe2021_download_images: "{shard}"
   recipe2021_check_images: "{shard}"
   recipe2021_make_samples: "{shard}"
+  recipe2021_build_consensus: "{shard}"

@@ -43,6 +43,7 @@ groups:
   simulate_images: "{shard}"
   check_images: "{shard}"
   make_samples: "{shard}"
+  build_consensus: "{shard}"
 
 # A failed job is retried with more memory and time. Training resumes from its last checkpoint.
 retries: 2

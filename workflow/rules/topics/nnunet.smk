@@ -9,6 +9,7 @@ rule train_nnunet:
         branch(RUNS.is_native, DATA.all_shards(IMAGE_FOLDER)),
         splits=rules.split_patients.output.splits,
         shards=SHARD_FILES,
+        consensus_files=CONSENSUS_FILES,
         nodules=branch(RUNS.is_native, rules.select_nodules.output.nodules),
         slices=branch(RUNS.is_native, DATA.all_shards("<results>/check_images/{shard}.parquet")),
         contours=branch(RUNS.is_native, rules.read_annotations.output.contours),

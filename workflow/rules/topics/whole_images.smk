@@ -36,6 +36,7 @@ rule measure_fit:
         model=rules.train_model.output.model,
         splits=rules.split_patients.output.splits,
         shards=SHARD_FILES,
+        consensus_files=CONSENSUS_FILES,
     output:
         fit="<results>/measure_fit/{experiment}/fold{fold}_seed{seed}.csv",
         predictions="<results>/measure_fit/{experiment}/fold{fold}_seed{seed}.h5",

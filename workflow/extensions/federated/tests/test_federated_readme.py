@@ -18,6 +18,7 @@ from flower_processes import (
 )
 from model_factory import NUM_FOLDS, weights_of
 from needs import ROOT
+from shard_factory import make_consensus
 
 pytestmark = pytest.mark.slow
 
@@ -48,6 +49,7 @@ def test_the_recipe_trains_a_model(cohort, tmp_path):
         "plan_experiment/sites_federated.yaml": experiment,
         "split_patients/splits.csv": cohort.splits,
         **{f"make_samples/{shard.name}": shard for shard in cohort.shards},
+        **{f"build_consensus/{path.name}": path for path in make_consensus(cohort.shards)},
     }
     for name, source in results.items():
         (tmp_path / "results" / name).parent.mkdir(parents=True, exist_ok=True)
