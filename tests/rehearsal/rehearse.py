@@ -49,7 +49,7 @@ FEW_STEPS = {"train_model": {"max_steps": 2}}
 SHORT_TRIAL = {"plan_shards": {"num_shards": 4}, "run_folds": [0], "seeds": [0]}
 STUDY = load_yaml(ROOT / "config/studies/lidc.yaml")
 # Where a run keeps its images and their cubes: what `disk_budget_gb` limits.
-BUDGETED_FOLDERS = (".partial", "download_images", "make_samples")
+BUDGETED_FOLDERS = (".partial", "download_images", "make_samples", "build_consensus")
 POLL_EVERY_S = 0.2
 NUM_NODES = 2
 GPU_RULES = ("train_model", "predict_samples", "explain_predictions")

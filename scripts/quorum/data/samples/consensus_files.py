@@ -64,11 +64,9 @@ def write_consensus_file(
         for index, tables in by_index.items():
             group = file.create_group(shard.sample_id[index])
             for name, values in _stored_values(shard, index, tables).items():
-                # A table is smaller than the index that compression needs.
-                compression = None if shard.is_whole else "gzip"
-                dataset = group.create_dataset(
-                    name, data=values.astype(_DTYPES[name]), compression=compression
-                )
+                # A table is too small to compress. A cube is read whole, so it is one chunk.
+                storage = {} if shard.is_whole else {"compression": "gzip", "chunks": values.shape}
+                dataset = group.create_dataset(name, data=values.astype(_DTYPES[name]), **storage)
                 dataset.attrs.update(unit="", meaning=_MEANINGS[name])
     with atomic_file(path) as temporary:
         temporary.write_bytes(content.getbuffer())
