@@ -47,14 +47,13 @@ def build_consensus(*, shard: Path, out_consensus: Path, consensus: Consensus) -
     """
     with closing(open_shards(shard)) as samples:
         indices = np.flatnonzero(samples.num_readers > 1).tolist()
-        combined = {
-            index: _combine_readers(samples, index, consensus)
-            for index in progress(indices, "samples")
-        }
-        write_consensus_file(out_consensus, samples, combined, consensus)
+        combined = (
+            _combine_readers(samples, index, consensus) for index in progress(indices, "samples")
+        )
+        write_consensus_file(out_consensus, combined, consensus, samples.columns)
 
-    skipped = {"fewer than two readers": len(samples) - len(combined)}
-    log_counts("samples", came_in=len(samples), dropped=skipped, went_out=len(combined))
+    skipped = {"fewer than two readers": len(samples) - len(indices)}
+    log_counts("samples", came_in=len(samples), dropped=skipped, went_out=len(indices))
 
 
 def _combine_readers(samples: SampleSet, index: int, rule: Consensus) -> SampleConsensus:
@@ -86,7 +85,14 @@ def _combine_readers(samples: SampleSet, index: int, rule: Consensus) -> SampleC
     else:
         # The voxels of another share of the readers, or those of a single reader.
         consensus = consensus_table(votes, readers, staple, rule)
-    return SampleConsensus(majority=majority, staple=staple, consensus=consensus)
+
+    # A whole image may have a hundred structures, so it keeps these small tables.
+    tables = (majority, staple, consensus)
+    if samples.is_whole:
+        return SampleConsensus(samples.sample_id[index], *tables)
+    # A cube has one, and gets plain arrays (z, y, x): each voxel looks up its row.
+    arrays = (table[masks.values, 0] for table in tables)
+    return SampleConsensus(samples.sample_id[index], *arrays)
 
 
 if __name__ == "__main__":

@@ -7,9 +7,9 @@ label map, since it may have a hundred structures. A sample with fewer than two 
 import hashlib
 import io
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple, TypeAlias
 
 import h5py
 import numpy as np
@@ -17,14 +17,11 @@ import numpy as np
 from quorum.agreement.consensus import TIE_RULE
 from quorum.agreement.staple import PADDING_VOX
 from quorum.config.types import Consensus
-from quorum.core.arrays import Array, BoolArray, FloatArray
+from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
 from quorum.core.errors import InputError, reading
 from quorum.core.files import atomic_file
 from quorum.core.hdf5 import checked_dataset, checked_member, open_hdf5
 from quorum.core.provenance import current_provenance
-
-if TYPE_CHECKING:
-    from quorum.data.samples.shards import SampleSet
 
 SCHEMA = "quorum-consensus"
 SCHEMA_VERSION = 1
@@ -40,17 +37,28 @@ _MEANINGS = {
 
 
 class SampleConsensus(NamedTuple):
-    """One sample's results for each row of its label map's table. All are (value, structure)."""
+    """A sample's group: arrays (z, y, x) for a cube, tables (value, structure) for an image."""
 
+    sample_id: str
     majority: BoolArray
     staple: FloatArray
     consensus: BoolArray
 
 
 def write_consensus_file(
-    path: Path, shard: "SampleSet", by_index: Mapping[int, SampleConsensus], rule: Consensus
+    path: Path,
+    samples: Iterable[SampleConsensus],
+    rule: Consensus,
+    shard_columns: Mapping[str, Array],
 ) -> None:
-    """Write the consensus of a shard's samples atomically, with the running step's provenance."""
+    """Write a shard's consensus atomically, with the running step's provenance.
+
+    Args:
+        path: The file.
+        samples: Those with several readers. They are compressed one at a time.
+        rule: The setting `consensus`.
+        shard_columns: Those of the shard. Their digest ties the file to it.
+    """
     # The file is small. It is made in memory, because HDF5 may crash on a full disk.
     content = io.BytesIO()
     with h5py.File(content, "w", libver=("earliest", "v110")) as file:
@@ -58,15 +66,17 @@ def write_consensus_file(
             schema=SCHEMA,
             schema_version=SCHEMA_VERSION,
             consensus=str(rule),
-            shard_sha256=_digest_shard(shard.columns),
+            shard_sha256=_digest_shard(shard_columns),
             made_by=json.dumps(current_provenance(), sort_keys=True),
         )
-        for index, tables in by_index.items():
-            group = file.create_group(shard.sample_id[index])
-            for name, values in _stored_values(shard, index, tables).items():
-                # A table is too small to compress. A cube is read whole, so it is one chunk.
-                storage = {} if shard.is_whole else {"compression": "gzip", "chunks": values.shape}
-                dataset = group.create_dataset(name, data=values.astype(_DTYPES[name]), **storage)
+        for sample in samples:
+            group = file.create_group(sample.sample_id)
+            for name, dtype in _DTYPES.items():
+                values = getattr(sample, name).astype(dtype)
+                # A cube is read whole, so it is one chunk. A table is too small to compress.
+                is_cube = values.ndim == 3
+                storage = {"compression": "gzip", "chunks": values.shape} if is_cube else {}
+                dataset = group.create_dataset(name, data=values, **storage)
                 dataset.attrs.update(unit="", meaning=_MEANINGS[name])
     with atomic_file(path) as temporary:
         temporary.write_bytes(content.getbuffer())
@@ -104,8 +114,22 @@ class ConsensusFiles:
             )
         self.rule = rules.pop()
 
-    def read_table(self, name: StoredName, shard: int, samples: "SampleSet", index: int) -> Array:
-        """Return what a sample's group holds, for each row of its `label_table`, in that shape.
+    def read_table(
+        self,
+        name: StoredName,
+        shard: int,
+        sample_id: str,
+        shape: tuple[int, ...],
+        cube_values: IntArray | None,
+    ) -> Array:
+        """Return what a sample's group holds for each row of its `label_table`.
+
+        Args:
+            name: The dataset.
+            shard: The number of the sample's shard.
+            sample_id: The sample.
+            shape: That of its `label_table`, (value, structure).
+            cube_values: A cube's `label_map`, (z, y, x); None for a whole image.
 
         Raises:
             InputError: If the group is missing or doesn't fit the sample.
@@ -114,26 +138,17 @@ class ConsensusFiles:
         errors = (OSError, KeyError, ValueError)
         expected = "a complete file of build_consensus"
         with _open_file(path) as file, reading(path, expected, "remove it and run again", errors):
-            group = checked_member(file, samples.sample_id[index], h5py.Group)
+            group = checked_member(file, sample_id, h5py.Group)
             stored = np.asarray(checked_dataset(group, name), _DTYPES[name])
-            table = np.zeros(samples.columns["label_table"].shape[1:], stored.dtype)
-            if samples.is_whole:
+            table = np.zeros(shape, stored.dtype)
+            if cube_values is None:
                 # Another shard may have longer tables.
                 table[: len(stored)] = stored
                 return table
-            values = samples.array("label_map", index)
-            table[values, 0] = stored
-            if not np.array_equal(table[values, 0], stored):
+            table[cube_values, 0] = stored
+            if not np.array_equal(table[cube_values, 0], stored):
                 raise ValueError(f"{group.name}/{name} differs between voxels with the same votes")
             return table
-
-
-def _stored_values(shard: "SampleSet", index: int, tables: SampleConsensus) -> dict[str, Array]:
-    """Return a whole image's tables as they are, and a cube's as arrays (z, y, x)."""
-    if shard.is_whole:
-        return tables._asdict()
-    values = shard.array("label_map", index)
-    return {name: table[values, 0] for name, table in tables._asdict().items()}
 
 
 def _digest_shard(columns: Mapping[str, Array]) -> str:

@@ -507,9 +507,13 @@ class SampleSet:
                 "pass them too, as --consensus-files or to open_shards",
             )
         if (name, index) not in self._stored_tables:
-            shard = self._shard_numbers[index]
-            table = self._consensus_files.read_table(name, shard, self, index)
-            self._stored_tables[name, index] = table
+            self._stored_tables[name, index] = self._consensus_files.read_table(
+                name,
+                shard=self._shard_numbers[index],
+                sample_id=self.sample_id[index],
+                shape=self.columns["label_table"].shape[1:],
+                cube_values=None if self.is_whole else self.array("label_map", index),
+            )
         return self._stored_tables[name, index]
 
     @contextmanager

@@ -210,7 +210,8 @@ class NativeInputs(SampleInputs):
 
         staple = lesion_staple_table(masks) if self.consensus == "staple" else None
         table = consensus_table(masks.table, self.samples.drawn_by[index], staple, self.consensus)
-        return table[masks.values, 0]
+        is_inside: BoolArray = table[masks.values, 0]
+        return is_inside
 
     def _contours_of(self, annotation_id: str) -> list[Contour]:
         return [
