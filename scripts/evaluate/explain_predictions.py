@@ -13,6 +13,7 @@ Example:
         --out-evidence out/evidence.csv
 """
 
+from collections.abc import Sequence
 from pathlib import Path
 
 import torch
