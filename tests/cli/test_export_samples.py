@@ -22,7 +22,7 @@ from labelled_folders import (
     save_pairs,
 )
 from sample_steps import make_single_shard
-from shard_factory import make_shard
+from shard_factory import make_consensus, make_shard
 
 from quorum.cli import main
 from quorum.cli.export_samples import export_samples
@@ -39,7 +39,8 @@ PARTS = ("fold0", "fold1", "test", "train")
 
 def write_split(results) -> SampleSet:
     """Give the patients of a results folder the `PARTS` in their order, and return its samples."""
-    samples = open_shards(results / "make_samples/shard00.h5")
+    shard = results / "make_samples/shard00.h5"
+    samples = open_shards(shard, make_consensus([shard]))
     patients = samples.table().groupby("patient_id").size().reset_index(name="num_samples")
     splits = patients.assign(part=PARTS[: len(patients)], site=None)
     write_table(splits, results / "split_patients/splits.csv", "splits")

@@ -17,7 +17,6 @@ from quorum.core.output_folders import fill_folder
 from quorum.core.provenance import step
 from quorum.core.tables import Row, read_tables, write_table
 from quorum.data.samples.description import read_description
-from quorum.data.samples.shards import open_shards
 from quorum.images.dicom_masks.exported_masks import NoduleMasks
 from quorum.images.image_files import write_volume
 from quorum.results.export.case_masks import (
@@ -93,11 +92,7 @@ def export_masks(
         predictions = Predictions(results_folder.ensemble_predictions(experiment))
     else:
         predictions = Predictions(results_folder.predictions(experiment, fold, seed))
-    samples = open_shards(
-        results_folder.shards("make_samples", ".h5"),
-        results_folder.shards("build_consensus", ".h5"),
-    )
-    run = RunMasks(predictions, samples, consensus)
+    run = RunMasks(predictions, results_folder.open_samples(), consensus)
     if kind := run.cubes.legend.object_kind:
         raise InputError(
             f"this study predicts {kind}, and only plain masks are exported here",

@@ -15,7 +15,7 @@ from quorum.core.output_folders import fill_folder
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, write_table
 from quorum.data.datasets.folder.splits_file import SPLITS_FILE
-from quorum.data.samples.shards import SampleSet, open_shards
+from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import TEST_PART, TRAINING_PART, fold_name, samples_of
 from quorum.images.geometry import Range
 from quorum.images.image_files import write_volume
@@ -47,7 +47,7 @@ def export_samples(
     Raises:
         InputError: If the study has instances or boxes, or no masks to train on.
     """
-    samples = open_shards(ResultsFolder(results).shards("make_samples", ".h5"))
+    samples = ResultsFolder(results).open_samples()
     if objects := samples.legend.object_kind:
         what = f"nnU-Net's format has plain masks, but this study has {objects}"
         raise InputError(what, "a study of masks", "correct --results")

@@ -4,6 +4,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from quorum.core.errors import InputError
+from quorum.data.samples.shards import SampleSet, open_shards
 
 _CORRECT_THE_RUN = "correct --fold or --seed, or run that fold first"
 
@@ -30,6 +31,12 @@ class ResultsFolder:
         """Return the file of an ensemble's predictions on the test set."""
         fix = "open the test set: judge_fifth_reader.opens_test_set"
         return self._find("predict_samples", experiment, "ensemble.h5", fix)
+
+    def open_samples(self) -> SampleSet:
+        """Return the study's samples, with their consensus."""
+        return open_shards(
+            self.shards("make_samples", ".h5"), self.shards("build_consensus", ".h5")
+        )
 
     def shards(self, rule: str, suffix: str) -> list[Path]:
         """Return a rule's files `shardNN<suffix>`, sorted; at least one."""
