@@ -116,7 +116,7 @@ def pytest_make_collect_report(
 
 @pytest.hookimpl(wrapper=True)
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> Generator[None, None, None]:
-    """Mark the quick tests, the integration tests and the side topics, and run the slowest tests first.
+    """Mark the quick tests, integration tests and side topics, and run the slowest tests first.
 
     One worker makes the tiny run. Tests that need it come later, so that no other worker waits,
     and so do those that can take LIDC-IDRI's tables from it.

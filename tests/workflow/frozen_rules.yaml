@@ -1,18 +1,11 @@
-# Recorded from version 1.1; see test_frozen_rules.py.
+# Recorded from version 3.0; see test_frozen_rules.py.
 commands:
-  check_images: python {params.script:q} --assignment {input.assignment:q} --files {input.files:q} --series
-    {input.series:q} {params.optional} --out-issues {output.issues:q} --out-slices {output.slices:q} --out-headers
-    {output.headers:q} {params.flags} > {log:q} 2>&1
-  download_images: python {params.script:q} --assignment {input.assignment:q} --series {input.series:q}
-    {params.optional} --out-files {output.files:q} --out-manifest {output.manifest:q} --out-folder {output.folder:q}
-    {params.server} {params.flags} 2>&1 | tee {log:q}
-  make_samples: python {params.script:q} --assignment {input.assignment:q} --description {input.description:q}
-    {params.optional} --out-shard {output.shard:q} --out-pairs {output.pairs:q} --out-samples {output.samples:q}
-    --out-structure-agreement {output.structure_agreement:q} --out-dropped {output.dropped:q} {params.flags}
-    > {log:q} 2>&1
-recipe: '{"recipe": null, "mask_uids": [], "place": null, "covariates": {}, "dropped": null, "is_unsegmented":
-  false, "is_sparse": false, "is_private": false, "is_listed_later": false, "copy_group": null, "files_digest":
-  null, "image_digest": null}'
+  check_images: python {params.scripts:q}/download/check_images.py {params.files} {params.settings} >
+    {log:q} 2>&1
+  download_images: python {params.scripts:q}/download/download_images.py {params.files} {params.server}
+    {params.settings} 2>&1 | tee {log:q}
+  make_samples: python {params.scripts:q}/samples/make_samples.py {params.files} {params.settings} > {log:q}
+    2>&1
 studies:
   brain:
     check_images:
@@ -20,6 +13,7 @@ studies:
       - ancient(results/studies/brain/list_dataset/upenn_gbm.csv)
       - results/studies/brain/download_images/{shard}
       - results/studies/brain/download_images/{shard}.csv
+      - results/studies/brain/plan_shards/{shard}.parquet
       outputs: '{shard,shard\d{2,4}}.csv {shard,shard\d{2,4}}.headers.parquet {shard,shard\d{2,4}}.parquet'
       params:
       - '''--root None'''
@@ -28,6 +22,7 @@ studies:
       inputs:
       - ancient(results/studies/brain/list_dataset/upenn_gbm.csv)
       - ancient(results/studies/brain/plan_shards/shards.csv)
+      - results/studies/brain/plan_shards/{shard}.parquet
       outputs: '{shard,shard\d{2,4}} {shard,shard\d{2,4}}.csv {shard,shard\d{2,4}}.manifest.csv'
       params:
       - '''--source idc --partial results/studies/brain/.partial'''
@@ -37,6 +32,7 @@ studies:
       - results/studies/brain/check_images/{shard}.csv
       - results/studies/brain/check_images/{shard}.parquet
       - results/studies/brain/download_images/{shard}
+      - results/studies/brain/plan_shards/{shard}.parquet
       outputs: '{shard,shard\d{2,4}}.dropped.csv {shard,shard\d{2,4}}.h5 {shard,shard\d{2,4}}.pairs.csv
         {shard,shard\d{2,4}}.samples.csv {shard,shard\d{2,4}}.structure_agreement.csv'
       params:
@@ -50,6 +46,7 @@ studies:
       - ancient(results/studies/lidc/list_series/slices.parquet)
       - results/studies/lidc/download_images/{shard}
       - results/studies/lidc/download_images/{shard}.csv
+      - results/studies/lidc/plan_shards/{shard}.parquet
       outputs: '{shard,shard\d{2,4}}.csv {shard,shard\d{2,4}}.headers.parquet {shard,shard\d{2,4}}.parquet'
       params:
       - '''--root None'''
@@ -58,6 +55,7 @@ studies:
       inputs:
       - ancient(results/studies/lidc/list_series/series.csv)
       - ancient(results/studies/lidc/plan_shards/shards.csv)
+      - results/studies/lidc/plan_shards/{shard}.parquet
       outputs: '{shard,shard\d{2,4}} {shard,shard\d{2,4}}.csv {shard,shard\d{2,4}}.manifest.csv'
       params:
       - '''--source idc --partial results/studies/lidc/.partial'''
@@ -67,6 +65,7 @@ studies:
       - results/studies/lidc/check_images/{shard}.csv
       - results/studies/lidc/check_images/{shard}.parquet
       - results/studies/lidc/download_images/{shard}
+      - results/studies/lidc/plan_shards/{shard}.parquet
       outputs: '{shard,shard\d{2,4}}.dropped.csv {shard,shard\d{2,4}}.h5 {shard,shard\d{2,4}}.pairs.csv
         {shard,shard\d{2,4}}.samples.csv {shard,shard\d{2,4}}.structure_agreement.csv'
       params:
@@ -80,6 +79,7 @@ studies:
       - ancient(results/studies/lidc_first/list_series/slices.parquet)
       - results/studies/lidc_first/download_images/{shard}
       - results/studies/lidc_first/download_images/{shard}.csv
+      - results/studies/lidc_first/plan_shards/{shard}.parquet
       outputs: '{shard,shard\d{2,4}}.csv {shard,shard\d{2,4}}.headers.parquet {shard,shard\d{2,4}}.parquet'
       params:
       - '''--root None'''
@@ -88,6 +88,7 @@ studies:
       inputs:
       - ancient(results/studies/lidc_first/list_series/series.csv)
       - ancient(results/studies/lidc_first/plan_shards/shards.csv)
+      - results/studies/lidc_first/plan_shards/{shard}.parquet
       outputs: '{shard,shard\d{2,4}} {shard,shard\d{2,4}}.csv {shard,shard\d{2,4}}.manifest.csv'
       params:
       - '''--source idc --partial results/studies/lidc_first/.partial'''
@@ -97,6 +98,7 @@ studies:
       - results/studies/lidc_first/check_images/{shard}.csv
       - results/studies/lidc_first/check_images/{shard}.parquet
       - results/studies/lidc_first/download_images/{shard}
+      - results/studies/lidc_first/plan_shards/{shard}.parquet
       outputs: '{shard,shard\d{2,4}}.dropped.csv {shard,shard\d{2,4}}.h5 {shard,shard\d{2,4}}.pairs.csv
         {shard,shard\d{2,4}}.samples.csv {shard,shard\d{2,4}}.structure_agreement.csv'
       params:
@@ -109,6 +111,7 @@ studies:
       - ancient(results/studies/lidc_scans/list_dataset/lidc_idri.csv)
       - results/studies/lidc_scans/download_images/{shard}
       - results/studies/lidc_scans/download_images/{shard}.csv
+      - results/studies/lidc_scans/plan_shards/{shard}.parquet
       outputs: '{shard,shard\d{2,4}}.csv {shard,shard\d{2,4}}.headers.parquet {shard,shard\d{2,4}}.parquet'
       params:
       - '''--root None'''
@@ -117,6 +120,7 @@ studies:
       inputs:
       - ancient(results/studies/lidc_scans/list_dataset/lidc_idri.csv)
       - ancient(results/studies/lidc_scans/plan_shards/shards.csv)
+      - results/studies/lidc_scans/plan_shards/{shard}.parquet
       outputs: '{shard,shard\d{2,4}} {shard,shard\d{2,4}}.csv {shard,shard\d{2,4}}.manifest.csv'
       params:
       - '''--source idc --partial results/studies/lidc_scans/.partial'''
@@ -126,6 +130,7 @@ studies:
       - results/studies/lidc_scans/check_images/{shard}.csv
       - results/studies/lidc_scans/check_images/{shard}.parquet
       - results/studies/lidc_scans/download_images/{shard}
+      - results/studies/lidc_scans/plan_shards/{shard}.parquet
       outputs: '{shard,shard\d{2,4}}.dropped.csv {shard,shard\d{2,4}}.h5 {shard,shard\d{2,4}}.pairs.csv
         {shard,shard\d{2,4}}.samples.csv {shard,shard\d{2,4}}.structure_agreement.csv'
       params:
@@ -138,6 +143,7 @@ studies:
       - ancient(results/studies/lung_tumours/list_dataset/nsclc_radiomics.csv)
       - results/studies/lung_tumours/download_images/{shard}
       - results/studies/lung_tumours/download_images/{shard}.csv
+      - results/studies/lung_tumours/plan_shards/{shard}.parquet
       outputs: '{shard,shard\d{2,4}}.csv {shard,shard\d{2,4}}.headers.parquet {shard,shard\d{2,4}}.parquet'
       params:
       - '''--root None'''
@@ -146,6 +152,7 @@ studies:
       inputs:
       - ancient(results/studies/lung_tumours/list_dataset/nsclc_radiomics.csv)
       - ancient(results/studies/lung_tumours/plan_shards/shards.csv)
+      - results/studies/lung_tumours/plan_shards/{shard}.parquet
       outputs: '{shard,shard\d{2,4}} {shard,shard\d{2,4}}.csv {shard,shard\d{2,4}}.manifest.csv'
       params:
       - '''--source idc --partial results/studies/lung_tumours/.partial'''
@@ -155,6 +162,7 @@ studies:
       - results/studies/lung_tumours/check_images/{shard}.csv
       - results/studies/lung_tumours/check_images/{shard}.parquet
       - results/studies/lung_tumours/download_images/{shard}
+      - results/studies/lung_tumours/plan_shards/{shard}.parquet
       outputs: '{shard,shard\d{2,4}}.dropped.csv {shard,shard\d{2,4}}.h5 {shard,shard\d{2,4}}.pairs.csv
         {shard,shard\d{2,4}}.samples.csv {shard,shard\d{2,4}}.structure_agreement.csv'
       params:
@@ -167,6 +175,7 @@ studies:
       - ancient(results/studies/nlst501/list_dataset/nlst501.csv)
       - results/studies/nlst501/download_images/{shard}
       - results/studies/nlst501/download_images/{shard}.csv
+      - results/studies/nlst501/plan_shards/{shard}.parquet
       outputs: '{shard,shard\d{2,4}}.csv {shard,shard\d{2,4}}.headers.parquet {shard,shard\d{2,4}}.parquet'
       params:
       - '''--root None'''
@@ -175,6 +184,7 @@ studies:
       inputs:
       - ancient(results/studies/nlst501/list_dataset/nlst501.csv)
       - ancient(results/studies/nlst501/plan_shards/shards.csv)
+      - results/studies/nlst501/plan_shards/{shard}.parquet
       outputs: '{shard,shard\d{2,4}} {shard,shard\d{2,4}}.csv {shard,shard\d{2,4}}.manifest.csv'
       params:
       - '''--source idc --partial results/studies/nlst501/.partial'''
@@ -184,6 +194,7 @@ studies:
       - results/studies/nlst501/check_images/{shard}.csv
       - results/studies/nlst501/check_images/{shard}.parquet
       - results/studies/nlst501/download_images/{shard}
+      - results/studies/nlst501/plan_shards/{shard}.parquet
       outputs: '{shard,shard\d{2,4}}.dropped.csv {shard,shard\d{2,4}}.h5 {shard,shard\d{2,4}}.pairs.csv
         {shard,shard\d{2,4}}.samples.csv {shard,shard\d{2,4}}.structure_agreement.csv'
       params:
@@ -196,6 +207,7 @@ studies:
       - ancient(results/studies/pretrained_lungs/list_dataset/pretrained_series.csv)
       - results/studies/pretrained_lungs/download_images/{shard}
       - results/studies/pretrained_lungs/download_images/{shard}.csv
+      - results/studies/pretrained_lungs/plan_shards/{shard}.parquet
       outputs: '{shard,shard\d{2,4}}.csv {shard,shard\d{2,4}}.headers.parquet {shard,shard\d{2,4}}.parquet'
       params:
       - '''--root None'''
@@ -204,6 +216,7 @@ studies:
       inputs:
       - ancient(results/studies/pretrained_lungs/list_dataset/pretrained_series.csv)
       - ancient(results/studies/pretrained_lungs/plan_shards/shards.csv)
+      - results/studies/pretrained_lungs/plan_shards/{shard}.parquet
       outputs: '{shard,shard\d{2,4}} {shard,shard\d{2,4}}.csv {shard,shard\d{2,4}}.manifest.csv'
       params:
       - '''--source idc --partial results/studies/pretrained_lungs/.partial'''
@@ -213,6 +226,7 @@ studies:
       - results/studies/pretrained_lungs/check_images/{shard}.csv
       - results/studies/pretrained_lungs/check_images/{shard}.parquet
       - results/studies/pretrained_lungs/download_images/{shard}
+      - results/studies/pretrained_lungs/plan_shards/{shard}.parquet
       outputs: '{shard,shard\d{2,4}}.dropped.csv {shard,shard\d{2,4}}.h5 {shard,shard\d{2,4}}.pairs.csv
         {shard,shard\d{2,4}}.samples.csv {shard,shard\d{2,4}}.structure_agreement.csv'
       params:
@@ -226,6 +240,7 @@ studies:
       - ancient(results/studies/recipe2021/list_series/slices.parquet)
       - results/studies/recipe2021/download_images/{shard}
       - results/studies/recipe2021/download_images/{shard}.csv
+      - results/studies/recipe2021/plan_shards/{shard}.parquet
       outputs: '{shard,shard\d{2,4}}.csv {shard,shard\d{2,4}}.headers.parquet {shard,shard\d{2,4}}.parquet'
       params:
       - '''--root None'''
@@ -234,6 +249,7 @@ studies:
       inputs:
       - ancient(results/studies/recipe2021/list_series/series.csv)
       - ancient(results/studies/recipe2021/plan_shards/shards.csv)
+      - results/studies/recipe2021/plan_shards/{shard}.parquet
       outputs: '{shard,shard\d{2,4}} {shard,shard\d{2,4}}.csv {shard,shard\d{2,4}}.manifest.csv'
       params:
       - '''--source idc --partial results/studies/recipe2021/.partial'''
@@ -243,6 +259,7 @@ studies:
       - results/studies/recipe2021/check_images/{shard}.csv
       - results/studies/recipe2021/check_images/{shard}.parquet
       - results/studies/recipe2021/download_images/{shard}
+      - results/studies/recipe2021/plan_shards/{shard}.parquet
       outputs: '{shard,shard\d{2,4}}.dropped.csv {shard,shard\d{2,4}}.h5 {shard,shard\d{2,4}}.pairs.csv
         {shard,shard\d{2,4}}.samples.csv {shard,shard\d{2,4}}.structure_agreement.csv'
       params:

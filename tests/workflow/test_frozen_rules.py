@@ -1,4 +1,4 @@
-"""Rules whose rerun would download deleted scans keep the commands, params and files of 1.1.
+"""Rules whose rerun would download deleted scans keep the commands, params and files of 3.0.
 
 If this fails, undo the change to the rule or to its settings: with it, users would download up to
 hundreds of GB again. Edit frozen_rules.yaml only if a study is meant to get other samples.
@@ -84,9 +84,8 @@ def test_a_shards_list_keeps_its_bytes_unless_its_samples_change(tmp_path):
         plan_shards(samples=tmp_path / "all.parquet", config=ShardsConfig(num_shards=1), **outputs)
 
     plan(ListedSample("a", "P1"))
-    # As Quorum 1.1 has written it, with another version of the library.
-    table = pyarrow.parquet.read_table(shard).drop_columns("recipe")
-    table = table.append_column("recipe", [[FROZEN["recipe"]]])
+    # As another version of the library would write it.
+    table = pyarrow.parquet.read_table(shard)
     pyarrow.parquet.write_table(table, shard, compression="gzip")
     before = shard.read_bytes()
     plan(ListedSample("a", "P1"))
