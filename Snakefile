@@ -24,6 +24,10 @@ min_version("9.22")
 # A clone needs no installation: the package `quorum` is next to the scripts.
 sys.path.insert(0, str(Path(workflow.snakefile).with_name("scripts")))
 
+
+include: "workflow/rules/topics/deployment.smk"
+
+
 from quorum.core.extensions import extension_files
 from quorum.jobs.hooks import finish_run, load_study, prepare_jobs, start_run, study_warnings
 

@@ -41,7 +41,7 @@ def edited(tmp_path, monkeypatch) -> Path:
     """A config/config.yaml in which the user has changed every block."""
     path = Path(shutil.copy(precedence.DEFAULT_STUDY, tmp_path))
     change(path, EDITS)
-    monkeypatch.setattr(precedence, "DEFAULT_STUDY", path)
+    monkeypatch.setattr("quorum.jobs.call.DEFAULT_STUDY", path)
     return path
 
 
@@ -143,7 +143,8 @@ def test_a_folder_that_the_file_names_keeps_its_planner(edited, folder):
 
 
 def test_the_file_leaves_the_voxel_size_to_a_study_that_is_fine_tuned():
-    content = precedence.with_default_study({"train_model": {"start_from": {"study": "earlier"}}})
+    command_line = {"train_model": {"start_from": {"study": "earlier"}}}
+    content = precedence.with_default_study(command_line, precedence.DEFAULT_STUDY)
     assert list(content["make_samples"]) == ["shape_vox"]
 
 

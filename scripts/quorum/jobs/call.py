@@ -164,8 +164,8 @@ class SnakemakeCall:
             content = merge(content, setting)
             command_line = merge(command_line, setting)
         if not files:
-            content = with_default_study(content)
-        check_named_files(files, content)
+            content = with_default_study(content, DEFAULT_STUDY)
+        check_named_files(files, content, DEFAULT_STUDY)
         content = without_foreign_results(content, files, command_line)
         with contextlib.chdir(self.folder):
             return Study.from_config(content, name=study_name(files))

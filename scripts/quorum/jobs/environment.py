@@ -38,6 +38,7 @@ CONDA_SHELL_PREFIX = (
 
 _REQUIREMENTS = ("envs/requirements-read.txt", "envs/requirements.txt")
 _MAX_NAMED = 3
+_IS_CLONE = PACKAGE.is_relative_to(PROJECT)
 
 
 def set_job_environment() -> None:
@@ -46,13 +47,24 @@ def set_job_environment() -> None:
         os.environ.setdefault(name, value)
     # Jobs use the Python that runs Snakemake, even if its environment isn't activated.
     _prepend_to("PATH", [Path(sys.executable).parent])
-    is_clone = PACKAGE.is_relative_to(PROJECT)
-    folders = [PACKAGE.parent] if is_clone else []
+    folders = [PACKAGE.parent] if _IS_CLONE else []
     for extension in find_extensions():
         extension.make_importable()
         folders.append(extension.folder)
     _prepend_to("PYTHONPATH", folders)
     _prepend_to("QUORUM_PYTHONPATH", folders)
+
+
+def link_installed_package() -> None:
+    """Let the jobs in conda's environment import an installed Quorum, but nothing next to it."""
+    if _IS_CLONE:
+        return
+    # A folder per installation, so that a link never changes under a running job.
+    folder = Path(".snakemake", "installed", *PACKAGE.parent.parts[1:]).absolute()
+    folder.mkdir(parents=True, exist_ok=True)
+    with contextlib.suppress(FileExistsError):
+        (folder / PACKAGE.name).symlink_to(PACKAGE, target_is_directory=True)
+    _prepend_to("QUORUM_PYTHONPATH", [folder])
 
 
 def check_job_packages() -> None:

@@ -28,11 +28,13 @@ from quorum.core.user_code import allow_classes
 from quorum.core.yaml_files import Block
 from quorum.data.samples.project_key import require_key_of
 from quorum.jobs.console import other_study_lines, outcome_lines
+from quorum.jobs.deployment import adopt_deployment
 from quorum.jobs.environment import (
     CONDA_SHELL_PREFIX,
     check_extension_packages,
     check_job_packages,
     explaining_missing_packages,
+    link_installed_package,
     set_job_environment,
 )
 from quorum.jobs.locks import register_run, wait_for_leftover_jobs
@@ -90,10 +92,11 @@ def load_study(workflow: "WorkflowExecutorInterface", config: Block) -> Study:
         IN_JOB.set()
     with one_line_errors(), explaining_missing_packages():
         check_major_version()
+        default_study = adopt_deployment(workflow, config)
         if not has_own_config(workflow):
-            config.update(with_default_study(config))
+            config.update(with_default_study(config, default_study))
         files = command_line_files(workflow)
-        check_named_files(files, config)
+        check_named_files(files, config, default_study)
         content = without_foreign_results(config, files, command_line_settings(workflow))
         study = Study.from_config(content, name=study_name(files))
         if is_module(workflow):
@@ -131,6 +134,7 @@ def prepare_jobs(workflow: "WorkflowExecutorInterface", study: Study) -> None:
     methods = _deployment_methods(workflow)
     os.environ[DEPLOYED_BY] = " ".join(sorted(methods)).lower().replace("_", "-")
     if "CONDA" in methods:
+        link_installed_package()
         shell.prefix(CONDA_SHELL_PREFIX)
 
 

@@ -23,23 +23,23 @@ _BLOCKS_OF_LIDC = ("read_annotations", "group_annotations", "label_malignancy", 
 _MAX_NAMED = 3
 
 
-def with_default_study(command_line: Block) -> Block:
-    """Return the settings of a run that names no file: `--config`, merged over config/config.yaml.
+def with_default_study(command_line: Block, default_study: Path) -> Block:
+    """Return the settings of a run that names no file: `--config`, merged over `default_study`.
 
-    That file describes a study of LIDC-IDRI's nodules. Its voxel size and steps would override the
-    planner on any other data, so such data get none of its values.
+    That file, config/config.yaml, describes a study of LIDC-IDRI's nodules. Its voxel size and
+    steps would override the planner on any other data, so such data get none of its values.
 
     Raises:
         InputError: If the file can't be read, or the data set is unknown.
     """
-    if _has_other_source(command_line):
+    if has_other_source(command_line):
         return command_line
-    default = read_config_file(DEFAULT_STUDY)
+    default = read_config_file(default_study)
     content = merge(default, command_line)
     if start_from_setting(content, "study"):
         # Fine-tuning inherits the voxel size of the earlier study.
         default.get("make_samples", {}).pop("spacing_mm", None)
-    if _has_other_source(content):
+    if has_other_source(content):
         default = {key: default[key] for key in _BLOCKS_OF_ANY_SOURCE if key in default}
     return merge(default, command_line)
 
@@ -70,13 +70,13 @@ def without_foreign_results(content: Block, files: list[Path], command_line: Blo
     return content | {"pathvars": pathvars}
 
 
-def check_named_files(files: list[Path], content: Block) -> None:
-    """Check that `--configfile` doesn't force config/config.yaml onto other data.
+def check_named_files(files: list[Path], content: Block, default_study: Path) -> None:
+    """Check that `--configfile` doesn't force the `default_study` onto other data.
 
     Raises:
         InputError: If it is among the `files`, and the merged `content` has another source.
     """
-    if _has_other_source(content) and any(path.resolve() == DEFAULT_STUDY for path in files):
+    if has_other_source(content) and default_study.resolve() in map(Path.resolve, files):
         raise InputError(
             "config/config.yaml would impose the voxel size and steps of LIDC-IDRI's nodules on "
             f"the source {content['source']['kind']}",
@@ -88,7 +88,7 @@ def check_named_files(files: list[Path], content: Block) -> None:
 def default_study_warnings(study: Study, command_line: Block) -> list[str]:
     """Return a warning if `with_default_study` has taken only a part of config/config.yaml."""
     source = study.config.source
-    if source.is_lidc_nodules or _has_other_source(command_line):
+    if source.is_lidc_nodules or has_other_source(command_line):
         return []
     return [
         f"warning: config/config.yaml is for LIDC-IDRI's nodules, so the source {source.kind} uses "
@@ -120,7 +120,8 @@ def command_line_warnings(study: Study, command_line: Block) -> list[str]:
     return warnings
 
 
-def _has_other_source(content: Block) -> bool:
+def has_other_source(content: Block) -> bool:
+    """Return whether the settings name another source than LIDC-IDRI's nodules."""
     kind = _source_kind(content)
     return kind is not None and not DATASETS.get(kind).is_lidc_nodules
 

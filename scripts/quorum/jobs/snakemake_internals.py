@@ -5,6 +5,7 @@ message. A change in what it reruns could cost downloads and trainings, so `chec
 each new release on a tiny workflow before that release may touch existing results.
 """
 
+import copy
 import importlib.metadata
 import subprocess
 import sys
@@ -145,6 +146,38 @@ def is_dry_run(workflow: Any) -> bool:
 def is_module(workflow: Any) -> bool:
     """Return whether another workflow imports the Snakefile that is being read."""
     return workflow.modifier.base_snakefile is not None
+
+
+def has_importers_config(workflow: Any) -> bool:
+    """Return whether the main Snakefile imports Quorum as a module, with `config: config`."""
+    return is_module(workflow) and workflow.config is workflow.modifier_stack[0].globals["config"]
+
+
+def all_config_files(workflow: Any) -> list[Path]:
+    """Return the absolute paths of `--configfile`, then those of `configfile:` as written."""
+    return [Path(file) for file in workflow.configfiles]
+
+
+def is_imported_unchanged(workflow: Any, config_file: Path) -> bool:
+    """Return whether a module's importer adds no settings or folders, except from this file."""
+    from snakemake.common.configfile import load_configfile
+    from snakemake.utils import update_config
+
+    expected = load_configfile(config_file) if config_file in all_config_files(workflow) else {}
+    update_config(expected, workflow.config_settings.overwrite_config)
+    module = workflow.modifier
+    return bool(
+        workflow.config == expected
+        and module.pathvars.items == module.parent_modifier.pathvars.items
+        and not module.path_modifier.prefix
+    )
+
+
+def become_main_snakefile(workflow: Any) -> None:
+    """Treat a module as the main Snakefile: its hooks run, and `config` is the command line's."""
+    workflow.modifier.base_snakefile = None
+    workflow.config.clear()
+    workflow.config.update(copy.deepcopy(workflow.config_settings.overwrite_config))
 
 
 def in_module_folders(workflow: Any, study: "Study") -> "Study":
