@@ -163,6 +163,9 @@ def is_imported_unchanged(workflow: Any, config_file: Path) -> bool:
     from snakemake.common.configfile import load_configfile
     from snakemake.utils import update_config
 
+    # Each `use rule` reads the module again, after the first one has changed `config`.
+    if hasattr(workflow, "quorum_is_main"):
+        return True
     expected = load_configfile(config_file) if config_file in all_config_files(workflow) else {}
     update_config(expected, workflow.config_settings.overwrite_config)
     module = workflow.modifier
@@ -175,6 +178,7 @@ def is_imported_unchanged(workflow: Any, config_file: Path) -> bool:
 
 def become_main_snakefile(workflow: Any) -> None:
     """Treat a module as the main Snakefile: its hooks run, and `config` is the command line's."""
+    workflow.quorum_is_main = True
     workflow.modifier.base_snakefile = None
     workflow.config.clear()
     workflow.config.update(copy.deepcopy(workflow.config_settings.overwrite_config))

@@ -7,12 +7,16 @@ from snakemake.sourcecache import HostingProviderFile
 
 if not Path(workflow.snakefile).is_file():
     init_text = Path(workflow.source_path("../../../scripts/quorum/__init__.py")).read_text()
-    needed_version = re.search(r'__version__ = "(.+)"', init_text)[1]
-    installed_version = "none"
+    version = re.search(r'__version__ = "(.+)"', init_text)[1]
+    needed = f"Quorum {version}"
+    installed = "no Quorum"
     if importlib.util.find_spec("quorum"):
-        installed_version = getattr(importlib.import_module("quorum"), "__version__", "none")
+        package = importlib.import_module("quorum")
+        # A mere folder of this name is a package too.
+        if hasattr(package, "__version__"):
+            installed = f"Quorum {package.__version__}"
 
-    if installed_version != needed_version:
+    if installed != needed:
         origin = workflow.current_basedir
         if isinstance(origin, HostingProviderFile):
             repository = f"git+https://{origin.host}/{origin.repo}@{origin.ref}"
@@ -20,6 +24,6 @@ if not Path(workflow.snakefile).is_file():
         else:
             remedy = 'run in a clone of that version: pip install ".[train]"'
         sys.exit(
-            f"error: the version of Quorum in {sys.executable} is {installed_version}; "
-            f"expected {needed_version}, like the deployed rules; to fix it, {remedy}"
+            f"error: {sys.executable} has {installed}; expected {needed}, like the deployed rules; "
+            f"to fix it, {remedy}"
         )
