@@ -12,7 +12,6 @@ from PIL import Image
 from workflow_copy import ROOT, call, change, planned_jobs, snakemake
 
 import quorum
-from quorum.core.errors import InputError
 from quorum.jobs import environment
 from quorum.jobs.call import SnakemakeCall, study_paths
 
@@ -124,14 +123,12 @@ def test_a_folder_gets_nothing_of_the_default_study(deployed, flags):
 @pytest.mark.parametrize("study", sorted(study_paths().keys() - {"config"}))
 def test_every_bundled_study_has_the_settings_or_the_error_of_a_clone(deployed, study):
     flags = ("--configfile", str(study_paths()[study]))
-    try:
-        SnakemakeCall.build(flags).load_study()
-    except InputError as error:
-        expected = error.what
+    in_clone = snakemake(deployed, "--list-rules", "--snakefile", ROOT / "Snakefile", *flags)
+    if in_clone.returncode:
+        # The study needs files that the user must provide.
+        assert error_of(deployed, *flags) == in_clone.stdout.splitlines()[-1]
     else:
         assert_settings_of_a_clone(deployed, *flags)
-        return
-    assert expected in error_of(deployed, *flags)
 
 
 def test_a_papers_study_is_planned_with_its_own_settings(deployed):
