@@ -40,7 +40,7 @@ def forget_files():
     for function in (
         code.code_digest,
         code._source_file,
-        code._package_folders,
+        code._find_package_folders,
         code._summarize,
         code._imported_modules,
         code._resolve,

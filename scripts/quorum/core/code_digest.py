@@ -17,6 +17,7 @@ import hashlib
 import importlib.util
 import itertools
 import json
+import os
 import sys
 from pathlib import Path
 from typing import NamedTuple, TypeAlias
@@ -24,7 +25,7 @@ from typing import NamedTuple, TypeAlias
 from quorum.core import code_summary
 from quorum.core.code_summary import ANYTHING, DATA_FILES, ON_IMPORT, FileSummary
 from quorum.core.errors import InputError
-from quorum.core.extensions import find_extensions
+from quorum.core.extensions import EXTENSIONS_VARIABLE, find_extensions
 from quorum.core.files import atomic_file, sha256_file, sha256_text
 from quorum.core.paths import PACKAGE
 
@@ -261,9 +262,14 @@ def _has_exact_name(stem: Path) -> bool:
     return any(path.stem == stem.name for path in stem.parent.iterdir())
 
 
-@functools.cache
 def _package_folders() -> dict[str, Path]:
     """Return the folder of `quorum` and of each extension's package, by the package's name."""
+    # A notebook may name its extension after a first step has run.
+    return _find_package_folders(os.environ.get(EXTENSIONS_VARIABLE))
+
+
+@functools.cache
+def _find_package_folders(user_extensions: str | None) -> dict[str, Path]:
     folders = {extension.package: extension.package_folder for extension in find_extensions()}
     return {"quorum": PACKAGE, **folders}
 
