@@ -3,6 +3,7 @@
 import math
 import random
 import re
+from datetime import date, timedelta
 
 import pandas as pd
 import pytest
@@ -256,6 +257,87 @@ def test_a_column_that_names_another_image_in_another_spelling_asks(tmp_path, na
     (tmp_path / "labels.csv").write_text(f"patient,x,class\nP1,{cell},ill\nP2,{cell},ill")
     with pytest.raises(InputError, match="the column x names other images"):
         classes_in(tmp_path)
+
+
+def save_visits(root, name, cell, days, visits=(0, 1)):
+    """Write each patient's images, and a row about the first of their `days`. Return the truth."""
+    paths = {
+        (patient, visit): f"P{patient}/{days[visit] + timedelta(patient):{name}}.png"
+        for patient in PATIENTS
+        for visit in visits or [patient % 2]
+    }
+    save_images(root, *paths.values())
+    table = {"patient": [f"P{patient}" for patient in PATIENTS], "class": diagnoses(PATIENTS)}
+    dates = [f"{days[0] + timedelta(patient):{cell}}" for patient in PATIENTS]
+    save_table(root, table | {"born": "01.02.1950", "mri": dates})
+    return {path: f"type{patient}" for (patient, visit), path in paths.items() if visit == 0}
+
+
+@pytest.mark.parametrize("visits", [(0, 1), None], ids=["both visits", "either visit"])
+@pytest.mark.parametrize(
+    ("name", "cell"),
+    [
+        ("%Y-%m-%d", "%d.%m.%Y"),
+        ("%Y%m%d", "%m/%d/%Y %I:%M %p"),
+        ("scan_2_%Y_%m_%d_t1", "%d-%b-%y"),
+        ("%Y%m%d120000", "%B %dth, %Y"),
+        ("%m-%d-%Y-CT/1", "%d.%m.%y 10:11"),
+        ("%d%b%Y", "%Y-%m-%dT10:11:12Z"),
+    ],
+)
+def test_the_first_offer_compares_dates_as_dates(tmp_path, name, cell, visits):
+    truth = save_visits(tmp_path, name, cell, [date(2019, 3, 5), date(2023, 5, 5)], visits)
+    paste_first(tmp_path)
+    assert classes_in(tmp_path) == truth
+
+
+def test_one_order_of_day_and_month_holds_for_a_column(tmp_path):
+    save_images(tmp_path, "P1/2019-03-25.png", "P2/2019-03-04.png", "P2/2019-04-03.png")
+    (tmp_path / "labels.csv").write_text("patient,mri,class\nP1,25/03/2019,a\nP2,03/04/2019,b")
+    paste(tmp_path, "join_by: {labels.csv: patient + mri}")
+    assert classes_in(tmp_path) == {"P1/2019-03-25.png": "a", "P2/2019-04-03.png": "b"}
+
+
+@pytest.mark.parametrize("stated", ["null", "{labels.csv: patient + mri}"])
+def test_both_orders_are_offered_if_both_fit(tmp_path, stated):
+    save_images(tmp_path, "P1/2019-04-03.png", "P1/2019-03-04.png")
+    (tmp_path / "labels.csv").write_text("patient,mri,class\nP1,03/04/2019,ill")
+    paste(tmp_path, f"join_by: {stated}")
+    day_first, month_first, *_ = answers_for(tmp_path)
+    assert "day-first" in day_first
+    paste(tmp_path, day_first)
+    assert classes_in(tmp_path) == {"P1/2019-04-03.png": "ill"}
+    paste(tmp_path, month_first)
+    assert classes_in(tmp_path) == {"P1/2019-03-04.png": "ill"}
+
+
+def test_the_files_dont_decide_the_order_of_a_column(tmp_path):
+    save_images(tmp_path, "P1/2019-03-04.png", "P2/2019-05-06.png")
+    (tmp_path / "labels.csv").write_text("patient,mri,class\nP1,03.04.2019,a\nP2,05.06.2019,b")
+    with pytest.raises(OpenQuestionError, match="day or month"):
+        classes_in(tmp_path)
+    paste_first(tmp_path)
+    assert list(classes_in(tmp_path).values()) == ["a", "b"]
+
+
+def test_dates_that_agree_or_arent_about_the_images_need_no_question(tmp_path):
+    truth = save_visits(tmp_path, "%Y%m%d", "%d.%m.%Y", [date(2019, 3, 5)], visits=[0])
+    assert classes_in(tmp_path) == truth
+
+
+def test_a_date_in_a_patients_id_doesnt_stand_for_the_date_of_a_visit(tmp_path):
+    save_images(tmp_path, "A20180130/20190325.png", "B20180131/20230501.png")
+    rows = "A20180130,25.03.2019,a\nB20180131,26.03.2019,b"
+    (tmp_path / "labels.csv").write_text(f"patient,mri,class\n{rows}")
+    paste_first(tmp_path)
+    assert classes_in(tmp_path) == {"A20180130/20190325.png": "a"}
+
+
+def test_an_id_may_spell_its_date_in_another_way(tmp_path):
+    save_images(tmp_path, "P1_20190325.png", "P1_20230501.png", "P2_20190325.png")
+    (tmp_path / "labels.csv").write_text("id,class\nP1_2019-03-25,a\nP2_2019-03-25,b")
+    paste_first(tmp_path)
+    assert classes_in(tmp_path) == {"P1_20190325.png": "a", "P2_20190325.png": "b"}
 
 
 @pytest.mark.parametrize("table", ["patient,eye,class\nP1,L,ill", "scan_id,age,class\nP1,50,ill"])

@@ -14,6 +14,7 @@ import pandas as pd
 from quorum.folders.file_table import FileRow
 from quorum.folders.tables.cells import plain_number
 from quorum.folders.tables.columns import KEY_COLUMNS, find_column
+from quorum.folders.tables.dates import DATE, WORD, read_dates
 from quorum.images.suffixes import IMAGE_SUFFIXES
 
 Cases: TypeAlias = Mapping[str, FileRow]
@@ -24,12 +25,8 @@ LinesByCase: TypeAlias = dict[str, frozenset[int]]
 LETTER = re.compile(r"[^\W\d_]")
 
 _Owner = TypeVar("_Owner", str, int)
-_WORD = re.compile(r"\d+|[^\W\d_]+")
 # Such as `left` in `left7`, or `l` in `p7l`; but not the letters of a hash.
 _NON_HEX_WORD = re.compile(r"(?![a-f]+(?:\d|_|\b))[^\W\d_]+")
-# As in DICOM and in file names. Tables write 2019-03-01, perhaps with a time.
-_COMPACT_DATE = re.compile(r"(?<!\d)0*((?:19|20)\d\d)([01]\d)([0-3]\d)(?!\d)")
-_TIME = re.compile(r"[ T]\d\d:\d\d[\d:.]*$", re.IGNORECASE)
 _CAMEL_CASE_GAP = re.compile(r"(?<=[a-z]{2})(?=[A-Z][a-z]{2})")
 _MAX_WORDS = 6
 _SUFFIX = re.compile(f"(?:{'|'.join(map(re.escape, (*IMAGE_SUFFIXES, '.dcm', '.dicom')))})$")
@@ -44,7 +41,7 @@ class Names(Generic[_Owner]):
     """The column, or a place such as `folder 2`."""
     texts: Mapping[_Owner, str]
     piece: str = ""
-    """Such as `word 2`, unless the names are whole."""
+    """Such as `word 2` or `date`, unless the names are whole."""
 
     def __str__(self) -> str:
         return f"{self.piece} of {self.source}" if self.piece else self.source
@@ -73,6 +70,14 @@ class Names(Generic[_Owner]):
                 texts[piece].update(dict.fromkeys(owners, text))
         return [type(self)(self.source, each, piece) for piece, each in texts.items()]
 
+    def dates(self) -> list[Self]:
+        """Return the dates in these names in ISO format, once for each of `read_dates`."""
+        readings = []
+        for piece, dates in read_dates(self.owners).items():
+            texts = {owner: str(day) for name, day in dates.items() for owner in self.owners[name]}
+            readings.append(type(self)(self.source, texts, piece))
+        return readings
+
 
 @dataclass(frozen=True, eq=False)
 class Key:
@@ -95,6 +100,11 @@ class Key:
             of_name = frozenset(line for cell in cells_of[name] for line in self.cells.owners[cell])
             lines.update(dict.fromkeys(self.names.owners[name], of_name))
         return lines
+
+    @property
+    def is_date(self) -> bool:
+        """Whether it compares dates."""
+        return self.cells.piece.endswith(DATE)
 
     @property
     def is_spelled_out(self) -> bool:
@@ -120,16 +130,9 @@ class Key:
 
 def matching_keys(cases: Cases, table: pd.DataFrame, *, tries_pieces: bool) -> Iterator[Key]:
     """Yield each way in which a column matches any case, perhaps by a piece of a name or an ID."""
-    texts: dict[str, dict[str, str]] = defaultdict(dict)
-    for case, row in cases.items():
-        *folders, file = row.path.split("/")
-        places = {"patient": row.patient, "file name": file}
-        places |= {f"folder {depth}": name for depth, name in enumerate(folders, start=1)}
-        places |= {"path": row.path, "folder path": "/".join(folders), "case": case}
-        for place, text in places.items():
-            texts[place][case] = text
-    names = [Names(place, each) for place, each in texts.items()]
+    names = _case_names(cases)
     if tries_pieces:
+        yield from date_keys(cases, table)
         names += [piece for each in names if "path" not in each.source for piece in each.pieces()]
     for column in table:
         cells = Names(column, table[column].to_dict())
@@ -139,10 +142,18 @@ def matching_keys(cases: Cases, table: pd.DataFrame, *, tries_pieces: bool) -> I
         yield from (key for pair in product([cells, *pieces], names) if (key := Key(*pair)).lines)
 
 
+def date_keys(cases: Cases, table: pd.DataFrame) -> Iterator[Key]:
+    """Yield each way in which a column has any date that is in a case's name."""
+    places = (each for each in _case_names(cases) if "path" not in each.source)
+    names = [dates for each in places for dates in each.dates()]
+    for column in table if names else ():
+        cells = Names(column, table[column].to_dict()).dates()
+        yield from (key for pair in product(cells, names) if (key := Key(*pair)).lines)
+
+
 def words_in(text: str) -> tuple[str, ...]:
     """Return a text's words and numbers, which are the same in `p-7 left` and `P007_L`."""
-    text = _COMPACT_DATE.sub(r"\1-\2-\3", _TIME.sub("", text))
-    return tuple(_SIDES.get(word, word).lstrip("0") for word in _WORD.findall(text.casefold()))
+    return tuple(_SIDES.get(word, word).lstrip("0") for word in WORD.findall(text.casefold()))
 
 
 def name_in(cell: str) -> tuple[str, ...]:
@@ -157,6 +168,18 @@ def names_in_path(path: str) -> Iterator[tuple[str, ...]]:
     parts = [words_in(part) for part in re.findall(r"[^\W_]+", path)]
     for start in range(len(parts)):
         yield from accumulate(parts[start : start + _MAX_WORDS])
+
+
+def _case_names(cases: Cases) -> list[Names[str]]:
+    texts: dict[str, dict[str, str]] = defaultdict(dict)
+    for case, row in cases.items():
+        *folders, file = row.path.split("/")
+        places = {"patient": row.patient, "file name": file}
+        places |= {f"folder {depth}": name for depth, name in enumerate(folders, start=1)}
+        places |= {"path": row.path, "folder path": "/".join(folders), "case": case}
+        for place, text in places.items():
+            texts[place][case] = text
+    return [Names(place, each) for place, each in texts.items()]
 
 
 def _folded(text: str) -> str:

@@ -18,11 +18,13 @@ from quorum.folders.settings import FolderSettings, UnclearJoinError
 from quorum.folders.tables import columns
 from quorum.folders.tables.cells import CONFLICT, is_missing, merge_cells, plain_number
 from quorum.folders.tables.columns import find_column, find_columns, standard_columns
+from quorum.folders.tables.dates import DATE
 from quorum.folders.tables.identifiers import (
     LETTER,
     Cases,
     Key,
     LinesByCase,
+    date_keys,
     matching_keys,
     name_in,
     names_in_path,
@@ -37,8 +39,7 @@ _MAX_KEYS = 3
 # their own row's number in their path. Others match by chance, as ages do (choice).
 _LONG_NUMBER = re.compile(r"\d{4}|\d+\D\d+\D\d+")
 _MIN_AGREEING_SHARE = 0.1
-# Such as 01.03.2019 or 3/1/2019. Either number may be the month.
-_DATE_ENDING_IN_YEAR = re.compile(r"(\d\d?)[./-](\d\d?)[./-](\d{4})")
+_UNCLEAR_ORDER = "in the dates of the column {} or of the files, day or month may be first"
 
 
 @dataclass(frozen=True, eq=False)
@@ -122,6 +123,23 @@ class Join:
         return {
             column: names for column in others if (names := _foreign_names(self, column, known))
         }
+
+    @functools.cached_property
+    def date_doubts(self) -> dict[str, str]:
+        """By column, why the dates in a case's rows may not be the date in its path."""
+        keys = _keys_of_image_dates(self)
+        agreeing = [key for key in keys if not _has_other_date(self, key)]
+        settled = {
+            key.names.source for key in agreeing if key.cells.source not in self.other_columns
+        }
+        doubts = {}
+        for key in (key for key in keys if key.names.source not in settled):
+            column = key.cells.source
+            if key not in agreeing:
+                doubts[column] = f"the column {column} names other images than {self.column} does"
+            elif (key.cells.piece, key.names.piece) != (DATE, DATE):
+                doubts[column] = _UNCLEAR_ORDER.format(column)
+        return doubts
 
     @property
     def extent(self) -> str:
@@ -230,13 +248,15 @@ def _stated(join: Join, choice: str) -> Join:
     for term, *sides in terms or [(choice, choice, "")]:
         header, place = map(column_name, sides)
         named = join.table[[name for name in join.table if header.endswith(name)]]
-        matching = matching_keys(join.cases, named, tries_pieces=True)
-        keys = [key for key in matching if str(key.cells) == header]
+        matching = list(matching_keys(join.cases, named, tries_pieces=True))
+        keys = [key for key in matching if str(key.cells) in (header, f"{DATE} of {header}")]
         exact = [key for key in keys if str(key.names) == place]
         keys = exact or [key for key in keys if place in ("", key.names.source)]
         key = agreed_key([key for key in keys if key.is_spelled_out] or keys)
         if key is None:
             why = f"`{term}` matches {'in several ways' if keys else 'no case'}"
+            if any(each.is_date and each.cells.source == header for each in matching):
+                why = _UNCLEAR_ORDER.format(header)
             raise _question(join, why, _possible_joins(join, named if keys else join.table))
         join = replace(join, keys=(*join.keys, key))
     folders = tuple(re.split("(?<=/), ", match["folders"])) if match["folders"] else ()
@@ -250,6 +270,8 @@ def _doubt(join: Join, *, is_stated: bool = True) -> str:
     """Return why a row may reach an image that it isn't about; empty if it can't."""
     if join.is_for_all and not (join.has_boxes and join.shared):
         return ""
+    if join.date_doubts:
+        return next(iter(join.date_doubts.values()))
     for column, names in join.contradictions.items():
         is_rival_key = not names.isdisjoint(join.keys[0].names.by_words)
         # One image may have boxes on both sides.
@@ -289,6 +311,31 @@ def _class_doubt(join: Join) -> str:
     return ""
 
 
+def _keys_of_image_dates(join: Join) -> list[Key]:
+    """Return the best key of each column that dates the images, and not births, for example."""
+
+    def num_agreeing(key: Key) -> int:
+        shared = (lines & key.lines.get(case, set()) for case, lines in join.lines.items())
+        return len(set().union(*shared))
+
+    by_column = groupby(date_keys(join.cases, join.table), lambda key: key.cells.source)
+    best = (max(keys, key=num_agreeing) for _, keys in by_column)
+    return [
+        key for key in best if num_agreeing(key) >= _MIN_AGREEING_SHARE * _num_distinct(join.lines)
+    ]
+
+
+def _has_other_date(join: Join, key: Key) -> bool:
+    """Return whether any case gets a row with another date than its own."""
+    of_case, of_line = key.names.texts, key.cells.texts
+    return any(
+        of_case[case] != of_line[line]
+        for case in join.lines.keys() & of_case.keys()
+        for line in join.lines[case]
+        if line in of_line
+    )
+
+
 def _foreign_names(join: Join, column: str, known: set[tuple[str, ...]]) -> set[tuple[str, ...]]:
     """Return the `known` names that a column gives to cases whose paths lack them."""
     cells = join.table[column].to_dict()
@@ -315,8 +362,6 @@ def _spelled(column: str, cell: str, known: set[tuple[str, ...]]) -> tuple[str, 
     texts = [f"{header} {plain_number(cell)}" for header in headers if LETTER.search(header)]
     if LETTER.search(cell) or _LONG_NUMBER.match(cell):
         texts.append(cell)
-    if date := _DATE_ENDING_IN_YEAR.match(cell):
-        texts += [date.expand(r"\3-\2-\1"), date.expand(r"\3-\1-\2")]
     names = (name for name in map(name_in, texts) if name in known)
     return None if is_missing(cell) else next(names, None)
 
@@ -391,7 +436,8 @@ def _settled(join: Join) -> Iterator[Join]:
         yield join
         return
     further = find_columns(join.other_columns, columns.KEY_COLUMNS + columns.CATEGORY_COLUMNS)
-    yield from _narrowed(join, [*further, *join.contradictions, *join.varying_columns])
+    further += [*join.date_doubts, *join.contradictions, *join.varying_columns]
+    yield from _narrowed(join, further)
     if not (join.has_boxes and join.shared):
         yield replace(join, is_for_all=True)
 
@@ -399,13 +445,17 @@ def _settled(join: Join) -> Iterator[Join]:
 def _narrowed(join: Join, further: Iterable[str]) -> Iterator[Join]:
     """Yield the likeliest joins that add one of the `further` columns, or a folder."""
     table = join.table[sorted(set(further)) if len(join.keys) < _MAX_KEYS else []]
-    keys = matching_keys(join.cases, table, tries_pieces=True)
+    keys = list(matching_keys(join.cases, table, tries_pieces=True))
     values = [*join.labels, *find_columns(table, columns.CLINICAL_COLUMNS)]
-    keys = (key for key in keys if key.is_spelled_out or key.cells.source not in values)
-    narrower = [replace(join, keys=(*join.keys, key)) for key in keys if not key.cells.piece]
-    narrower = [each for each in narrower if each.lines != join.lines]
+    whole = (key for key in keys if key.is_spelled_out or key.cells.source not in values)
+    by_name = [replace(join, keys=(*join.keys, key)) for key in whole if not key.cells.piece]
+    narrower = [replace(join, keys=(*join.keys, key)) for key in keys if key.is_date]
     # A side that is coded as 1 or 2 also matches one of each patient's many slices.
-    narrower = [each for each in narrower if 10 * len(each.lines) > len(join.lines)]
+    narrower += (
+        each
+        for each in by_name
+        if each.lines != join.lines and 10 * len(each.lines) > len(join.lines)
+    )
     if not join.folders:
         folders = sorted({_parent_folder(join, case) for case in _namesakes(join)} - {""})
         folders.sort(key=lambda path: (path.split("/")[-2] not in join.name, "train" not in path))
