@@ -75,8 +75,9 @@ def compare_experiments(
     95 % confidence intervals are from a studentised bootstrap over patients, with the same seed for
     every row; differences to a reader have the interval of the fifth-reader test. Truncated
     nodules are reported separately, and so are samples in which a structure is absent. Tests
-    between experiments include the variance between seeds; with a single seed, they flip the sign
-    of each patient's differences. Simulated and cut-out images get numbers, but no conclusions.
+    between experiments include the variance between folds and between seeds. With one fold and one
+    seed, they flip the sign of each patient's differences. Such tests, like simulated and cut-out
+    images, give numbers but no conclusions.
 
     Of instances and boxes, the summary has the measures by object, and the other tables stay empty.
 

@@ -237,9 +237,12 @@ statistics:
     {% if facts.correction %}
     Segmentations were compared with paired tests, clustered by {{ terms.patient }} and
     corrected for multiple tests ({{ facts.correction|sentence }}). {{ facts.test_scope }}
-    {% if 'patients_and_seeds' in facts.paired_tests %}
-    Student's interval over {{ terms.patients }} and Welch's over seeds were combined by the method of
+    {% if 'patients_and_seeds' in facts.paired_tests or 'patients_folds_and_seeds' in facts.paired_tests %}
+    With several seeds, t intervals over {{ terms.patients }} and over seeds were combined by the method of
     variance estimates recovery.
+    {% endif %}
+    {% if 'patients_and_folds' in facts.paired_tests or 'patients_folds_and_seeds' in facts.paired_tests %}
+    A difference had to be significant in a t test over the folds as well as over {{ terms.patients }}.
     {% endif %}
     {{ 'Trained models were compared by permutation tests.' if 'patient_sign_flip' in facts.paired_tests }}
     {% endif %}

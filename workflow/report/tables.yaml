@@ -87,7 +87,7 @@ cohort-flow:
     note:
 
 detection-differences:
-  caption: On the same {nodules}, at one false positive per scan
+  caption: These trained models on the same {nodules}, at one false positive per scan
   columns:
     experiment: model
     first: compared with
@@ -360,7 +360,7 @@ pretraining:
     without:
     value low high: difference (95 % CI)
     is_better:
-    has_seed_variance: includes seeds
+    has_training_variance: includes trainings
     minutes: [minutes of training, 1]
     minutes_before: [minutes of pretraining, 1]
 

@@ -7,6 +7,7 @@ import pandas as pd
 import pytest
 from scipy import stats
 from score_factory import ANALYSIS_PLAN, make_distributions, make_scores
+from simulated_studies import Design
 
 from quorum.agreement.summarizing import MeasureKey
 from quorum.metrics.bootstrap import Bootstrap
@@ -109,8 +110,6 @@ def test_all_experiments_and_measures_are_corrected_together():
     # Holm by hand: smallest times the number of tests, next times one less, never decreasing.
     by_hand = np.minimum(1, np.maximum.accumulate(np.sort(p) * np.arange(len(p), 0, -1)))
     assert np.sort(table["p_adjusted"]) == pytest.approx(by_hand)
-    assert others["is_different"].tolist() == [True, True]
-    assert others["no_claim_reason"].isna().all()
 
 
 @pytest.mark.parametrize("kind", ["phantom", "cut_out"])
@@ -236,9 +235,57 @@ def test_a_lucky_seed_is_no_difference_between_methods():
     lifts = {"unet": (0, 0.02, -0.02), "lucky": (0.06, 0, -0.03), "single": (0.01,)}
     values = {name: values_of_seeds(*seeds) for name, seeds in lifts.items()}
     now = compare_pairs(values, data_kind="scan", plan=PLAN, bootstrap=BOOTSTRAP)
-    assert now["is_different"].tolist() == [False, True]
+    assert now["is_different"].tolist() == [False, pd.NA]
     assert now["test"].tolist() == ["patients_and_seeds", "patient_sign_flip"]
     welch = stats.ttest_ind(lifts["lucky"], lifts["unet"], equal_var=False)
     expected = [*welch.confidence_interval(), welch.pvalue]
     assert now.loc[0, ["low", "high", "p_value"]].tolist() == pytest.approx(expected)
     assert rank_rows(values, DICE, BOOTSTRAP)[-1]["rank_low"] == 1
+
+
+def values_of_folds(*lifts):
+    """Return the Dice of an experiment with one seed, and a fold for each of these lifts."""
+    runs = values_with_lift(0.0, "scan")[DICE]
+    folds = np.arange(len(runs)) * len(lifts) // len(runs)
+    return {DICE: runs.assign(fold=folds, value=runs["value"] + np.array(lifts)[folds])}
+
+
+def test_lucky_folds_are_no_difference_between_methods():
+    lifts = {
+        "unet": (0, 0, 0, 0, 0),
+        "lucky": (0.08, 0.06, -0.01, 0.05, 0),
+        "better": (0.03, 0.04, 0.03, 0.02, 0.03),
+        "of another study": (0.1,),
+    }
+    values = {name: values_of_folds(*folds) for name, folds in lifts.items()}
+    pairs = compare_pairs(values, data_kind="scan", plan=PLAN, bootstrap=BOOTSTRAP)
+    assert pairs["is_different"].tolist() == [False, True, pd.NA]
+    assert pairs["no_claim_reason"].notna().tolist() == [False, False, True]
+    student = stats.ttest_1samp(lifts["lucky"], 0)
+    expected = [*student.confidence_interval(), student.pvalue]
+    assert pairs.loc[0, ["low", "high", "p_value"]].tolist() == pytest.approx(expected)
+    plan = PLAN.replace(network="of another study")
+    pairs = compare_pairs(values, data_kind="scan", plan=plan, bootstrap=BOOTSTRAP)
+    assert pairs["is_different"].isna().all()
+
+
+def test_with_unequal_numbers_of_seeds_each_method_keeps_its_degrees_of_freedom():
+    lifts = {"unet": (0, 0.02, -0.02, 0.01, -0.01), "lucky": (0.04, 0.05)}
+    values = {name: values_of_seeds(*seeds) for name, seeds in lifts.items()}
+    pair = compare_pairs(values, data_kind="scan", plan=PLAN, bootstrap=BOOTSTRAP).iloc[0]
+    margins = [stats.sem(seeds) * stats.t.ppf(0.975, len(seeds) - 1) for seeds in lifts.values()]
+    assert pair["high"] - pair["difference"] == pytest.approx(np.hypot(*margins))
+    assert stats.ttest_ind(*lifts.values(), equal_var=False).pvalue < 0.05 < pair["p_value"]
+
+
+def test_folds_dont_hide_a_lucky_seed():
+    design = Design((20,) * 5, (3, 3), run_sds=(0, 0), seed_sd=0.05)
+    pair = design.compare(np.random.default_rng(0)).iloc[0]
+    assert pair["test"] == "patients_folds_and_seeds"
+    assert pair["high"] - pair["difference"] > 0.05
+
+
+@pytest.mark.slow
+def test_five_folds_with_one_seed_find_a_real_gain():
+    """`bench_training_variance.py` measures the false claims and the power of all designs."""
+    assert Design((20,) * 5, (1, 1), (0.005, 0.005), gain=0.03).share_of_asterisks(20) >= 0.9

@@ -70,7 +70,17 @@ def test_the_table_has_every_method_with_the_best_in_bold_and_the_corrected_mark
     ],
 )
 def test_the_table_says_what_its_tests_compare(test, phrase):
-    assert phrase in method_table(ReportInputs(tables=study_tables(test))).note
+    assert phrase in method_table(ReportInputs(tables=study_tables(test)), "a mask").note
+
+
+def test_each_structure_that_some_cases_lack_gets_its_specificity():
+    tables = study_tables()
+    rows = tables["summary"].query("measure == 'dice' and subset != 'liver'")
+    rows = rows.assign(measure="case_specificity", value=[1, 0.25, 1, 1, 1] * 2)
+    tables["summary"] = pd.concat([tables["summary"], rows])
+    table = method_table(ReportInputs(tables=tables), "a mask")
+    assert table.columns[-2].label == "left kidney: specificity by case"
+    assert [table.cells(row)[-2].text for row in table.rows[:2]] == ["1.00", "0.25"]
 
 
 def test_the_console_names_the_differences_in_training():

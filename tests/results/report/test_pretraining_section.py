@@ -1,5 +1,6 @@
 """Networks with and without pretrained weights: compared on the same images."""
 
+import functools
 import json
 
 import numpy as np
@@ -69,15 +70,18 @@ def test_the_verdict_is_on_the_fewest_patients_be_they_a_share_or_a_number(num_i
     assert verdict.condition == condition
 
 
-def test_the_gain_of_pretraining_is_tested_against_the_variance_between_seeds():
+@pytest.mark.parametrize(
+    ("unit", "test"),
+    [("seed", functools.partial(stats.ttest_ind, equal_var=False)), ("fold", stats.ttest_rel)],
+)
+def test_the_gain_of_pretraining_is_tested_against_the_variance_between_trainings(unit, test):
     dice = {"scratch": [0.7, 0.8, 0.75], "pretrained": [0.72, 0.84, 0.75]}
-    run = make_scores(nodules=24)
     scores = pd.concat(
-        run.assign(experiment=name, seed=seed, dice=value)
+        make_scores(name, nodules=24, **{unit: number}).assign(dice=value)
         for name, values in dice.items()
-        for seed, value in enumerate(values)
+        for number, value in enumerate(values)
     )
     samples = scores.groupby(["experiment", "sample_id", "patient_id", "part"], as_index=False)
     tables = {"scores": scores, "sample_results": samples.agg(consensus_dice=("dice", "mean"))}
-    welch = stats.ttest_ind(*dice.values(), equal_var=False)
-    assert compare(tables, "scratch", "pretrained").gain.p_value == pytest.approx(welch.pvalue)
+    expected = test(*dice.values()).pvalue
+    assert compare(tables, "scratch", "pretrained").gain.p_value == pytest.approx(expected)

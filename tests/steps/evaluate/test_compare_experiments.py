@@ -1,5 +1,7 @@
 """compare_experiments: paired differences, resampling by patient, one definition for all rows."""
 
+import re
+
 import numpy as np
 import pandas as pd
 import pytest
@@ -19,6 +21,8 @@ from quorum.core.tables import read_table
 from quorum.metrics.bootstrap import Bootstrap
 from quorum.results.evaluation.comparison import read_runs, require_same_cohort
 from quorum.results.evaluation.summary import offset_rows, summary_rows
+from quorum.results.report.inputs import ReportInputs
+from quorum.results.report.sections.answer import MainResults
 from scripts.evaluate.compare_experiments import compare_experiments
 
 BOOTSTRAP = Bootstrap(resamples=500)
@@ -171,6 +175,46 @@ def test_two_experiments_with_equal_scores_are_equal_in_every_table(tmp_path):
     pooled = tables["calibration"]
     # `make_calibration` fills five bins with ten voxels each.
     assert pooled.groupby("experiment")["num_voxels"].sum().tolist() == [50, 50]
+
+
+def tumour_scores(name, dice, *, invents=False, num_missed=0):
+    """Return the scores of 12 ill and 12 healthy patients. The first tumours may be missed."""
+    scores = make_scores(name, nodules=24).query("reference == 'consensus' and offset_mm == 0")
+    scores = scores[scores["subject"] == "model"].reset_index(drop=True)
+    is_ill, is_missed = scores.index < 12, scores.index < num_missed
+    has_marked = np.where(is_ill, ~is_missed, invents)
+    return scores.assign(
+        patient_id=scores["sample_id"],
+        data_kind="scan",
+        dice=np.select([is_ill & has_marked, is_ill | has_marked], [dice, 0], np.nan),
+        hd95_mm=np.select([is_ill & has_marked, is_ill | has_marked], [1, 49], np.nan),
+        volume_mm3=100.0 * has_marked,
+        is_empty=~(is_ill & has_marked),
+        is_penalized=is_ill != has_marked,
+    )
+
+
+def test_the_table_and_the_console_show_invented_and_missed_tumours(tmp_path):
+    runs = [
+        tumour_scores("careful", 0.8),
+        tumour_scores("misses", 0.8, num_missed=3),
+        tumour_scores("invents", 0.9, invents=True),
+    ]
+    (answer,) = MainResults(ReportInputs(tables=compare(tmp_path, runs))).answers()
+    (table,) = answer.shown_tables
+    latex = answer.latex(table, tag="")
+    specificities = {row["method"]: table.cells(row)[-1] for row in table.rows}
+    assert {name: (cell.text, cell.is_bold) for name, cell in specificities.items()} == {
+        "careful": ("1.00", True),
+        "misses": ("1.00", True),
+        "invents": ("0.00", False),
+    }
+    assert "against the mask of one reader" in latex
+    assert re.search(r"penalty affects 3 \w+ for misses\.", latex)
+    # Each method was trained once.
+    assert not any("*" in cell.text for row in table.rows for cell in table.cells(row))
+    console = " ".join(" ".join(answer.console_lines(tag="")).split())
+    assert re.search(r"invents Dice [^(]*\([^)]*\) specificity by case 0", console)
 
 
 def test_scores_that_cannot_be_compared_are_refused(tmp_path):

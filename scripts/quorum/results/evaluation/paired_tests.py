@@ -1,4 +1,4 @@
-"""Compare experiments with each other: paired tests and ranks, over patients and seeds."""
+"""Compare experiments with each other: paired tests and ranks, over patients and trainings."""
 
 from collections.abc import Mapping
 
@@ -18,7 +18,7 @@ from quorum.metrics.bootstrap import (
 )
 from quorum.metrics.permutation import sign_flip_test
 from quorum.metrics.ranks import mean_kendall_tau
-from quorum.metrics.seed_variance import Variance, difference_of_methods
+from quorum.metrics.training_variance import Variance, difference_of_methods
 from quorum.results.evaluation.analysis_plan import AnalysisPlan
 from quorum.results.evaluation.comparison import NO_CLAIM, untruncated
 
@@ -31,9 +31,15 @@ COMPARED = (
 )
 """The measures by which experiments are compared."""
 
-SEED_TEST = "patients_and_seeds"
-"""In the table `pairs`, the test that includes the variance between seeds."""
+MODEL_TEST = "patient_sign_flip"
+"""In the table `pairs`, the test of two trained models. It says nothing about their methods."""
 
+# The tests of two methods, by whether there are several folds, and several seeds.
+_METHOD_TESTS = {
+    (True, False): "patients_and_folds",
+    (False, True): "patients_and_seeds",
+    (True, True): "patients_folds_and_seeds",
+}
 # With this many flips, the smallest p is 0.01 after correcting for all tests in the table.
 _FLIPS_PER_TEST = 100
 # Means that agree to this many decimals share a rank.
@@ -46,7 +52,8 @@ def compare_pairs(
     """Return the table `pairs`: each experiment against the reference, by every `COMPARED` measure.
 
     The reference is the plan's `network`, or else the first experiment. A test and its interval
-    include the variance between seeds, if both experiments have several.
+    include the randomness of training, if both experiments have several folds or several seeds.
+    Otherwise, `is_different` is missing.
 
     Args:
         values: Each experiment's, by its name.
@@ -55,7 +62,7 @@ def compare_pairs(
         bootstrap: For the confidence intervals. Its seed is also that of the tests.
     """
     rows = [row for key in COMPARED for row in _pair_rows(values, key, plan, bootstrap)]
-    table = pd.DataFrame(rows, columns=column_names("pairs"))
+    table = pd.DataFrame(rows, columns=column_names("pairs")).astype({"no_claim_reason": object})
 
     # ASSUME: all these tests are corrected together, because readers of the table look for
     # differences in any pair and measure (choice; Holm 1979 needs no independence).
@@ -68,11 +75,11 @@ def compare_pairs(
         _, p_adjusted, *_ = multipletests(p_values, method=plan.experiments_correction)
         table.loc[is_tested, "p_adjusted"] = p_adjusted
 
+    # A later reason replaces an earlier one.
+    table.loc[table["test"] == MODEL_TEST, "no_claim_reason"] = "a method was trained only once"
+    table.loc[~is_tested, "no_claim_reason"] = f"fewer than {MIN_PATIENTS} patients"
     if data_kind in NO_CLAIM:
         table["no_claim_reason"] = NO_CLAIM[data_kind]
-    else:
-        too_few = pd.Series(f"fewer than {MIN_PATIENTS} patients", table.index)
-        table["no_claim_reason"] = too_few.mask(is_tested)  # missing for the tested pairs
     is_different = (table["p_adjusted"] < plan.experiments_alpha).astype("boolean")
     allows_no_claim = table["no_claim_reason"].notna()
     return table.assign(
@@ -183,22 +190,40 @@ def _pair_rows(
             "mean_a": table[first][has_both].mean(),
             "mean_b": table[second][has_both].mean(),
             "difference": difference.value,
-            "test": "patient_sign_flip",
+            "test": MODEL_TEST,
             "num_resamples": test.num_flips,
             "p_value": p_value if is_testable else np.nan,
         }
-        seeds_a = _seed_variance(values[first][key], table.index[has_both])
-        seeds_b = _seed_variance(values[second][key], table.index[has_both])
-        if is_testable and seeds_a and seeds_b:
-            variance = Variance.between_patients(differences[has_both], patients[has_both])
-            row |= difference_of_methods(difference.value, variance, [seeds_a, seeds_b]).as_row()
-            row |= {"test": SEED_TEST, "num_resamples": 0}
+        if is_testable:
+            paired = pd.Series(differences, table.index)[has_both]
+            row |= _method_test(paired, patients[has_both], values[first][key], values[second][key])
         rows.append(row)
     return rows
 
 
+def _method_test(
+    differences: pd.Series, patients: pd.Series, first: pd.DataFrame, second: pd.DataFrame
+) -> Row:
+    """Return the columns of the test between two methods; none if either was trained only once.
+
+    The series are indexed by sample. `first` and `second` have a row per sample and run.
+    """
+    seeds_a, seeds_b = (_seed_variance(runs, differences.index) for runs in (first, second))
+    seeds = [seeds_a, seeds_b] if seeds_a and seeds_b else []
+    folds = None
+    # Another study's model predicts all samples in a single run.
+    if second["fold"].nunique() > 1:
+        by_fold = differences.groupby(first.groupby("sample_id")["fold"].first())
+        folds = Variance.between_folds(by_fold.mean(), by_fold.size())
+    if not (seeds or folds):
+        return {}
+    between_patients = Variance.between_patients(differences.to_numpy(), patients)
+    difference = difference_of_methods(differences.mean(), between_patients, seeds, folds)
+    test = _METHOD_TESTS[bool(folds), bool(seeds)]
+    return difference.as_row() | {"test": test, "num_resamples": 0}
+
+
 def _seed_variance(runs: pd.DataFrame, sample_ids: pd.Index) -> Variance | None:
-    # A seed's folds share their initial weights, so together they count as one training.
     runs = runs[runs["sample_id"].isin(sample_ids)]
     return Variance.between_seeds(runs.groupby("seed")["value"].mean().dropna())
 

@@ -4,33 +4,43 @@ from dataclasses import replace
 
 import pandas as pd
 
-from quorum.pages.formatting import Record, python_rows
-from quorum.results.evaluation.paired_tests import SEED_TEST
+from quorum.agreement.presence import PRESENCE_MEASURES, SPECIFICITY
+from quorum.pages.formatting import Record, format_count, python_rows
+from quorum.results.evaluation.paired_tests import MODEL_TEST
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.tables import Heading, Table, make_table
 
 _ALL_STRUCTURES = "whole"
+MAX_NAMED_STRUCTURES = 3
 
 
-def method_table(inputs: ReportInputs) -> Table | None:
-    """Return a row for each of the `compared_methods`; None if there are none."""
+def method_table(inputs: ReportInputs, reference: str) -> Table | None:
+    """Return a row for each of the `compared_methods`; None if there are none.
+
+    `reference` is a phrase for the masks that they are scored against.
+    """
     if not inputs.compared_methods:
         return None
     terms = inputs.terms
     summary = inputs.tables["summary"].query("reference == 'consensus' and subset != 'truncated'")
     structures = [name for name in summary["subset"].unique() if name != _ALL_STRUCTURES]
+    specificities = summary[summary["measure"] == SPECIFICITY]
     headings = [
         Heading("method", "method"),
         *(Heading(f"dice_of_{name}", name.replace("_", " "), 3, best=max) for name in structures),
         _tested_heading(Heading("dice", "mean Dice" if structures else "Dice", 3, best=max)),
         _tested_heading(Heading("hd95_mm", terms.measure_label("hd95_mm"), 2, best=min)),
+        *(_specificity_heading(name, inputs) for name in shown_subsets(specificities)),
         Heading("num_parameters", "parameters"),
     ]
     rows = _method_rows(inputs, summary)
-    table = make_table("methods", "Dice and HD95 of each method", rows, headings, terms=terms)
+    caption = f"Dice and HD95 of each method against {reference}"
+    table = make_table("methods", caption, rows, headings, terms=terms)
     sentences = [
         "A structure’s column has its Dice." if structures else "",
         f"Mean ± standard deviation over {terms.samples}, after averaging any seeds.",
+        _describe_absence(specificities, inputs),
+        _describe_penalties(summary, inputs),
         "The best value is bold.",
         _describe_mark(inputs),
         describe_test_scope(inputs),
@@ -38,24 +48,41 @@ def method_table(inputs: ReportInputs) -> Table | None:
     return replace(table, note=" ".join(filter(None, sentences)))
 
 
+def shown_subsets(rows: pd.DataFrame) -> list[str]:
+    """Return the structures in rows of `summary`; for one or many, the subset of their mean."""
+    structures = list(rows["subset"][~rows["subset"].isin([_ALL_STRUCTURES, "truncated"])].unique())
+    return structures if 0 < len(structures) <= MAX_NAMED_STRUCTURES else [_ALL_STRUCTURES]
+
+
 def describe_test_scope(inputs: ReportInputs) -> str:
     """Return whether the paired tests are about methods or trained models; "" without tests."""
     pairs = [pair for pair in inputs.pairs if pair.get("p_value") is not None]
-    without_seeds = [pair["experiment_a"] for pair in pairs if pair["test"] != SEED_TEST]
-    included = f"include the variance between {inputs.terms.patients} and between training seeds."
-    excluded = "compare only these trained models: training again may give another result."
+    of_models = [pair["experiment_a"] for pair in pairs if pair["test"] == MODEL_TEST]
+    included = f"include the variance between {inputs.terms.patients} and between trainings."
+    excluded = (
+        "compare only these trained models, so no difference is called significant: "
+        "that needs several folds, or several seeds of both methods."
+    )
     if not pairs:
         return ""
-    if not without_seeds:
+    if not of_models:
         return f"The tests {included}"
-    if len(without_seeds) == len(pairs):
+    if len(of_models) == len(pairs):
         return f"The tests {excluded}"
-    names = ", ".join(dict.fromkeys(without_seeds))
+    names = ", ".join(dict.fromkeys(of_models))
     return f"The tests of {names} {excluded} The others {included}"
 
 
 def _tested_heading(heading: Heading) -> Heading:
     return replace(heading, spread=f"{heading.key}_sd", mark=f"{heading.key}_is_different")
+
+
+def _specificity_heading(subset: str, inputs: ReportInputs) -> Heading:
+    label = PRESENCE_MEASURES[SPECIFICITY]
+    if subset == _ALL_STRUCTURES:
+        return Heading(SPECIFICITY, label, 2, best=max)
+    label = f"{inputs.structure_label(subset)}: {label}"
+    return Heading(f"{SPECIFICITY}_of_{subset}", label, 2, best=max)
 
 
 def _method_rows(inputs: ReportInputs, summary: pd.DataFrame) -> list[Record]:
@@ -74,6 +101,27 @@ def _method_rows(inputs: ReportInputs, summary: pd.DataFrame) -> list[Record]:
         if run["experiment"] in rows and run["method"] == "network":
             rows[run["experiment"]]["num_parameters"] = run.get("num_parameters")
     return list(rows.values())
+
+
+def _describe_absence(specificities: pd.DataFrame, inputs: ReportInputs) -> str:
+    if specificities.empty:
+        return ""
+    cases = format_count(specificities["num_samples"].max(), inputs.terms.sample)
+    return (
+        f"In {cases}, a structure is absent. Dice and HD95 ignore false positives there; "
+        "the specificity is the share without a false positive."
+    )
+
+
+def _describe_penalties(summary: pd.DataFrame, inputs: ReportInputs) -> str:
+    distances = summary[(summary["measure"] == "hd95_mm") & (summary["subset"] == _ALL_STRUCTURES)]
+    counts = [
+        f"{format_count(row['num_penalized'], inputs.terms.sample)} for {row['experiment']}"
+        for row in python_rows(distances)
+        if row.get("num_penalized")
+    ]
+    penalty = "If one of two masks is empty, HD95 is the image’s diagonal. This penalty affects"
+    return f"{penalty} {', '.join(counts)}." if counts else ""
 
 
 def _describe_mark(inputs: ReportInputs) -> str:

@@ -86,8 +86,11 @@ class Answer:
         scores = [
             (model.name, measure, model.estimate),
             *((model.name, name, score) for name, score in result.other_measures.items()),
-            *((row.name, measure, row.estimate) for row in others),
         ]
+        for row in others:
+            further = result.measures_of_others.get(row.name, {})
+            scores.append((row.name, measure, row.estimate))
+            scores += ((row.name, name, score) for name, score in further.items())
         table = pd.DataFrame(scores, columns=["", "measure", _VALUE])
         table[_VALUE] = table[_VALUE].map(_format_estimate)
         counts = f" ({self.counts})" if self.counts else ""
@@ -153,7 +156,14 @@ class MainResults(Section):
         Shares are given in percent.
         """
         caveats = describe_differences(self.inputs, result.experiment)
-        result = dataclasses.replace(result, rows=[self._with_title(row) for row in result.rows])
+        result = dataclasses.replace(
+            result,
+            rows=[self._with_title(row) for row in result.rows],
+            measures_of_others={
+                self.terms.title_of(experiment): scores
+                for experiment, scores in result.measures_of_others.items()
+            },
+        )
         rows = [_scaled(row, 100 if result.is_share else 1) for row in result.rows]
         title = capitalize(result.measure)
         digits = 1 if result.is_share else None

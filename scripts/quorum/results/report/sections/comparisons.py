@@ -2,7 +2,7 @@
 
 from quorum.pages import charts
 from quorum.pages.formatting import format_count, python_rows
-from quorum.results.evaluation.paired_tests import SEED_TEST
+from quorum.results.evaluation.paired_tests import MODEL_TEST
 from quorum.results.report import SECTIONS
 from quorum.results.report.method_table import describe_test_scope
 from quorum.results.report.section import Content, Section
@@ -36,9 +36,11 @@ class Comparisons(Section):
             differences,
             x_label="a − b",
         )
-        tests = {key: pairs[0][key] for key in ("correction", "num_tests", "no_claim_reason")}
+        tests = {key: pairs[0][key] for key in ("correction", "num_tests")}
+        reasons = [row["no_claim_reason"] for row in pairs]
+        tests["no_claim_reason"] = reasons[0] if all(reasons) else None
         tests["scope"] = describe_test_scope(self.inputs)
-        tests["has_permutations"] = any(row["test"] != SEED_TEST for row in pairs)
+        tests["has_permutations"] = any(row["test"] == MODEL_TEST for row in pairs)
         return Content(
             gist=f"{format_count(len(differences), 'pair')}, tested and ranked",
             tables=[

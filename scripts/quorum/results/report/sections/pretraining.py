@@ -10,9 +10,8 @@ import numpy as np
 import pandas as pd
 
 from quorum.agreement.summarizing import model_against
-from quorum.data.splits.split import TEST_PART
 from quorum.metrics.bootstrap import Difference, significant_signs
-from quorum.metrics.seed_variance import Variance, difference_of_methods
+from quorum.metrics.training_variance import Variance, difference_of_methods
 from quorum.pages.formatting import Record
 from quorum.results.evaluation.comparison import central_clicks
 from quorum.results.report import SECTIONS
@@ -31,7 +30,7 @@ class Comparison:
     pretrained: float
     from_scratch: float
     gain: Difference
-    has_seed_variance: bool = False
+    has_training_variance: bool = False
 
 
 class _Pair(NamedTuple):
@@ -85,7 +84,7 @@ class Pretraining(Section):
             "minutes_before": self.inputs.training_minutes(
                 pair.weights.removeprefix("experiment:")
             ),
-            "has_seed_variance": comparison.has_seed_variance,
+            "has_training_variance": comparison.has_training_variance,
             **comparison.gain.as_row(),
         }
 
@@ -140,26 +139,32 @@ def compare(
         gain = Difference.from_resamples(gains)
         # Entry 0 is the measure on the data as they are; the others are the resamples.
         means = float(pretrained_values[0]), float(scratch_values[0])
-        first = _seed_variance(tables, measure, scores, from_scratch)
-        second = _seed_variance(tables, measure, scores, pretrained)
-        if not (first and second and math.isfinite(gain.p_value)):
+        names = [pretrained, from_scratch]
+        by_seed = _scores_by("seed", tables, measure, scores)
+        first, second = (Variance.between_seeds(by_seed[name].dropna()) for name in names)
+        seeds = [first, second] if first and second else []
+        by_fold = _scores_by("fold", tables, measure, scores)
+        fold_gains = by_fold[pretrained] - by_fold[from_scratch]
+        folds = Variance.between_folds(fold_gains, sizes=pd.Series(1, fold_gains.index))
+        if not ((seeds or folds) and math.isfinite(gain.p_value)):
             return Comparison(measure.label, *means, gain)
         patients = Variance(float(np.nanvar(gains[1:])), scores["patient_id"].nunique() - 1)
-        gain = difference_of_methods(gain.value, patients, [first, second])
-        return Comparison(measure.label, *means, gain, has_seed_variance=True)
+        gain = difference_of_methods(gain.value, patients, seeds, folds)
+        return Comparison(measure.label, *means, gain, has_training_variance=True)
     return None
 
 
-def _seed_variance(
-    tables: Mapping[str, pd.DataFrame], measure: TaskMeasure, scores: pd.DataFrame, experiment: str
-) -> Variance | None:
+def _scores_by(
+    unit: str, tables: Mapping[str, pd.DataFrame], measure: TaskMeasure, scores: pd.DataFrame
+) -> pd.DataFrame:
+    """Return the measure with a row per `seed` or per `fold`, and a column per experiment."""
     if measure is DICE and "scores" in tables:
-        # The measure's own table has only the means over seeds.
+        # The measure's own table has only the means over seeds, and no folds.
         runs = model_against(central_clicks(tables["scores"]))
-        runs = runs[(runs["experiment"] == experiment) & (runs["part"] != TEST_PART)]
-        return Variance.between_seeds(runs.groupby("seed")["dice"].mean())
-    seeds = scores[scores["experiment"] == experiment].groupby("seed")
-    return Variance.between_seeds([measure.resample(rows)[0] for _, rows in seeds])
+        runs = runs[runs["sample_id"].isin(scores["sample_id"])]
+        return runs.pivot_table("dice", unit, "experiment")
+    groups = scores.groupby([unit, "experiment"])
+    return pd.Series({key: measure.resample(rows)[0] for key, rows in groups}).unstack()
 
 
 def _find_pairs(runs: pd.DataFrame) -> list[_Pair]:

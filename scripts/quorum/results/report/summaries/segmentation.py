@@ -1,6 +1,7 @@
 """Masks: the Dice of a model beside that of a reader, both against the other readers."""
 
 import math
+from collections.abc import Collection
 from dataclasses import replace
 
 import pandas as pd
@@ -14,7 +15,7 @@ from quorum.pages import charts
 from quorum.pages.figures import Figure
 from quorum.pages.formatting import python_rows
 from quorum.results.report import SUMMARIES
-from quorum.results.report.method_table import method_table
+from quorum.results.report.method_table import MAX_NAMED_STRUCTURES, method_table, shown_subsets
 from quorum.results.report.summary import (
     MainResult,
     ResultRow,
@@ -25,7 +26,6 @@ from quorum.results.report.summary import (
 
 # The experiments that segment a nodule by a simple rule.
 _RULES = ("threshold", "ball")
-_MAX_NAMED_STRUCTURES = 3
 _ABSENT = (
     "These means leave out the images that no reader marked. "
     "The fifth-reader test also counts false positives there, so its figures can differ."
@@ -61,12 +61,16 @@ class SegmentationSummary(Summary):
         # Beside a reader, the rows have another reference than the baseline's Dice.
         if baseline and not result.is_beside_reader:
             result = replace(result, rows=[result.rows[0], baseline, *result.rows[1:]])
+        others = [name for name in self.inputs.compared_methods if name != result.experiment]
         return replace(
             result,
-            methods=method_table(self.inputs),
+            methods=method_table(self.inputs, self._reference()),
             baseline=baseline or self._best_rule(result),
             other_measures=self._lesion_measures(result.experiment)
-            | self._presence_measures(all_subsets, result.experiment),
+            | self._presence_measures(all_subsets, result.experiment, PRESENCE_MEASURES),
+            measures_of_others={
+                name: self._presence_measures(all_subsets, name, [SPECIFICITY]) for name in others
+            },
         )
 
     def _lesion_measures(self, experiment: str) -> dict[str, Estimate]:
@@ -80,18 +84,18 @@ class SegmentationSummary(Summary):
                     measures[prefix + LESION_MEASURES[name]] = estimate
         return measures
 
-    def _presence_measures(self, results: pd.DataFrame, experiment: str) -> dict[str, Estimate]:
+    def _presence_measures(
+        self, results: pd.DataFrame, experiment: str, names: Collection[str]
+    ) -> dict[str, Estimate]:
         """Return the measures of the structures that some cases lack; of many, only their means."""
         rows = results[
             (results["experiment"] == experiment) & (results["reference"] == "consensus")
         ]
-        rows = rows[rows["measure"].isin(PRESENCE_MEASURES)]
-        by_structure = rows[~rows["subset"].isin(["whole", "truncated"])]
-        are_named = 0 < by_structure["subset"].nunique() <= _MAX_NAMED_STRUCTURES
-        shown = by_structure if are_named else rows[rows["subset"] == "whole"]
+        rows = rows[rows["measure"].isin(names)]
         measures = {}
-        for _, row in shown.iterrows():
-            prefix = f"{self.inputs.structure_label(row['subset'])}: " if are_named else ""
+        for _, row in rows[rows["subset"].isin(shown_subsets(rows))].iterrows():
+            is_named = row["subset"] != "whole"
+            prefix = f"{self.inputs.structure_label(row['subset'])}: " if is_named else ""
             measures[prefix + PRESENCE_MEASURES[row["measure"]]] = estimate_in(row)
         return measures
 
@@ -149,7 +153,7 @@ class SegmentationSummary(Summary):
         others = self._other_models(dice, experiment)
         labels = self.inputs.structure_labels
         structures = " and ".join(labels) or "the images"
-        if len(labels) > _MAX_NAMED_STRUCTURES:
+        if len(labels) > MAX_NAMED_STRUCTURES:
             structures = f"{len(labels)} structures"
         return MainResult(
             experiment=experiment,
@@ -167,8 +171,10 @@ class SegmentationSummary(Summary):
         """Return a phrase for the mask that the model's is compared with."""
         samples = self.inputs.samples
         consensus = str(self.inputs.study.consensus)
-        if samples is None or samples.num_readers.max() < 2 or consensus.startswith("reader"):
+        if samples is None or samples.num_readers.max() < 2:
             return "the mask of one reader"
+        if consensus.startswith("reader"):
+            return f"the mask of one reader ({consensus})"
         return f"the consensus of the readers ({consensus})"
 
     def _draw_distribution(self, experiment: str) -> Figure | None:

@@ -1,10 +1,11 @@
-"""Test a difference between two methods, whose scores vary with patients and training seeds."""
+"""Test a difference between two methods, whose scores vary with the patients and the trainings."""
 
 import math
 from collections.abc import Sequence
 from typing import NamedTuple
 
 import numpy as np
+import pandas as pd
 from numpy.typing import ArrayLike
 
 from quorum.core.arrays import FloatArray
@@ -28,6 +29,22 @@ class Variance(NamedTuple):
         return Variance(float(values.var(ddof=1)) / len(values), len(values) - 1)
 
     @staticmethod
+    def between_folds(differences: pd.Series, sizes: pd.Series) -> "Variance | None":
+        """Return the jackknife variance of a pooled difference; None for a single fold.
+
+        Both series are indexed by fold: its mean difference, or nan, and its number of samples.
+        """
+        differences = differences.dropna()
+        if len(differences) < 2:
+            return None
+        sizes = sizes[differences.index]
+        sums = differences * sizes
+        without_each = (sums.sum() - sums) / (sizes.sum() - sizes)
+        # Folds of unequal sizes count as fewer (Kish's effective sample size).
+        num_effective = max(2.0, float(sizes.sum() ** 2 / (sizes**2).sum()))
+        return Variance((len(sums) - 1) * float(without_each.var(ddof=0)), num_effective - 1)
+
+    @staticmethod
     def between_patients(values: FloatArray, patients: ArrayLike) -> "Variance":
         """Return the cluster-robust variance of the mean of (samples,) of several patients."""
         residuals = sum_by_patient(values - values.mean(), patients) / len(values)
@@ -35,29 +52,37 @@ class Variance(NamedTuple):
 
 
 def difference_of_methods(
-    value: float, patients: Variance, seeds: Sequence[Variance]
+    value: float, patients: Variance, seeds: Sequence[Variance], folds: Variance | None
 ) -> Difference:
-    """Return a difference with the 95 % interval and the p value that include both variances.
+    """Return a difference with the 95 % interval and the p value that include the trainings.
 
-    The half-widths of Student's interval over patients and of Welch's over seeds are added in
-    quadrature. The p value is the level at which this interval reaches 0. A single t test with
-    pooled degrees of freedom rejects too often with two or three seeds.
+    The interval is the wider of two, and the p value is the level at which it reaches 0:
+
+    - Student's over the folds, whose differences vary with both their trainings and their patients.
+    - Student's over the patients, whose half-width is added in quadrature to that over the seeds.
+      A single t test with pooled degrees of freedom rejects too often with two or three seeds.
 
     Source: the method of variance estimates recovery (Zou and Donner 2008, doi 10.1002/sim.3095).
 
     Args:
         value: The mean paired difference.
         patients: Its variance between patients, after averaging each method's seeds.
-        seeds: Each method's variance between its seeds.
+        seeds: Each method's variance between its seeds; empty unless both have several.
+        folds: Its variance between folds, if there are several.
     """
     from scipy.optimize import brentq
     from scipy.special import stdtrit
 
-    parts = (patients, _welch_sum(seeds))
+    # With unequal numbers of seeds, Welch's test rejects up to 12 % of equal methods. Each method
+    # then keeps its own degrees of freedom (Banerjee 1961).
+    if len({part.degrees_of_freedom for part in seeds}) == 1:
+        seeds = [_welch_sum(seeds)]
 
     def half_width(level: float) -> float:
-        squares = [part.value * stdtrit(part.degrees_of_freedom, level / 2) ** 2 for part in parts]
-        return math.sqrt(sum(squares))
+        def of(part: Variance) -> float:
+            return -float(stdtrit(part.degrees_of_freedom, level / 2)) * math.sqrt(part.value)
+
+        return max(math.hypot(of(patients), *map(of, seeds)), of(folds) if folds else 0)
 
     if np.isclose(value, 0):
         p_value = 1.0
