@@ -17,6 +17,7 @@ PIN = re.compile(r"^([A-Za-z0-9._-]+)==([A-Za-z0-9._!+-]+)$")
 DISTRIBUTIONS = {
     "google": "protobuf",
     "yaml": "pyyaml",
+    "dateutil": "python-dateutil",
     "grpc": "grpcio",
     "pydantic_core": "pydantic",
     "PIL": "pillow",

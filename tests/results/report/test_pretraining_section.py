@@ -85,3 +85,16 @@ def test_the_gain_of_pretraining_is_tested_against_the_variance_between_training
     tables = {"scores": scores, "sample_results": samples.agg(consensus_dice=("dice", "mean"))}
     expected = test(*dice.values()).pvalue
     assert compare(tables, "scratch", "pretrained").gain.p_value == pytest.approx(expected)
+
+
+def test_a_classifiers_gain_is_tested_over_the_folds_that_have_both_classes():
+    """From scratch, the AUROC is 0.5 in every fold. Pretrained, it is 1, 1, 0.5 and undefined."""
+    folds = np.repeat([0, 1, 2, 3], 20)
+    is_true = (np.arange(80) % 2 == 0) & (folds < 3)
+    rows = pd.DataFrame({"sample_id": range(80), "patient_id": range(80), "is_true": is_true})
+    rows = rows.assign(fold=folds, seed=0, **{"class": "ill"})
+    scratch = rows.assign(experiment="scratch", probability=0.5)
+    pretrained = rows.assign(experiment="pretrained", probability=1.0 * (is_true & (folds < 2)))
+    tables = {"classifier_scores": pd.concat([scratch, pretrained])}
+    gain = compare(tables, "scratch", "pretrained").gain
+    assert gain.p_value == pytest.approx(stats.ttest_1samp([0.5, 0.5, 0], 0).pvalue)
