@@ -17,10 +17,13 @@ import yaml
 from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
 from quorum.core.command_line import json_flag, run_step
+from quorum.core.errors import InputError
 from quorum.core.files import write_text
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.learning.networks.dinov2_probe import Dinov2ProbeConfig
+from quorum.learning.planning.augmentation import choose_window
+from quorum.learning.planning.draft import Draft
 from quorum.learning.planning.fingerprint import Fingerprint
 from quorum.learning.planning.planner import RefusedDraft
 from quorum.learning.tasks.classification import ClassificationConfig
@@ -38,6 +41,8 @@ def plan_experiment(
     experiment: Annotated[Experiment, json_flag(_parse_experiment)],
     fingerprint: Path | None = None,
     recipe: Path | None = None,
+    shards: list[Path] | None = None,
+    splits: Path | None = None,
     out_experiment: Path,
 ) -> None:
     """Write an experiment's full settings, checked before any training.
@@ -50,14 +55,17 @@ def plan_experiment(
 
     Args:
         experiment: Its name, consensus, settings and changes.
-        fingerprint: That of check_samples; needed if a setting is `auto`, and to try a
-            user's classes on the planned batch.
+        fingerprint: That of check_samples; needed if a setting is `auto`, to try a user's
+            classes on the planned batch, and to check an inherited window.
         recipe: This step's file for the experiment that `recipe_of` names, if any.
+        shards: The samples, on whose crops a user's transforms are tried; otherwise, on noise.
+        splits: Table `splits`, so that none of these crops is from the test set.
         out_experiment: YAML file to write, with every default filled in.
 
     Raises:
         InputError: If the settings contradict each other, such as a crop that the network can't
-            halve often enough.
+            halve often enough. Also if an inherited window hides a structure, or a user's class
+            would mislead the training.
     """
     samples = Fingerprint.read(fingerprint) if fingerprint else None
     base = Experiment.read(recipe) if recipe else None
@@ -68,6 +76,10 @@ def plan_experiment(
         _check_user_classes(refusal.settings, samples)
         raise
     _check_user_classes(complete.settings, samples)
+    if samples and complete.settings.transforms:
+        _check_transforms(complete.settings, samples, shards, splits)
+    if samples and experiment.has_unchosen_window:
+        _check_window(complete, samples)
     is_classifier = isinstance(complete.settings.task, ClassificationConfig)
     if samples and is_classifier and "crop_vox" in experiment.settings.auto:
         _warn_of_central_crop(complete, samples)
@@ -91,6 +103,47 @@ def _check_user_classes(settings: TrainingConfig, samples: Fingerprint | None) -
         from quorum.learning.tasks.segmentation.user_classes import check_user_classes
 
         check_user_classes(settings, samples)
+
+
+def _check_transforms(
+    settings: TrainingConfig, data: Fingerprint, shards: list[Path] | None, splits: Path | None
+) -> None:
+    # These import MONAI and pandas, which most plans don't need.
+    from quorum.core.tables import read_table
+    from quorum.data.samples.shards import open_shards
+    from quorum.data.splits.split import TEST_PART
+    from quorum.learning.training.transform_trial import check_transforms, noise, read_crops
+
+    crops = noise(data.num_channels, settings.train_crop_vox)
+    if shards:
+        samples = open_shards(shards)
+        parts = read_table(splits, "splits").set_index("patient_id")["part"] if splits else {}
+        indices = [i for i, name in enumerate(samples.patient_id) if parts.get(name) != TEST_PART]
+        crops = read_crops(samples, indices, settings)
+    check_transforms(settings.transforms, crops)
+
+
+def _check_window(experiment: Experiment, data: Fingerprint) -> None:
+    """Ask which window to use, if the experiment's clips most voxels of a structure."""
+    lower, upper = window = experiment.settings.intensity_window
+    hidden = [
+        f"{name} (median {median:g})"
+        for name, medians in data.median_intensities.items()
+        for median in medians
+        if not lower <= median <= upper
+    ]
+    if not hidden:
+        return
+    draft = Draft(experiment.settings.replace(auto=("intensity_window",)), data)
+    choose_window(draft)
+    with_planned = experiment.how_to_set(intensity_window=draft.settings.intensity_window)
+    raise InputError(
+        f"{experiment.name} would be fine-tuned with the intensity window from {lower:g} to "
+        f"{upper:g}, which hides {', '.join(hidden)}",
+        "a window that holds every structure",
+        f"use this data set's own window: {with_planned}. Or, to keep the other one anyway, "
+        f"{experiment.how_to_set(intensity_window=window)}",
+    )
 
 
 def _warn_of_slabs(experiment: Experiment, slices_per_slab: int) -> None:

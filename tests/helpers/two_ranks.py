@@ -40,7 +40,8 @@ def main() -> None:
     thawing = tiny_task(start_from={"weights": str(start), "frozen_steps": 1}, accumulate_batches=2)
     runs["thawing"] = TaskWithStore(thawing, runs["segmentation"].store)
 
-    learned = tiny_task(losses={"mine": {"class_path": "published_habits.LearnedWeight"}})
+    loss = {"class_path": "published_habits.LearnedWeight", "inputs": "logits"}
+    learned = tiny_task(losses={"mine": loss})
     allow_classes(learned.settings.class_paths())
     runs["learned_loss"] = TaskWithStore(learned, runs["segmentation"].store)
 

@@ -12,6 +12,7 @@ version_2_1.zip has ten synthetic volumes in `balls`, and some of the files that
 Never write these files again with a later version.
 """
 
+import json
 import shutil
 from pathlib import Path
 
@@ -56,15 +57,14 @@ def unpacked(tmp_path, monkeypatch):
     assert state_of(tmp_path / RESULTS) == before
 
 
-@pytest.mark.parametrize("models", [RESULTS, MODEL, Path("exported/unet_ensemble.onnx")], ids=str)
-def test_its_models_predict_the_same_masks(unpacked, models):
+def assert_same_masks(models: Path) -> None:
     predict(images=Path("balls/images/case0.nii.gz"), models=[models], out_folder=Path("now"))
     then, now = (nibabel.load(f"{out}/masks/case0.nii.gz") for out in ("predicted", "now"))
     assert then.get_fdata().any()
     np.testing.assert_array_equal(now.get_fdata(), then.get_fdata())
 
 
-def test_its_models_can_be_fine_tuned(unpacked):
+def assert_fine_tuning_starts_from_the_model() -> None:
     training = {"start_from": {"study": str(RESULTS)}, "max_steps": 1}
     study = study_of(
         "balls",
@@ -80,6 +80,31 @@ def test_its_models_can_be_fine_tuned(unpacked):
         rtol=0,
     )
     assert parts_in(Path("tuned"))["case3"] == parts_in(RESULTS)["case3"] == "test"
+
+
+@pytest.mark.parametrize("models", [RESULTS, MODEL, Path("exported/unet_ensemble.onnx")], ids=str)
+def test_its_models_predict_the_same_masks(unpacked, models):
+    assert_same_masks(models)
+
+
+def test_its_models_can_be_fine_tuned(unpacked):
+    assert_fine_tuning_starts_from_the_model()
+
+
+def test_a_model_whose_loss_states_no_inputs_predicts_and_is_fine_tuned(tmp_path, monkeypatch):
+    unpack(tmp_path)
+    monkeypatch.chdir(tmp_path)
+    # As 2.1 recorded a user's loss.
+    loss = {"class_path": "my_loss.MyLoss", "init_args": {}, "inputs": None, "target": "masks"}
+    content = torch.load(MODEL)
+    record = json.loads(MODEL.with_name("record.json").read_text())
+    for run in (content["run"], record["run"]):
+        run["experiment"]["settings"]["losses"] = {"mine": loss | {"weight": 1.0}}
+    torch.save(content, MODEL)
+    MODEL.with_name("record.json").write_text(json.dumps(record))
+
+    assert_same_masks(RESULTS)
+    assert_fine_tuning_starts_from_the_model()
 
 
 def test_a_model_that_does_not_state_its_least_lesion_is_refused(unpacked):

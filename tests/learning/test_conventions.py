@@ -16,7 +16,10 @@ from torch.nn import functional
 from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError
+from quorum.core.tables import read_table, write_table
 from quorum.core.user_code import CLASSES_VARIABLE, allow_classes
+from quorum.data.samples.shards import SampleSet, open_shards
+from quorum.learning.planning.fingerprint import extract_fingerprint
 from quorum.learning.tasks.segmentation.softmax import ClassLabels
 from quorum.learning.training.batches import BatchKey
 from quorum.learning.training.loop import Trainer
@@ -37,6 +40,10 @@ def working_directory(tmp_path, monkeypatch):
 def named(class_path: str, **init_args) -> dict:
     allow_classes([class_path])
     return {"class_path": class_path, "init_args": init_args}
+
+
+def loss_of(inputs: str, class_path: str, **init_args) -> dict:
+    return named(class_path, **init_args) | {"inputs": inputs}
 
 
 def net(**init_args) -> dict:
@@ -98,7 +105,7 @@ def test_a_network_predicts_with_its_final_logits(init_args, planner, num_levels
 
 def test_one_answer_settles_the_crop_the_outputs_and_the_loss():
     network = net(habit="sigmoids", size=[8, 24, 12])
-    losses = {"mine": named("torch.nn.CrossEntropyLoss"), "dice": 0.5}
+    losses = {"mine": loss_of("logits", "torch.nn.CrossEntropyLoss"), "dice": 0.5}
     settings = plan_with_answer({"network": network, "losses": losses, "activation": "sigmoid"})
     assert settings.train_crop_vox == (8, 24, 12)
     assert (settings.activation, settings.speed.precision) == ("softmax", "fp32")
@@ -117,7 +124,6 @@ def test_a_network_that_calls_view_keeps_the_default_memory_layout():
 
 def test_stated_conventions_and_small_logits_raise_no_question():
     plan({"network": net(habit="sigmoid") | {"outputs": "logits"}})
-    plan({"losses": {"mine": named("torch.nn.MSELoss") | {"inputs": "logits"}}})
     plan({"network": named("published_habits.SmallLogits")})
 
 
@@ -136,8 +142,10 @@ def test_stated_conventions_and_small_logits_raise_no_question():
     ],
 )
 def test_a_loss_equals_a_direct_call(class_path, init_args, inputs, target, num_structures):
-    changes = {"losses": {"mine": named(class_path, **init_args)}}
-    losses = plan_with_answer(changes, num_structures=num_structures).losses
+    stated = {"logits": "logits", "log_softmax": "log_probabilities"}.get(inputs, "probabilities")
+    changes = {"losses": {"mine": loss_of(stated, class_path, **init_args)}}
+    planner = plan if target == "masks" else plan_with_answer
+    losses = planner(changes, num_structures=num_structures).losses
     logits = torch.randn(2, 1 + num_structures, 4, 5, 6)
     classes = torch.randint(1 + num_structures, (2, 1, 4, 5, 6))
     one_hot = torch.zeros_like(logits).scatter(1, classes, 1)
@@ -162,27 +170,45 @@ def test_a_loss_equals_a_direct_call(class_path, init_args, inputs, target, num_
 
 
 @pytest.mark.parametrize("num_structures", [1, 3])
-@pytest.mark.parametrize("name", ["DiceLoss", "DiceCELoss", "DiceFocalLoss", "SoftDiceclDiceLoss"])
-def test_a_loss_whose_activation_is_off_gets_a_question(name, num_structures):
-    changes = {"losses": {"mine": named(f"monai.losses.{name}")}}
-    loss = plan_with_answer(changes, num_structures=num_structures).losses["mine"]
-    assert loss.init_args == {"sigmoid": True}
+@pytest.mark.parametrize(
+    ("name", "answer"), [("SoftclDiceLoss", 1), ("DiceLoss", 1), ("FocalLoss", 0)]
+)
+def test_a_loss_states_its_inputs_and_then_gets_them(name, answer, num_structures):
+    changes = {"losses": {"mine": named(f"monai.losses.{name}"), "dice": 0.5}}
+    with pytest.raises(InputError, match="mine doesn't state its inputs") as question:
+        TrainingConfig(**changes).check()
+    line = re.findall("`(.*?)`", str(question.value))[answer]
+    losses = plan(yaml.safe_load(line), num_structures=num_structures).losses
+    assert losses["dice"].weight == 0.5
+
+    logits = torch.randn(2, num_structures, 8, 8, 8)
+    masks = (torch.rand_like(logits) > 0.5).float()
+    direct = losses["mine"].load_class()()([logits, logits.sigmoid()][answer], masks)
+    torch.testing.assert_close(losses["mine"](logits, masks, torch.ones_like(masks)), direct)
+
+
+def test_a_loss_that_skips_the_first_channel_gets_the_background():
+    losses = {"mine": loss_of("probabilities", "monai.losses.DiceLoss", include_background=False)}
+    assert plan_with_answer({"losses": losses}).losses["mine"].target == "one_hot"
 
 
 def test_a_softmax_in_one_part_of_a_loss_gets_the_background():
-    losses = {"mine": named("monai.losses.DiceFocalLoss", softmax=True)}
+    losses = {"mine": loss_of("logits", "monai.losses.DiceFocalLoss", softmax=True)}
     assert plan_with_answer({"losses": losses}).losses["mine"].target == "one_hot"
 
 
 def test_a_loss_that_overlooks_one_structure_gets_a_question():
     weights = {"tensor": [[[[1]]], [[[0]]], [[[1]]]]}
-    losses = {"mine": named("torch.nn.BCEWithLogitsLoss", pos_weight=weights)}
+    losses = {"mine": loss_of("logits", "torch.nn.BCEWithLogitsLoss", pos_weight=weights)}
     with pytest.raises(InputError, match="missing structure 2"):
         plan({"losses": losses}, num_structures=3)
+    assert plan_with_answer({"losses": losses}, num_structures=3).losses["mine"].target == "masks"
 
 
 def test_a_label_map_has_the_majority_and_needs_structures_that_do_not_overlap():
-    loss = named("torch.nn.CrossEntropyLoss", reduction="none") | {"target": "class_indices"}
+    loss = loss_of("logits", "torch.nn.CrossEntropyLoss", reduction="none") | {
+        "target": "class_indices"
+    }
     logits = torch.randn(1, 1, 1, 1, 4)
     shares = torch.tensor([0.25, 0.5, 0.75, 1]).view_as(logits)
     value = total_loss({"mine": loss}, logits, shares, counted=(shares < 1).float())
@@ -199,7 +225,7 @@ def test_init_args_resolve_only_layers_and_tensors():
     assert network.arguments() == {"size": [torch.nn.Conv3d, *texts]}
     with pytest.raises(InputError, match="isn't a layer"):
         plan({"network": net(size="torch.nn.init")})
-    losses = {"mine": named("torch.nn.BCEWithLogitsLoss", pos_weight=[3])}
+    losses = {"mine": loss_of("logits", "torch.nn.BCEWithLogitsLoss", pos_weight=[3])}
     loss = plan_with_answer({"losses": losses}).losses["mine"]
     assert torch.equal(loss.build_module().pos_weight, torch.tensor([3.0]))
 
@@ -235,6 +261,81 @@ def test_an_unsuitable_transform_fails_in_the_plan(class_path, message):
         plan({"crop_vox": CROP, "transforms": [named(class_path)]})
 
 
+@pytest.fixture(scope="module")
+def images(tmp_path_factory):
+    """The arguments of plan_experiment for five volumes, of which the first is in the test set."""
+    folder = tmp_path_factory.mktemp("images")
+    cohort = make_images(folder)
+    splits = read_table(cohort.splits, "splits")
+    splits.loc[splits["patient_id"] == "p0", "part"] = "test"
+    write_table(splits, cohort.splits, "splits")
+    data = extract_fingerprint(open_shards(cohort.shards), range(1, 5), (0, 1))
+    (folder / "data.json").write_text(data.model_dump_json())
+    return {"fingerprint": folder / "data.json", "shards": cohort.shards, "splits": cohort.splits}
+
+
+def plan_transforms(images: dict, transforms: list) -> list[str]:
+    experiment = tiny_experiment(crop_vox=CROP, intensity_window=[0, 400], transforms=transforms)
+    plan_experiment(experiment=experiment, out_experiment=Path("p"), **images)
+    return Experiment.read("p").settings.class_paths()
+
+
+@pytest.mark.parametrize(
+    ("name", "init_args", "fault"),
+    [
+        ("NormalizeIntensityd", {}, "always changes"),
+        ("ScaleIntensityd", {}, "always changes .* into 0.00 to 1.00"),
+        ("ScaleIntensityRanged", {"a_min": -1000, "a_max": 400}, "always changes"),
+        ("HistogramNormalized", {"min": -1, "max": 1}, "always changes"),
+        ("RandShiftIntensityd", {"prob": 1, "offsets": 50}, "always changes"),
+        ("RandGaussianNoised", {"prob": 1, "std": 20}, "always changes"),
+        ("RandScaleIntensityd", {"prob": 0.1, "factors": [-2, -2]}, "reverses"),
+        ("RandRicianNoised", {"prob": 0.5, "std": 0.02}, "reverses"),
+    ],
+)
+def test_a_transform_that_misleads_gets_a_question_with_two_answers(images, name, init_args, fault):
+    paths = ["monai.transforms.RandFlipd", f"monai.transforms.{name}"]
+    with pytest.raises(InputError, match=f"{name} {fault}.* -1 to 1") as question:
+        plan_transforms(images, [named(paths[0]), named(paths[1], **init_args)])
+    intended, removed = map(yaml.safe_load, re.findall("`(.*?)`", str(question.value)))
+    assert plan_transforms(images, **intended) == paths
+    assert plan_transforms(images, **removed) == paths[:1]
+
+
+def test_augmentations_raise_no_question_even_if_every_crop_gets_them(images):
+    arguments = {
+        "RandGaussianNoised": {"std": 0.2, "sample_std": False},
+        "RandShiftIntensityd": {"offsets": 0.5},
+        "RandScaleIntensityd": {"factors": 0.3},
+        "RandAdjustContrastd": {},
+        "RandBiasFieldd": {},
+        "RandGaussianSmoothd": {},
+        "RandCoarseDropoutd": {"holes": 4, "spatial_size": 6, "fill_value": 0},
+        "RandRotated": {"range_x": 1, "padding_mode": "zeros"},
+    }
+    transforms = [
+        named(f"monai.transforms.{name}", prob=1, **arguments[name]) for name in arguments
+    ]
+    transforms += [
+        named("monai.transforms.BorderPadd", spatial_border=2),
+        named("monai.transforms.RandSpatialCropd", roi_size=CROP),
+    ]
+    assert len(plan_transforms(images, transforms)) == len(transforms)
+
+
+def test_transforms_are_tried_on_the_images_outside_the_test_set(images, monkeypatch):
+    read = []
+    crop = SampleSet.crop
+
+    def recording_crop(samples, name, index, *box):
+        read.append(samples.patient_id[index])
+        return crop(samples, name, index, *box)
+
+    monkeypatch.setattr(SampleSet, "crop", recording_crop)
+    plan_transforms(images, [named("monai.transforms.RandFlipd")])
+    assert set(read) == {"p1", "p2", "p3", "p4"}
+
+
 def test_a_task_whose_targets_would_not_follow_refuses_transforms():
     with pytest.raises(InputError, match="can't use transforms"):
         tiny_experiment(task={"name": "detection"}, transforms=[named("monai.transforms.Flipd")])
@@ -246,9 +347,10 @@ def all_kinds_of_classes() -> dict:
         "max_steps": 4,
         "network": net(habit="stack", scale={"tensor": [2]}),
         "losses": {
-            "learned": named("published_habits.LearnedWeight"),
-            "labels": named("torch.nn.CrossEntropyLoss") | {"target": "class_indices"},
-            "weighted": named("monai.losses.FocalLoss", weight=2) | {"target": "one_hot"},
+            "learned": loss_of("logits", "published_habits.LearnedWeight"),
+            "labels": loss_of("logits", "torch.nn.CrossEntropyLoss") | {"target": "class_indices"},
+            "weighted": loss_of("logits", "monai.losses.FocalLoss", weight=2)
+            | {"target": "one_hot"},
         },
         "transforms": [
             named("monai.transforms.RandGibbsNoised", prob=0.7),
@@ -284,7 +386,7 @@ def test_classes_train_on_a_gpu_and_prediction_needs_only_the_network(tmp_path, 
 
 
 def test_a_label_map_holds_the_studys_consensus():
-    loss = named("torch.nn.CrossEntropyLoss") | {"target": "class_indices"}
+    loss = loss_of("logits", "torch.nn.CrossEntropyLoss") | {"target": "class_indices"}
     changes = {"losses": {"mine": loss}}
     assert plan(changes, "staple").target == "staple"
     assert plan({}, "staple").target == "soft"

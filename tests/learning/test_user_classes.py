@@ -62,9 +62,9 @@ FILES = {
     "my_parts/unused.py": "",
 }
 NETWORK = {"class_path": "my_net.MyNet"}
-BCE = {"class_path": "torch.nn.BCEWithLogitsLoss"}
+BCE = {"class_path": "torch.nn.BCEWithLogitsLoss", "inputs": "logits"}
 WITH_FILE = NETWORK | {"init_args": {"files": [{"encoder": "encoder.pt"}, "", "x" * 300]}}
-LOSSES = {"mine": {"class_path": "my_loss.MyLoss"}}
+LOSSES = {"mine": {"class_path": "my_loss.MyLoss", "inputs": "logits"}}
 UNET = SimpleNamespace(experiment="unet")
 OUT = Path("results/train_model/tiny/fold0_seed0")
 
@@ -191,7 +191,7 @@ def test_an_unsuitable_network_fails_in_the_plan(network, message):
 
 @pytest.mark.parametrize(("reduction", "share"), [("none", 1), ("mean", 0.25)])
 def test_ignored_voxels_add_no_loss_and_get_no_gradient(reduction, share):
-    allow_classes(BCE.values())
+    allow_classes([BCE["class_path"]])
     logits = torch.randn(2, 1, 4, 4, 4, requires_grad=True)
     target = torch.rand_like(logits)
     counted = torch.zeros_like(logits)

@@ -40,6 +40,8 @@ rule plan_experiment:
     input:
         fingerprint=RUNS.fingerprint,
         recipe=RUNS.plan_of_recipe,
+        shards=branch(RUNS.has_transforms, SHARD_FILES),
+        splits=branch(RUNS.has_transforms, rules.split_patients.output.splits),
     output:
         experiment="<results>/plan_experiment/{experiment}.yaml",
     log:

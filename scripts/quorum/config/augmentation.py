@@ -203,6 +203,9 @@ class ChannelDropoutConfig(RandomTransformConfig):
 class UserTransform(UserClass):
     """A dictionary transform of MONAI's, or your own subclass of its `MapTransform`."""
 
+    is_intended: bool = False
+    """Whether it may always change the intensities' range, or reverse their order."""
+
     def base_class(self) -> type:
         """Return what the class must inherit from."""
         from monai.transforms import MapTransform

@@ -73,6 +73,8 @@ class Experiment(Settings):
     """Only these changes, for the record."""
     recipe: Recipe | None = None
     """What it inherits, if its file has `recipe_of`."""
+    has_inherited_window: bool = False
+    """Whether its `intensity_window` is that of the study that it starts from."""
     plan: Plan | None = None
     """The planner's choices, if any setting was `auto`."""
 
@@ -89,6 +91,12 @@ class Experiment(Settings):
         """Whether it is one of several that a sweep compares."""
         return SWEEP_SEPARATOR in self.name
 
+    @property
+    def has_unchosen_window(self) -> bool:
+        """Whether it fine-tunes with a window that neither the user nor the planner chooses."""
+        has_default = "intensity_window" not in self.settings.as_written()
+        return self.has_inherited_window or (has_default and bool(self.settings.start_from.weights))
+
     def given_differences(self, other: "Experiment") -> list[str]:
         """Return the effective settings that differ, unless one budget was planned in two ways."""
         ours, theirs = self.settings, other.settings
@@ -98,9 +106,9 @@ class Experiment(Settings):
             return keys
         return [key for key in keys if not (self.plan.covers(key) and other.plan.covers(key))]
 
-    def how_to_set(self, **values: float) -> str:
+    def how_to_set(self, **values: float | tuple[float, ...]) -> str:
         """Return advice on changing settings. `--config` can't override those in its own file."""
-        lines = [f"{key}: {value:.12g}" for key, value in values.items()]
+        lines = [f"{key}: {_as_yaml(value)}" for key, value in values.items()]
         if self.changes.keys().isdisjoint(values):
             flags = advice.flags(f"--config 'train_model={{{', '.join(lines)}}}'")
             return f"add {flags}{advice.note_on_config()}"
@@ -217,6 +225,10 @@ def replacing_files() -> list[Path]:
     bundled = _bundled_paths()
     paths = experiment_paths()
     return sorted({paths[path.stem] for path in bundled}.difference(bundled))
+
+
+def _as_yaml(value: float | tuple[float, ...]) -> str:
+    return f"[{', '.join(map(_as_yaml, value))}]" if isinstance(value, tuple) else f"{value:.12g}"
 
 
 def _bundled_paths() -> list[Path]:

@@ -7,9 +7,10 @@ from typing import TYPE_CHECKING, ClassVar, Protocol
 from pydantic import NonNegativeFloat
 
 from quorum.config.user_class import CUSTOM
+from quorum.core.errors import InputError
 from quorum.core.registry import Registry
 from quorum.core.settings import Settings
-from quorum.core.yaml_files import Block
+from quorum.core.yaml_files import Block, merge, yaml_line
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -39,6 +40,11 @@ class Loss(Settings, ABC):
     def takes_label_map(self) -> bool:
         """Whether its target has one class for each voxel."""
         return False
+
+    @property
+    def has_known_inputs(self) -> bool:
+        """Whether it is known to take logits, or else probabilities."""
+        return True
 
     def build(self) -> LossTerm:
         """Return the term for one training. If it is an `nn.Module`, its parameters are trained."""
@@ -79,6 +85,35 @@ def parse_losses(terms: object) -> dict[str, Loss]:
     if not losses:
         raise ValueError("no loss has a weight above 0")
     return losses
+
+
+def write_losses(losses: Mapping[str, Loss]) -> Block:
+    """Return the shortest block from which `parse_losses` reads these terms."""
+    return {name: loss.non_defaults() or 1 for name, loss in losses.items()}
+
+
+def require_known_inputs(losses: Mapping[str, Loss]) -> None:
+    """Ask what a user's loss takes. A loss of probabilities runs on logits too, but learns little.
+
+    Raises:
+        InputError: For the first loss that doesn't state its `inputs`, with both usual answers.
+    """
+    for name, loss in losses.items():
+        if loss.has_known_inputs:
+            continue
+        with_logits, with_probabilities = (
+            yaml_line("losses", merge(write_losses(losses), {name: {"inputs": inputs}}))
+            for inputs in ("logits", "probabilities")
+        )
+        raise InputError(
+            f"the loss {name} doesn't state its inputs",
+            "logits, probabilities, or log_probabilities for a loss like NLLLoss",
+            "read its forward method, and put one of these lines into the experiment's file. If it "
+            "applies a sigmoid or softmax itself, like BCEWithLogitsLoss, CrossEntropyLoss, or "
+            f"MONAI's losses with sigmoid: true or softmax: true, use `{with_logits}`. If it "
+            "applies neither, like BCELoss, or MONAI's DiceLoss by default, use "
+            f"`{with_probabilities}`",
+        )
 
 
 def as_loss_blocks(terms: Mapping[str, object]) -> dict[str, Block]:

@@ -19,7 +19,7 @@ from pydantic import (
 )
 
 from quorum.config.augmentation import PROBABILITY_KEYS, AugmentationSettings, UserTransform
-from quorum.config.losses import LOSSES, Loss, parse_losses
+from quorum.config.losses import LOSSES, Loss, parse_losses, require_known_inputs
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.config.strategy import STRATEGIES, StrategyConfig
 from quorum.config.task import TASKS, TaskConfig
@@ -314,6 +314,7 @@ class TrainingConfig(AugmentationSettings):
     """MONAI's dictionary transforms for a segmentation's training crops, by their `class_path`.
 
     They follow all other augmentations, get the image from -1 to 1, and must keep its shape.
+    Prediction doesn't apply them, so they must not normalise the image.
     """
 
     batch_size: PositiveInt = 4
@@ -445,6 +446,7 @@ class TrainingConfig(AugmentationSettings):
                 self._check_training_crop,
                 self._check_network,
                 self._check_transforms,
+                lambda: require_known_inputs(self.losses),
             )
         )
 

@@ -2,6 +2,7 @@
 
 import copy
 import functools
+import math
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -56,6 +57,12 @@ def parse_yaml(text: str) -> Any:
         yaml.YAMLError: If it isn't YAML, or is too large or too deeply nested.
     """
     return copy.deepcopy(_parse_once(text))
+
+
+def yaml_line(key: str, value: object) -> str:
+    """Return a setting as one line that can be pasted into a YAML file."""
+    mapping = yaml.safe_dump({key: value}, default_flow_style=True, sort_keys=False, width=math.inf)
+    return mapping.strip()[1:-1]
 
 
 def flatten(block: Mapping[str, Any]) -> Block:

@@ -127,7 +127,8 @@ class EarlierStudy:
         if not overrides["start_from"].get("weights"):
             inherited["start_from"] = {"weights": str(folder / "model.pt")}
         settings = experiment.settings.with_changes(inherited, str(self.results))
-        return experiment.replace(settings=settings)
+        has_inherited_window = "intensity_window" in inherited
+        return experiment.replace(settings=settings, has_inherited_window=has_inherited_window)
 
     def _run_for(self, experiment: Experiment) -> tuple[Path, RunSpec]:
         """Return the run of the experiment with the same name, or else the last one of the task."""

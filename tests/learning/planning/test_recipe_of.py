@@ -124,6 +124,6 @@ def test_an_unusable_recipe_is_refused_before_the_run(base, message):
 
 @pytest.mark.parametrize(("base", "inherited"), [("ours", {"a.Loss"}), ("unet", set())])
 def test_a_file_that_replaces_a_bundled_recipe_causes_no_import(base, inherited):
-    define(base, losses={"term": {"class_path": "a.Loss"}})
+    define(base, losses={"term": {"class_path": "a.Loss", "inputs": "logits"}})
     define("mine", recipe_of=base, network={"class_path": "b.Net"})
     assert Study.from_config({"experiments": ["mine"]}).named_classes() == {"b.Net", *inherited}

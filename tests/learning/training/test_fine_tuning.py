@@ -1,14 +1,18 @@
 """`start_from.study`: what is inherited, how labels and channels are matched, who is held out."""
 
 import dataclasses
+import re
 import shutil
 
 import numpy as np
 import pytest
 import torch
+import yaml
 from few_cases import study_of, train_on_all
 from labelled_folders import CORE, LABELS, ct, save, save_pairs
+from sample_steps import make_data_set
 
+from quorum.config.experiment import Experiment
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.folders.masks.channels import inherit_scaling
@@ -17,6 +21,7 @@ from quorum.learning.training.fine_tuning import load_start
 from quorum.learning.training.model_files import load_model
 from quorum.learning.training.task import create_task
 from quorum.learning.training.transfer import check_unseen
+from scripts.train.plan_experiment import plan_experiment
 
 NETWORK = {"name": "compact_unet", "channels": [4, 8]}
 SPACING_MM = (1.0, 1.5, 1.5)
@@ -64,6 +69,46 @@ def test_a_label_that_the_earlier_cases_lack_is_warned_of(first, tmp_path, caplo
     model = train_on_all(study_of(data, train_model=tuning(first)), tmp_path / "results")
     assert model.run.structures == ("organ", "lesion", "core")
     assert "none of the earlier model's 2 cases has core" in caplog.text
+
+
+@pytest.fixture(scope="module", params=[800, -1020], ids=["bright", "dark"])
+def with_core(request, tmp_path_factory):
+    """A folder's samples with a third structure beyond the first study's window, and its HU."""
+    folder = tmp_path_factory.mktemp("with_core")
+    labels = np.where(CORE, 3, LABELS).astype(np.uint8)
+    core_hu = np.int16(request.param)
+    save_pairs(folder / "data", [labels] * 2, lambda seed: np.where(CORE, core_hu, ct(seed)))
+    (folder / "data/quorum.yaml").write_text("structures: {organ: 1, lesion: 2, core: 3}")
+    make_data_set(folder, spacing_mm=(1, 1, 1), kind="folder", root=folder / "data")
+    return folder, request.param
+
+
+def planned_window(folder, training) -> tuple[float, float]:
+    experiment = study_of(folder / "data", train_model=training).experiment("unet")
+    plan = folder / "unet.yaml"
+    fingerprint = folder / "fingerprint.yaml"
+    plan_experiment(experiment=experiment, fingerprint=fingerprint, out_experiment=plan)
+    return Experiment.read(plan).settings.intensity_window
+
+
+@pytest.mark.parametrize("start", ["study", "file", "pretrained"])
+def test_a_window_that_hides_a_structure_gets_a_question_with_both_windows(first, with_core, start):
+    folder, core_hu = with_core
+    training, unchosen = tuning(first), (-700, 300)
+    own = planned_window(folder, {})
+    assert own[0] <= core_hu <= own[1]
+    if start != "study":
+        model = first / "results/train_model/unet/fold5_seed0/model.pt"
+        training = {"start_from": {"weights": str(model) if start == "file" else start}}
+        assert planned_window(folder, training) == own
+        # Without a planner, the window is the default.
+        training, unchosen = training | {"budget": None}, (-1000, 400)
+
+    with pytest.raises(InputError, match=rf"hides core \(median {core_hu}\);") as question:
+        planned_window(folder, training)
+    answers = map(yaml.safe_load, re.findall("'train_model=(.*?)'", str(question.value)))
+    windows = [planned_window(folder, training | answer) for answer in answers]
+    assert windows == [pytest.approx(own), unchosen]
 
 
 def test_held_out_patients_are_checked_against_the_earlier_models_own(first, caplog):

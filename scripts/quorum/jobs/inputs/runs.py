@@ -195,10 +195,15 @@ class RunInputs:
             return format_flags(expected_digests=self._digests_at_start(wildcards.experiment))
 
     def fingerprint(self, wildcards: Wildcards) -> Paths:
-        """Return the samples' fingerprint, if settings are planned or a user's class is tried."""
-        settings = self.settings_of(wildcards.experiment)
-        is_needed = settings.auto or settings.class_paths() or self.plan_of_recipe(wildcards)
-        return "<results>/check_samples/fingerprint.yaml" if is_needed else []
+        """Return the samples' fingerprint, if settings are planned, or checked against it."""
+        experiment = self._study.experiment(wildcards.experiment)
+        is_planned = experiment.settings.auto or experiment.recipe
+        is_checked = experiment.settings.class_paths() or experiment.has_unchosen_window
+        return "<results>/check_samples/fingerprint.yaml" if is_planned or is_checked else []
+
+    def has_transforms(self, wildcards: Wildcards) -> bool:
+        """Return whether an experiment has a user's transforms, which its plan tries on crops."""
+        return bool(self.settings_of(wildcards.experiment).transforms)
 
     def plan_of_recipe(self, wildcards: Wildcards) -> Paths:
         """Return the plan of the experiment that `recipe_of` names, if any."""

@@ -1,5 +1,6 @@
 """The fingerprint of a data set: what the planner knows of its training cases."""
 
+from collections import defaultdict
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from itertools import combinations
@@ -8,6 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple, TypeAlias, TypeVar
 
 import numpy as np
 from numpy.typing import ArrayLike
+from pydantic import Field
 
 from quorum.config.types import Axis, Shape, Spacing
 from quorum.core.arrays import BoolArray, FloatArray
@@ -149,6 +151,8 @@ class Fingerprint(Settings):
     """Size of the largest image, held-out or not, which training must be able to read."""
     window: tuple[float, float]
     """Range of intensities that holds every structure, each by its median over the images."""
+    median_intensities: dict[str, tuple[float, ...]] = Field(default_factory=dict)
+    """Each structure's median intensity in each channel, by its median over the images."""
     num_channels: int = 1
     is_bright_colour: bool = False
     """Whether the channels are red, green and blue, and most images are neither grey nor dark."""
@@ -228,6 +232,7 @@ def extract_fingerprint(
         large_vox=np.ceil(np.percentile(sizes_vox, _LARGE_IMAGE_PERCENTILE, axis=0)).tolist(),
         largest_vox=samples.shape_vox,
         window=np.asarray(window).tolist(),
+        median_intensities=_median_intensities(samples, indices),
         num_channels=samples.arrays["image"][0],
         is_bright_colour=_is_bright_colour(samples, indices),
         is_scaled_per_image=units == {RELATIVE},
@@ -246,6 +251,20 @@ def has_both_kinds(samples: "SampleSet", indices: list[int]) -> BoolArray:
     num_absent = samples.is_absent[indices].sum(axis=0)
     are_enough: BoolArray = np.minimum(num_present, num_absent) >= MIN_CASES_OF_EACH_KIND
     return are_enough
+
+
+def _median_intensities(
+    samples: "SampleSet", indices: Sequence[int]
+) -> dict[str, tuple[float, ...]]:
+    medians = defaultdict(list)
+    for index in spread_out([index for index in indices if samples.num_readers[index]]):
+        image = samples.image(index)
+        for name, mask in zip(samples.structures, samples.label_map(index).masks(), strict=True):
+            if mask.num_voxels:
+                medians[name].append(
+                    [np.median(channel[mask.box][mask.inside]) for channel in image]
+                )
+    return {name: tuple(np.median(rows, axis=0).tolist()) for name, rows in medians.items()}
 
 
 def _is_bright_colour(samples: "SampleSet", indices: Sequence[int]) -> bool:

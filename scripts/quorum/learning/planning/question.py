@@ -1,13 +1,11 @@
 """One question about all of an experiment's own classes, with the lines that answer it."""
 
-import math
 from dataclasses import dataclass, field
 
-import yaml
-
+from quorum.config.losses import write_losses
 from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError
-from quorum.core.yaml_files import Block, merge
+from quorum.core.yaml_files import Block, merge, yaml_line
 
 
 @dataclass
@@ -29,18 +27,13 @@ class Question:
         network = settings.network.non_defaults()
         # It follows from `class_path`.
         network.pop("name", None)
-        losses = {name: loss.non_defaults() or 1 for name, loss in settings.losses.items()}
+        losses = write_losses(settings.losses)
         current = {"network": network, "losses": losses, "speed": settings.speed.non_defaults()}
         answer = merge(current, self.changes)
-        lines = " and ".join(f"`{_yaml_line(key, answer[key])}`" for key in self.changes)
+        lines = " and ".join(f"`{yaml_line(key, answer[key])}`" for key in self.changes)
         raise InputError(
             "; ".join(self.reasons),
             "settings that say what each class takes and returns",
             "check these lines, and put them into the experiment's file in place of any with the "
             f"same key: {lines}",
         )
-
-
-def _yaml_line(key: str, value: object) -> str:
-    mapping = yaml.safe_dump({key: value}, default_flow_style=True, sort_keys=False, width=math.inf)
-    return mapping.strip()[1:-1]

@@ -20,7 +20,6 @@ from quorum.core.errors import InputError
 _SPATIAL_MODULES = ("monai.transforms.spatial", "monai.transforms.croppad")
 _INTENSITY_MODULES = ("monai.transforms.intensity", "monai.transforms.smooth_field")
 _COORDINATES = "coordinates"
-_NUM_TRIALS = 8
 
 
 class TransformedCrops(NamedTuple):
@@ -55,12 +54,6 @@ def apply_transforms(
         crops = [_transform_crop(chain, image) for image in images.cpu().squeeze(2)]
     changed, sources = (torch.stack(maps).to(images.device) for maps in zip(*crops, strict=True))
     return TransformedCrops(changed.view_as(images), sources.view_as(images[:, 0]))
-
-
-def try_transforms(configs: Sequence[UserTransform], shape: Sequence[int]) -> None:
-    """Raise the errors of `apply_transforms` for a crop (channel, z, y, x), also rare ones."""
-    for seed in range(_NUM_TRIALS):
-        apply_transforms(configs, 2 * torch.rand(1, *shape) - 1, seed, prob=1.0)
 
 
 def _build(config: UserTransform, overrides: dict[str, object]) -> transforms.MapTransform:

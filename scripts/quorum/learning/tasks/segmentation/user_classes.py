@@ -1,4 +1,4 @@
-"""Check the behaviour of an experiment's own classes before its training."""
+"""Check the behaviour of an experiment's own network and losses before its training."""
 
 import warnings
 
@@ -14,7 +14,7 @@ from quorum.learning.tasks.segmentation.targets import num_heads
 
 
 def check_user_classes(settings: TrainingConfig, data: Fingerprint) -> None:
-    """Try the user's classes on batches like the planned ones.
+    """Try the user's network and losses on batches like the planned ones.
 
     Raises:
         InputError: If a class fails, or follows a convention that the settings don't state. One
@@ -37,12 +37,7 @@ def check_user_classes(settings: TrainingConfig, data: Fingerprint) -> None:
     )
     for name, loss in settings.losses.items():
         if isinstance(loss, CustomLoss):
-            # Libraries warn of the conventions that are only being tried.
+            # Libraries warn of the targets that are only being tried.
             with warnings.catch_warnings(action="ignore"):
                 trial.check(name, loss, question)
     question.ask(settings)
-    if settings.transforms:
-        # Importing MONAI takes seconds.
-        from quorum.learning.training.user_transforms import try_transforms
-
-        try_transforms(settings.transforms, (data.num_channels, *crop_vox))

@@ -23,19 +23,28 @@ class CustomLoss(UserClass, Loss):
     source = "see the documentation of the class"
 
     inputs: Literal["logits", "probabilities", "log_probabilities"] | None = None
-    """What it takes as the prediction; if empty, logits, which is checked before the training."""
-    target: Literal["masks", "one_hot", "label_map", "class_indices"] = "masks"
-    """What it takes as the target. Except with `masks`, the predicted channel 0 is the background.
+    """What it takes as the prediction: `logits` if it applies a sigmoid or softmax itself.
+
+    Training requires it. It is only empty in some models of version 2.1.
+    """
+    target: Literal["masks", "one_hot", "label_map", "class_indices"] | None = None
+    """What it takes as the target; if empty, `masks`, which is checked before the training.
 
     `masks` has a channel per structure, from 0 to 1, and `one_hot` also the background's. A
     `label_map` has the majority's class in one channel, as MONAI and nnU-Net expect, and
     `class_indices` lacks that axis, as in PyTorch. These two need structures that don't overlap.
+    Except with `masks`, the predicted channel 0 is the background.
     """
 
     @property
     def has_background(self) -> bool:
         """Whether its prediction has a channel for the background."""
-        return self.target != "masks"
+        return self.target not in (None, "masks")
+
+    @property
+    def has_known_inputs(self) -> bool:
+        """Whether the user has stated its `inputs`."""
+        return self.inputs is not None
 
     @property
     def takes_label_map(self) -> bool:

@@ -62,7 +62,7 @@ class LossAdapter(nn.Module):
         return logits
 
     def _target(self, masks: Tensor) -> Tensor:
-        if self.config.target == "masks":
+        if not self.config.has_background:
             return masks
         if self.config.target == "one_hot":
             background = (1 - masks.sum(1, keepdim=True)).clamp(min=0)

@@ -1,7 +1,6 @@
-"""Check that a user's loss penalises mistakes, and otherwise find the convention that it needs."""
+"""Check that a user's loss penalises mistakes, and otherwise find the target that it needs."""
 
 import functools
-import inspect
 import math
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
@@ -19,10 +18,7 @@ from quorum.learning.tasks.segmentation.losses.custom import CustomLoss
 from quorum.learning.tasks.segmentation.losses.custom.adapter import LossAdapter
 from quorum.learning.tasks.segmentation.softmax import ClassLabels, SoftmaxOutput
 
-# Mistakes are less confident than the rest. A loss that takes logits for probabilities prefers such
-# small numbers, and so gives itself away.
-_RIGHT_LOGIT = 4.0
-_WRONG_LOGIT = 1.0
+_CONFIDENT_LOGIT = 4.0
 _SATURATED_LOGIT = -40.0
 # A smaller relative rise may be a rounding error.
 _MIN_RISE = 1e-6
@@ -41,10 +37,10 @@ class LossTrial:
     may_overlap: bool
 
     def check(self, name: str, loss: CustomLoss, question: Question) -> None:
-        """Add the convention that the term `name` needs to a question, unless it has that one.
+        """Add the target that the term `name` needs to a question, unless it has that one.
 
         Raises:
-            InputError: If it works under no convention that the structures allow.
+            InputError: If it works with no target that the structures allow.
         """
         max_side = _SMALL_SIDE_VOX[2 if self.crop_vox[0] == 1 else 3]
         small = replace(self, crop_vox=as_shape([min(side, max_side) for side in self.crop_vox]))
@@ -55,8 +51,8 @@ class LossTrial:
         if changes is None:
             self._evaluate(loss.build(), self._right_logits)
             # It runs, so it may be meant to complement another term.
-            changes = {"inputs": "logits"}
-            reason = f"{self._find_fault(loss)}, and no other convention helps"
+            changes = {"target": "masks"}
+            reason = f"{self._find_fault(loss)}, and no other target helps"
             question.add(reason, {"losses": {name: changes}})
         if loss.replace(**changes).takes_label_map and self.num_structures > 1:
             self._require_softmax(loss, question)
@@ -74,7 +70,7 @@ class LossTrial:
 
     def _propose_changes(self, name: str, loss: CustomLoss, question: Question) -> Block | None:
         """Ask for the changes with which a loss passes, and return them; None if it never does."""
-        fault = self._find_fault(loss, is_trusted=loss.inputs is not None)
+        fault = self._find_fault(loss, is_trusted=loss.target is not None)
         if not fault:
             return {}
         for changes in _candidates(loss):
@@ -91,24 +87,19 @@ class LossTrial:
             fault = None if is_trusted else self._find_misbehaviour(term)
         except InputError as error:
             return error.what
-        return fault and f"{loss.class_path} {fault} (if that is intended, state inputs: logits)"
+        advice = f"check that it takes {loss.inputs}; to use it as it is, state target: masks"
+        return fault and f"{loss.class_path} {fault} ({advice})"
 
     def _find_misbehaviour(self, term: LossAdapter) -> str | None:
         right = self._right_logits
         lowest, _ = self._evaluate(term, right)
         for mistake, is_wrong in _mistakes(self._masks, is_empty=self._cells == 0):
-            logits = torch.where(is_wrong, -_WRONG_LOGIT * right.sign(), right)
+            logits = torch.where(is_wrong, -right, right)
             value, gradient = self._evaluate(term, logits)
             if value - lowest <= _MIN_RISE * abs(lowest) or not gradient[is_wrong].any():
                 return f"doesn't penalise {mistake}"
-        # As logits, the masks' zeros leave the whole background undecided.
-        undecided, _ = self._evaluate(term, self._masks.float())
-        if undecided < lowest:
-            return "is lower for the masks themselves than for their logits"
         if not term.config.has_background and self._compares_absent_structures(term):
             return "takes a softmax without the background"
-        if term.config.inputs == "log_probabilities" and not self._is_likelihood(term):
-            return "isn't a log-likelihood"
         return None
 
     def _compares_absent_structures(self, term: LossAdapter) -> bool:
@@ -123,23 +114,14 @@ class LossTrial:
         lower, middle, upper = values
         return not math.isclose(middle, (lower + upper) / 2, rel_tol=0.01, abs_tol=0.001)
 
-    def _is_likelihood(self, term: LossAdapter) -> bool:
-        """Where a probability falls by 1, the trial's log-probabilities fall by several units."""
-        rises = []
-        for variant in (term, term.config.replace(inputs="probabilities").build()):
-            right, _ = self._evaluate(variant, self._right_logits)
-            wrong, _ = self._evaluate(variant, -self._right_logits)
-            rises.append(wrong - right)
-        with_logarithm, without = rises
-        return 3 * without < with_logarithm < 30 * without
-
     @functools.cached_property
     def _masks(self) -> Tensor:
         return torch.cat([self._cells == 1 + index for index in range(self.num_structures)], 1)
 
     @property
     def _right_logits(self) -> Tensor:
-        return torch.where(self._masks, _RIGHT_LOGIT, -_RIGHT_LOGIT - math.log(self.num_structures))
+        absent = -_CONFIDENT_LOGIT - math.log(self.num_structures)
+        return torch.where(self._masks, _CONFIDENT_LOGIT, absent)
 
     @functools.cached_property
     def _cells(self) -> Tensor:
@@ -160,7 +142,8 @@ class LossTrial:
         masks = self._masks
         torch.default_generator.manual_seed(0)
         logits = logits.clone().requires_grad_()
-        what = f"fails with the target {loss.target}, for masks of {tuple(masks.squeeze(2).shape)}"
+        shape = tuple(masks.squeeze(2).shape)
+        what = f"fails on {loss.inputs} of {shape} with the target {loss.target or 'masks'}"
         with loss.explaining(what, "a loss with a gradient", "correct it or its init_args"):
             if loss.takes_label_map or (loss.has_background and self.has_softmax):
                 is_foreground, structures = masks.max(1, keepdim=True)
@@ -184,24 +167,9 @@ def _mistakes(masks: Tensor, is_empty: Tensor) -> Iterator[tuple[str, Tensor]]:
 
 
 def _candidates(loss: CustomLoss) -> Iterator[Block]:
-    """Yield changes to try: other conventions, and then the same with tensors in place of lists."""
-    yield from _conventions(loss)
-    lists = {name: value for name, value in loss.init_args.items() if isinstance(value, list)}
-    for name, values in lists.items():
-        with_tensor = {"init_args": loss.init_args | {name: {"tensor": values}}}
-        yield from (with_tensor | each for each in _conventions(loss.replace(**with_tensor)))
-
-
-def _conventions(loss: CustomLoss) -> Iterator[Block]:
-    """Logits come first, because a loss of logits would also pass with probabilities."""
-    unset = inspect.signature(loss.load_class()).parameters.keys() - loss.init_args.keys()
-    for target in _TARGETS:
-        changes: Block = {"inputs": "logits", "target": target}
-        yield changes
-        # MONAI's losses have these switches.
-        for switch in ("include_background", "sigmoid") if target == "masks" else ("softmax",):
-            if switch in unset:
-                yield changes | {"init_args": loss.init_args | {switch: True}}
-    for inputs in ("log_probabilities", "probabilities"):
-        for target in _TARGETS:
-            yield {"inputs": inputs, "target": target}
+    """Yield changes to try: each target, and then the same with tensors in place of lists."""
+    yield from ({"target": target} for target in _TARGETS)
+    for name, values in loss.init_args.items():
+        if isinstance(values, list):
+            init_args = loss.init_args | {name: {"tensor": values}}
+            yield from ({"init_args": init_args, "target": target} for target in _TARGETS)
