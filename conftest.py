@@ -28,15 +28,18 @@ if TYPE_CHECKING:
 
 # `make test`: the tiny run, the pipeline's steps, the measures and the geometry.
 QUICK_TESTS = [
-    ROOT / "tests" / path
-    for path in (
+    path
+    for pattern in (
         "workflow/test_tiny_run.py",
-        "steps",
+        "steps/*/",
         "data/samples",
-        "agreement",
+        "agreement/test_consensus.py",
+        "agreement/test_measures.py",
+        "agreement/test_*scor*.py",
         "metrics",
         "images",
     )
+    for path in (ROOT / "tests").glob(pattern)
 ]
 # The slowest comes first.
 INTEGRATION_FOLDERS = ("slurm", "whole_runs", "workflow", "docs", "faults", "browser")
