@@ -48,11 +48,11 @@
     - tests/steps/download/test_check_images.py::test_each_slice_has_its_own_rescale_and_only_the_box_is_returned
 
 - name: A gap of missing slices is filled with invented image
-  file: scripts/quorum/images/dicom/series_geometry.py
-  old: halves_mm = np.where(is_gap, half_spacing_mm, steps_mm / 2)
-  new: halves_mm = steps_mm / 2
+  file: scripts/quorum/images/geometry.py
+  old: halves = np.where(are_gaps(steps, spacing_mm), np.nan, steps / 2)
+  new: halves = steps / 2
   tests:
-    - tests/steps/download/test_check_images.py::test_slices_never_overlap_and_never_reach_over_half_a_gap
+    - tests/images/test_geometry.py::test_a_slice_reaches_half_its_spacing_to_each_side_even_beside_a_gap
 
 # Masks and consensus
 - name: Masks are shifted by one voxel against the image

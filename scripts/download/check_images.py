@@ -52,23 +52,22 @@ def check_images(
     - Identical slices at one position: one is kept (repaired).
     - Different slices at one position: the one whose InstanceNumber fits between the neighbours'
       is kept, otherwise the lower one, as in pylidc (repaired).
-    - Missing slices, and any step over 1.1 times the median: the gap stays uncovered, without
-      interpolation. The series is accepted if no nodule is near, otherwise repaired; nodules with
-      contours in a gap are listed in uncovered_nodules.
+    - Uneven steps and missing slices: every slice keeps its position. A step of at most 10 mm, or
+      at most 1.5 times the median, is interpolated when the series is read.
+    - A longer step is a gap, and stays uncovered. The series is accepted if no nodule is near,
+      otherwise repaired; nodules with contours in a gap are listed in uncovered_nodules.
     - Fewer slices than in the public index: partial, and used.
-    - Short steps: every slice keeps its position.
     - Slices tilted against their stack (a tilted gantry): each is shifted upright when it is read.
     - Localizers and other images that don't fit the volume are skipped (repaired).
     - Several acquisitions of one region, such as phases: one is kept (repaired).
     - Excluded: files that are missing, corrupt, truncated or from another series; not CT, a
-      projection, no rescale, no decoder; indistinguishable acquisitions; not axial or
-      irregularly spaced; a volume whose stated position contradicts its geometry; all nodules
-      uncovered.
+      projection, no rescale, no decoder; indistinguishable acquisitions; not axial; a volume
+      whose stated position contradicts its geometry; all nodules uncovered.
 
     Results for the nine series of LIDC-IDRI with such issues, by patient:
 
         0514  one step of 38 mm at 2 mm; no nodule       uncovered between       accepted
-        0672  three single slices missing at 0.625 mm    uncovered, near one     repaired
+        0672  three single slices missing at 0.625 mm    interpolated            accepted
         0123  three steps of 0.5 to 0.75 mm at 1.25 mm   at their own positions  accepted
         0267  two steps of 0.5 mm at 2.5 mm              at their own positions  accepted
         0085  two different slices at one position       by InstanceNumber       repaired

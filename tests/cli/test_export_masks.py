@@ -51,7 +51,7 @@ class Export(NamedTuple):
 
 @pytest.fixture(scope="module")
 def phantom(tmp_path_factory) -> Export:
-    """Two exported phantom series: one is rotatedin its plane, and one has a gap between slices."""
+    """Two exported phantom series: one is rotatedin its plane, and one has uneven slices."""
     folder = tmp_path_factory.mktemp("phantom")
     results = phantom_results(folder)
     return Export(results, export(results, folder / "dicom", format="dicom"))
@@ -336,7 +336,7 @@ def test_real_nifti_masks_match_the_cubes_masks(real, tmp_path):
 
 def test_nifti_of_uneven_slices_is_refused_unless_it_is_on_the_cubes_grid(phantom, tmp_path):
     out = tmp_path / "out"
-    with pytest.raises(InputError, match=r"are 2.000 to 6.000 mm apart.*pass --grid cube"):
+    with pytest.raises(InputError, match=r"are unevenly spaced.*pass --grid cube"):
         export(phantom.results, out, nodules=[UNEVEN])
     assert not out.exists()
 

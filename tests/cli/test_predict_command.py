@@ -183,6 +183,25 @@ def test_a_slice_stands_for_its_series_whose_dicom_mask_equals_the_nifti(images,
     assert dice(mask, bright_box() > 0) > 0.9
 
 
+@pytest.mark.parametrize(("thin_mm", "thick_mm"), [(2.5, 5), (3, 5), (1, 3)])
+def test_thin_and_thick_slices_give_a_whole_mask_and_a_warning(images, capsys, thin_mm, thick_mm):
+    z_mm = np.cumsum([0] + [thin_mm] * 8 + [thick_mm] * 5)
+    hu = np.full((14, 40, 36), -900, np.int16)
+    hu[4:12, 12:30, 4:16] = 300
+    uids = {"StudyInstanceUID": "2.25.7", "FrameOfReferenceUID": "2.25.8"}
+    write_series(images, z_mm, hu, PixelSpacing=[1, 1], RescaleIntercept=0, **uids)
+    out = segment(images, make_run(LARGE_CROP, spacing_zyx_mm=(1, 1, 1)))
+
+    true_ml = (4.5 * thin_mm + 3.5 * thick_mm) * 18 * 12 / 1000
+    assert pd.read_csv(out / "structures.csv").volume_ml[0] == pytest.approx(true_ml, rel=0.05)
+    mask = sitk.GetArrayFromImage(sitk.ReadImage(out / "masks/images.nii.gz"))
+    assert set(np.diff(np.flatnonzero(mask.any(axis=(1, 2))))) == {1}
+    assert pydicom.dcmread(out / "dicom/images.dcm").NumberOfFrames == 8
+    note = f"its slices are {thin_mm} to {thick_mm} mm apart, and were interpolated"
+    assert pd.read_csv(out / "cases.csv").warnings[0] == note
+    assert note in capsys.readouterr().out
+
+
 def photograph_run(**settings):
     """Return a run on grey photographs."""
     run = tiny_run_spec(

@@ -1,7 +1,7 @@
 """Results folders with all that exports need: checked series, cubes, and one run's predictions.
 
 Example:
-    results = phantom_results(tmp_path)  # two phantom series: rotated in plane, and with a gap
+    results = phantom_results(tmp_path)  # two phantom series: rotated in plane, and uneven
 """
 
 import shutil
@@ -28,7 +28,7 @@ from scripts.filter.select_nodules import select_nodules
 ROTATED = "LIDC-IDRI-0262"
 """A patient whose rows and columns run backwards."""
 UNEVEN = "LIDC-IDRI-0002"
-"""A patient whose slices have a gap outside the nodule."""
+"""A patient whose slices have a longer step outside the nodule."""
 EXPERIMENT = "moved"
 
 _PHANTOM_SCANS = [

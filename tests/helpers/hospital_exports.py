@@ -580,7 +580,7 @@ def two_spacings(folder):
     write_slices(folder, heights_mm=[*range(-100, 20, 5), *np.arange(20, 101, 2.5)])
 
 
-@read("30 mm are missing")
+@read("25 mm are missing")
 def gap(folder):
     """Slices are 5 mm apart, but there is none between -60 and -30 mm."""
     write_slices(folder, heights_mm=[*range(-100, -59, 5), *range(-30, 101, 5)])

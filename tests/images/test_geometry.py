@@ -43,12 +43,19 @@ def test_uneven_slices_are_interpolated_from_index_to_lps_and_back():
 
 
 def test_a_slice_reaches_half_its_spacing_to_each_side_even_beside_a_gap():
-    axis = Axis.uneven([0.0, 2.0, 4.0, 12.0, 14.0])
+    axis = Axis.uneven([0.0, 2.0, 4.0, 22.0, 24.0])
     assert axis.spacing_mm == 2.0
-    assert axis.lower_mm.tolist() == [-1, 1, 3, 11, 13]
-    assert axis.upper_mm.tolist() == [1, 3, 5, 13, 15]
-    assert axis.contains([-1, 0.9, 4.99, 11, 14.99]).all()
-    assert not axis.contains([5.01, 10.9, 15]).any()
+    assert axis.lower_mm.tolist() == [-1, 1, 3, 21, 23]
+    assert axis.upper_mm.tolist() == [1, 3, 5, 23, 25]
+    assert axis.contains([-1, 0.9, 4.99, 21, 24.99]).all()
+    assert not axis.contains([5.01, 20.9, 25]).any()
+    assert axis.covered_mm.tolist() == [[-1, 5], [21, 25]]
+
+
+def test_thin_and_thick_slices_meet_half_way_and_keep_their_extents_at_the_ends():
+    axis = Axis.uneven([0.0, 2.0, 4.0, 6.0, 12.0, 18.0])
+    assert axis.extents_mm.tolist() == [2, 2, 2, 4, 6, 6]
+    assert axis.covered_mm.tolist() == [[-1, 21]]
 
 
 @pytest.mark.parametrize("centers", [[0.0, 0.0, 1.0], [2.0, 1.0], [1.0]])

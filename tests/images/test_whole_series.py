@@ -15,7 +15,7 @@ from quorum.images.dicom_masks.seg import make_seg as make_nodule_seg
 from quorum.images.dicom_masks.sources import on_stored_slice, series_headers
 from quorum.images.local_files import read_index
 from quorum.images.scans import ScanIndex
-from quorum.images.whole_series import axial_array, axial_geometry, even_geometry, read_series
+from quorum.images.whole_series import axial_array, axial_geometry, read_series
 
 CENTER = np.array([3.0, -12.0, 25.0])
 RADIUS_MM = 8.0
@@ -116,7 +116,7 @@ def test_a_ball_stays_round_and_in_its_place_with_its_masks(tmp_path, orientatio
 def test_an_exported_mask_lies_on_the_stored_slices_of_a_tilted_series(tmp_path):
     _, masks = write_ball(tmp_path, tilted(20), StudyInstanceUID="1.2.3")
     scan = open_images(tmp_path).scan(UID)
-    values, coverage, _ = read_series(scan)
+    values, coverage, grid = read_series(scan)
     # As a nodule's mask does, this one covers only a part of the scan, around the ball.
     box = (slice(8, 24), slice(2, None), slice(3, None))
     mask = ((values >= BALL_HU / 2) & coverage)[box][None]
@@ -138,7 +138,7 @@ def test_an_exported_mask_lies_on_the_stored_slices_of_a_tilted_series(tmp_path)
         number=1,
     )
     seg.save_as(tmp_path / "ball.seg")
-    check_ball(read_segments(tmp_path / "ball.seg", scan, {1})[1].to_array(), even_geometry(scan))
+    check_ball(read_segments(tmp_path / "ball.seg", scan, {1})[1].to_array(), grid)
 
 
 def test_contours_in_pixels_follow_the_slices_of_a_tilted_series(tmp_path):

@@ -186,6 +186,8 @@ class ComparedFolder:
         if all(mask.reader in self.models for mask in case.masks):
             raise Dropped("no mask", "no reader annotated it")
         masks = read_masks(case, self.root)
+        if masks.scan and masks.scan.repairs:
+            LOG.warning("warning: %s: %s", case.name, masks.scan.repairs)
         if masks.without(self.models).is_sparse:
             raise Dropped("sparse masks", "any two masks seem to agree on the labelled voxels")
         for file in masks.unusable:

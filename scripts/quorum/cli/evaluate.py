@@ -12,7 +12,7 @@ from quorum.core.terminal import say
 from quorum.core.user_code import allow_classes
 from quorum.folders.settings import settings_from_flags
 from quorum.folders.summary import summarize
-from quorum.inference.batch import count_reasons
+from quorum.inference.batch import count_reasons, warning_lines
 from quorum.inference.classes import parse_thresholds
 from quorum.inference.description import describe_scales
 from quorum.inference.external_test.page import ExternalTestPage
@@ -106,7 +106,7 @@ def evaluate(
 
 
 def _print_results(page: ExternalTestPage, num_excluded: int) -> None:
-    if num_warned := sum(bool(case.warnings) for case in page.cases):
-        LOG.warning("warning: %d predictions have warnings; cases.csv lists them", num_warned)
     say("", f"{len(page.cases)} of {len(page.cases) + num_excluded} cases are scored")
+    for line in warning_lines(page.cases):
+        say(line)
     say(*page.console_lines())

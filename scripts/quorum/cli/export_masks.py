@@ -23,7 +23,6 @@ from quorum.results.export.case_masks import (
     export_cases,
     export_stored,
     has_local_files,
-    require_even_slices,
 )
 from quorum.results.export.results_folder import ResultsFolder
 from quorum.results.export.run_masks import RunMasks
@@ -194,7 +193,12 @@ def _series_volumes(nodule: NoduleMasks) -> dict[str, Array]:
         InputError: If the slices are unevenly spaced, which NIfTI can't express.
     """
     geometry = nodule.scan.geometry
-    require_even_slices(nodule.name, geometry)
+    if not geometry.axes[0].is_even:
+        raise InputError(
+            f"the slices of {nodule.name} are unevenly spaced",
+            "evenly spaced slices, which NIfTI needs",
+            "pass --grid cube or --format dicom",
+        )
     return {
         name: paste(mask.astype(np.uint8), nodule.start, geometry.shape)
         for name, mask in zip(_MASK_NAMES, nodule.masks, strict=True)

@@ -16,7 +16,7 @@ from quorum.core.terminal import say
 from quorum.core.user_code import allow_classes
 from quorum.folders.facts import joined
 from quorum.images.points import Point
-from quorum.inference.batch import count_reasons
+from quorum.inference.batch import count_reasons, warning_lines
 from quorum.inference.classes import parse_thresholds
 from quorum.inference.clinical import with_clinical_data
 from quorum.inference.description import describe_scales
@@ -157,9 +157,8 @@ def _print_summary(
     if first.channels:
         say(f"channels of {first.name}: {first.channels}")
     say(*_count_results(results, has_objects=has_objects))
-    if warned := [result for result in results if result.warnings]:
-        example = f"{warned[0].name}: {warned[0].warnings[0]}"
-        say(f"warning: cases.csv has warnings for {len(warned)} of them, such as {example}")
+    for line in warning_lines(results):
+        say(line)
     if len(results) > 1 and first.expected_quality is not None:
         say(f"check first: {', '.join(result.name for result in results[:_MAX_NAMED])}")
 

@@ -28,14 +28,22 @@ Box: TypeAlias = Sequence[Range]
 Flips: TypeAlias = Sequence[bool]
 """Whether each of the axes z, y and x is reversed."""
 
-# ASSUME: a gap of more than 1.5 median spacings is a hole in the series; the slices next to it only
-# extend half a median spacing into it.
-HOLE_FACTOR = 1.5
+# ASSUME: a step between slices is interpolated if it is at most 10 mm, or at most 1.5 times the
+# median step. A longer one is a gap, where nothing is made up (choice: the thickest slices in use).
+MAX_INTERPOLATED_MM = 10.0
+MAX_INTERPOLATED_STEPS = 1.5
+# ASSUME: a mask or a contour belongs to a slice that is within a tenth of the spacing (choice).
+MAX_SLICE_OFFSET = 0.1
+TOLERANCE_MM = 1e-6
+"""Positions this close differ only by rounding."""
 
+# ASSUME: slices within 0.15 steps of evenly spaced positions are evenly spaced (positions of
+# slices 0.625 mm apart that are written with one decimal are up to 0.12 steps off).
+_MAX_EVEN_DEVIATION = 0.15
+# Files state positions with two decimals or more.
+_WRITTEN_PRECISION_MM = 0.01
 # Between unit vectors: 0.01 mm over 100 mm.
 _MAX_DIRECTION_DEVIATION = 1e-4
-# Positions this close differ only by rounding.
-_TOLERANCE_MM = 1e-6
 _Item = TypeVar("_Item")
 _Scalar = TypeVar("_Scalar", bound=np.generic)
 
@@ -47,7 +55,7 @@ class Axis:
     Attributes:
         centers_mm: (n,), ascending, measured along the axis from the geometry's origin.
         lower_mm: (n,), where each voxel starts.
-        upper_mm: (n,), where each voxel ends.
+        upper_mm: (n,), where each voxel ends. The next one starts there, unless a gap follows.
         spacing_mm: The median distance between centres; for a single voxel, its extent.
     """
 
@@ -76,10 +84,11 @@ class Axis:
     def uneven(cls, centers_mm: ArrayLike, spacing_mm: float | None = None) -> "Axis":
         """Return voxels with these centres; each extends half-way to its neighbours.
 
+        At both ends, and into a gap, a voxel extends as far as on its other side.
+
         Args:
             centers_mm: (n,), ascending.
-            spacing_mm: At both ends, and into a hole, a voxel extends by half of this. By default
-                it is the median distance.
+            spacing_mm: The median distance of the series, if these are only some of its slices.
 
         Raises:
             InputError: If the centres don't ascend, or there is no positive spacing.
@@ -94,10 +103,32 @@ class Axis:
                 "ascending positions without duplicates, and a spacing above 0 mm",
                 "check the series with the rule check_images",
             )
-        halves = np.where(steps > HOLE_FACTOR * spacing_mm, spacing_mm, steps) / 2
-        lower = centers - np.concatenate([[spacing_mm / 2], halves])
-        upper = centers + np.concatenate([halves, [spacing_mm / 2]])
+        halves = np.where(are_gaps(steps, spacing_mm), np.nan, steps / 2)
+        below = np.append(np.nan, halves)
+        above = np.append(halves, np.nan)
+        # The median stands in where neither side has a neighbour, and for rounded positions.
+        outer = np.fmax(below, above)
+        outer = np.where(np.isnan(outer) | _are_even(centers), spacing_mm / 2, outer)
+        lower = centers - np.where(np.isnan(below), outer, below)
+        upper = centers + np.where(np.isnan(above), outer, above)
         return cls(centers, lower, upper, float(spacing_mm))
+
+    @property
+    def is_even(self) -> bool:
+        """Whether the voxels are evenly spaced, but for rounded positions."""
+        return _are_even(self.centers_mm)
+
+    @property
+    def longest_step_mm(self) -> float:
+        """The longest distance between neighbouring centres that is no gap."""
+        return self.spacing_mm if self.is_even else 2 * float(max(self.upper_mm - self.centers_mm))
+
+    @property
+    def covered_mm(self) -> FloatArray:
+        """The start and end of each stretch between gaps: (stretches, 2)."""
+        is_gap = self.lower_mm[1:] - self.upper_mm[:-1] > TOLERANCE_MM
+        starts_mm = self.lower_mm[np.append(True, is_gap)]
+        return np.column_stack([starts_mm, self.upper_mm[np.append(is_gap, True)]])
 
     @property
     def extents_mm(self) -> FloatArray:
@@ -134,8 +165,8 @@ class Axis:
 
     def index_range(self, low_mm: float, high_mm: float) -> Range:
         """Return the range of the voxels whose centre is within [low_mm, high_mm]."""
-        start = int(np.searchsorted(self.centers_mm, low_mm - _TOLERANCE_MM, side="left"))
-        stop = int(np.searchsorted(self.centers_mm, high_mm + _TOLERANCE_MM, side="right"))
+        start = int(np.searchsorted(self.centers_mm, low_mm - TOLERANCE_MM, side="left"))
+        stop = int(np.searchsorted(self.centers_mm, high_mm + TOLERANCE_MM, side="right"))
         return start, max(start, stop)
 
     def nearest(self, positions_mm: ArrayLike) -> IntArray:
@@ -147,10 +178,10 @@ class Axis:
         positions = np.asarray(positions_mm, float)
         # Only the last voxel that starts at or before a position can hold it. Both of its ends are
         # lowered by the tolerance, so that a position on a border belongs to the voxel above.
-        index = np.searchsorted(self.lower_mm, positions + _TOLERANCE_MM, side="right") - 1
+        index = np.searchsorted(self.lower_mm, positions + TOLERANCE_MM, side="right") - 1
         index = np.clip(index, 0, len(self) - 1)
-        is_above_start: BoolArray = positions >= self.lower_mm[index] - _TOLERANCE_MM
-        is_below_end: BoolArray = positions < self.upper_mm[index] - _TOLERANCE_MM
+        is_above_start: BoolArray = positions >= self.lower_mm[index] - TOLERANCE_MM
+        is_below_end: BoolArray = positions < self.upper_mm[index] - TOLERANCE_MM
         return is_above_start & is_below_end
 
     def index_to_mm(self, index: float) -> float:
@@ -360,6 +391,12 @@ class Geometry:
         return _triple(axis.centers_mm + shift_mm for axis, shift_mm in pairs)
 
 
+def are_gaps(steps_mm: FloatArray, median_mm: float) -> BoolArray:
+    """Return which steps between slices are too long to interpolate, given the median step."""
+    longest_mm = max(MAX_INTERPOLATED_MM, MAX_INTERPOLATED_STEPS * median_mm)
+    return steps_mm > longest_mm + _WRITTEN_PRECISION_MM
+
+
 def nearest_index(values: ArrayLike, ascending: ArrayLike) -> IntArray:
     """Return for each value the index of the nearest one in `ascending`; the lower on a tie."""
     values = np.asarray(values, float)
@@ -475,6 +512,11 @@ def require_geometry(array: Array, geometry: object) -> None:
             "a quorum.images.geometry.Geometry of the array's shape",
             "pass the geometry that was read with it",
         )
+
+
+def _are_even(centers_mm: FloatArray) -> bool:
+    even_mm, step_mm = np.linspace(centers_mm[0], centers_mm[-1], len(centers_mm), retstep=True)
+    return not (np.abs(centers_mm - even_mm) > _MAX_EVEN_DEVIATION * step_mm).any()
 
 
 def _triple(items: Iterable[_Item]) -> tuple[_Item, _Item, _Item]:

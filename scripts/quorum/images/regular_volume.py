@@ -4,7 +4,6 @@ Voxels are interpolated only where there is no other way: between unevenly space
 those of a tilted gantry.
 """
 
-import math
 from dataclasses import dataclass, replace
 
 import numpy as np
@@ -12,24 +11,15 @@ from numpy.typing import NDArray
 
 from quorum.core.arrays import FloatArray
 from quorum.images.dicom.pixels import shift_slice
-from quorum.images.geometry import HOLE_FACTOR, Geometry, flip_array
+from quorum.images.even_slices import describe_steps, even_slices
+from quorum.images.geometry import Axis, Geometry, flip_array
 from quorum.images.limits import BadFile
 from quorum.images.padding import OUTSIDE_HU
 from quorum.images.volume_files import check_size
 from quorum.images.whole_series import axial_array, axial_geometry
 
-# ASSUME: slices within 0.15 steps of evenly spaced positions are evenly spaced (positions of
-# slices 0.625 mm apart that are written with one decimal are up to 0.12 steps off).
-MAX_EVEN_DEVIATION = 0.15
-# ASSUME: slices up to 10 mm apart are interpolated; beyond that nothing is made up (choice: the
-# thickest slices in use).
-MAX_INTERPOLATED_MM = 10.0
 MIN_SHIFT_PX = 0.5
 """Slices that all lie closer than this above each other aren't shifted."""
-FINE_STEP_QUANTILE = 0.1
-"""Uneven slices get the spacing that this share of their steps is below."""
-# An evenly spaced slice that is this close to a stored one, in steps, is that one.
-SAME_SLICE_STEPS = 0.01
 
 
 @dataclass(frozen=True, eq=False)
@@ -138,64 +128,26 @@ def _upright(stack: SliceStack) -> SliceStack:
 
 
 def _evenly_spaced(stack: SliceStack) -> SliceStack:
-    """Return a stack with evenly spaced slices, interpolated linearly; wide gaps are padding."""
-    stored_mm = stack.positions_mm
-    regular_mm, mean_step_mm = np.linspace(0, stored_mm[-1], len(stored_mm), retstep=True)
-    if np.abs(stored_mm - regular_mm).max() <= MAX_EVEN_DEVIATION * mean_step_mm:
+    """Return a stack with evenly spaced slices, interpolated linearly; gaps are padding."""
+    if not (np.diff(stack.positions_mm) > 0).all():
+        raise BadFile("no spacing", "its slices have the same position")
+    stored = Axis.uneven(stack.positions_mm)
+    if stored.is_even:
         return stack
 
-    steps_mm = np.round(np.diff(stored_mm), 3)
-    is_gap = steps_mm > max(MAX_INTERPOLATED_MM, HOLE_FACTOR * float(np.median(steps_mm)))
-    even_mm = _even_positions_mm(stored_mm)
-    check_size([len(even_mm), *stack.hu.shape[1:]])
-    even_hu = np.empty((len(even_mm), *stack.hu.shape[1:]), np.int16)
-    fractional_indices = np.interp(even_mm, stored_mm, np.arange(len(stored_mm)))
-    for index, fractional_index in enumerate(fractional_indices):
-        nearest = round(fractional_index)
-        below = math.floor(fractional_index)
-        if abs(fractional_index - nearest) < SAME_SLICE_STEPS:
-            even_hu[index] = stack.hu[nearest]
-        elif is_gap[below]:
-            even_hu[index] = OUTSIDE_HU
-        else:
-            even_hu[index] = _blend(stack.hu[below], stack.hu[below + 1], fractional_index - below)
+    slices = even_slices(stored)
+    check_size([len(slices.axis), *stack.hu.shape[1:]])
+    even_hu = slices.interpolate(stack.hu, stack.hu == OUTSIDE_HU)
+    even_hu[~slices.is_covered] = OUTSIDE_HU
 
-    repair = (
-        f"its slices are {steps_mm.min():g} to {steps_mm.max():g} mm apart, and were "
-        "interpolated: small nodules between them can be missed"
-    )
-    if is_gap.any():
-        repair += f"; {math.floor(steps_mm[is_gap].sum())} mm are missing, and weren't searched"
+    repairs = list(stack.repairs)
+    if uneven_steps := describe_steps(stored):
+        repairs.append(f"{uneven_steps}: small nodules between them can be missed")
+    if missing_mm := (stored.covered_mm[1:, 0] - stored.covered_mm[:-1, 1]).sum():
+        repairs.append(f"{missing_mm:.0f} mm are missing, and weren't searched")
     return replace(
         stack,
         hu=even_hu,
-        corners_lps_mm=stack.corners_lps_mm[0] + np.outer(even_mm, stack.normal),
-        repairs=(*stack.repairs, repair),
+        corners_lps_mm=stack.corners_lps_mm[0] + np.outer(slices.axis.centers_mm, stack.normal),
+        repairs=tuple(repairs),
     )
-
-
-def _even_positions_mm(stored_mm: FloatArray) -> FloatArray:
-    """Return evenly spaced positions (m,) over the range of uneven, ascending ones (n,) from 0.
-
-    The spacing is one of the shortest stored steps. The two slices at the ends of that step keep
-    their positions.
-    """
-    steps_mm = np.round(np.diff(stored_mm), 3)
-    by_length = np.argsort(steps_mm, kind="stable")
-    fine_step_index = by_length[int(FINE_STEP_QUANTILE * len(steps_mm))]
-    spacing_mm = steps_mm[fine_step_index]
-    if not spacing_mm > 0:
-        raise BadFile("no spacing", "its slices have the same position")
-    anchor_mm = stored_mm[fine_step_index]
-    # Whole steps from the anchor to either end. The outermost may overshoot by the tolerance.
-    num_below = math.floor(anchor_mm / spacing_mm + MAX_EVEN_DEVIATION)
-    num_above = math.floor((stored_mm[-1] - anchor_mm) / spacing_mm + MAX_EVEN_DEVIATION)
-    check_size([num_below + num_above])
-    even_mm: FloatArray = anchor_mm + spacing_mm * np.arange(-num_below, num_above + 1)
-    return even_mm
-
-
-def _blend(below: NDArray[np.int16], above: NDArray[np.int16], fraction: float) -> FloatArray:
-    """Return the slice (y, x) at a fraction of the way between two; padding where either has it."""
-    blended = np.rint(below * np.float32(1 - fraction) + above * np.float32(fraction))
-    return np.where((below == OUTSIDE_HU) | (above == OUTSIDE_HU), OUTSIDE_HU, blended)

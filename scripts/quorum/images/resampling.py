@@ -11,7 +11,7 @@ import scipy  # Loads its parts on first use.
 from numpy.typing import ArrayLike, NDArray
 
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
-from quorum.images.geometry import HOLE_FACTOR, Axis, Geometry, nearest_index, require_geometry
+from quorum.images.geometry import Axis, Geometry, are_gaps, nearest_index, require_geometry
 
 # The three rules, in words. They are stored with the samples.
 # ASSUME: a triangular kernel as wide as the coarser grid's spacing: linear interpolation where the
@@ -28,8 +28,8 @@ MASK_RULE = (
     "at least 1; equal values by distance to the mask's centroid, then by index"
 )
 COVERAGE_RULE = (
-    "a voxel is covered when its centre is in a slice (half the spacing to both sides), in a "
-    "pixel (half a pixel to both sides), and that pixel is not padding"
+    "a voxel is covered when its centre is in a slice (half-way to its neighbours, but not "
+    "across a gap), in a pixel (half a pixel to both sides), and that pixel is not padding"
 )
 
 # Far above the error of the sums, so halves round up on every machine.
@@ -179,8 +179,11 @@ def resample_mask(mask: Array, geometry: Geometry, grid: Geometry) -> BoolArray:
         return np.zeros(grid.shape, bool)
     share = apply_weights(mask, grid_weights(geometry, grid))
     volume_mm3 = float((mask * voxel_volumes_mm3(geometry)).sum())
+    # The grid's slices may be uneven, so those that the mask lies in count.
+    slice_shares = share.sum(axis=(1, 2)) + _MIN_WEIGHT
+    voxel_mm3 = np.average(voxel_volumes_mm3(grid).ravel(), weights=slice_shares)
     # Halves are rounded up, despite rounding errors.
-    count = int(volume_mm3 / float(np.prod(grid.spacing_mm)) + 0.5 + 1e-9)
+    count = int(volume_mm3 / voxel_mm3 + 0.5 + 1e-9)
     return highest_voxels(share, max(1, count))
 
 
@@ -219,7 +222,7 @@ def axis_weights(axis: Axis, positions_mm: ArrayLike, spacing_mm: float) -> Floa
     """Return the matrix that resamples one axis to positions with this spacing.
 
     Upsampling interpolates linearly. Downsampling averages with a triangular kernel against
-    aliasing, except at positions where that kernel reaches no voxel.
+    aliasing, except in voxels that are thicker than the new ones, and where it reaches no voxel.
 
     Returns:
         (positions, voxels); each row sums to 1. Far beyond an end, only the voxel there counts.
@@ -227,13 +230,39 @@ def axis_weights(axis: Axis, positions_mm: ArrayLike, spacing_mm: float) -> Floa
     positions = np.asarray(positions_mm, float)
     is_upsampling = axis.spacing_mm >= spacing_mm * (1 - 1e-6)
     if is_upsampling:
-        return _linear_weights(axis, positions)
+        return linear_weights(axis, positions)
     distance_mm = np.abs(positions[:, None] - axis.centers_mm[None, :])
     triangle = np.clip(1 - distance_mm / spacing_mm, 0, None) * axis.extents_mm
     total = triangle.sum(axis=1, keepdims=True)
     reaches_none = total[:, 0] <= _MIN_WEIGHT
+    is_linear = reaches_none | (axis.extents_mm[axis.nearest(positions)] > spacing_mm)
     weights: FloatArray = triangle / total.clip(min=_MIN_WEIGHT)
-    weights[reaches_none] = _linear_weights(axis, positions[reaches_none])
+    weights[is_linear] = linear_weights(axis, positions[is_linear])
+    return weights
+
+
+def linear_weights(axis: Axis, positions_mm: FloatArray) -> FloatArray:
+    """Return the weights (positions, voxels) of linear interpolation between voxels' centres.
+
+    In a gap of the series, only the nearest voxel counts.
+    """
+    if len(axis) == 1:
+        return np.ones((len(positions_mm), 1))
+    # A position lies `fraction` of the way from the voxel `left` to the next. Beyond an end, the
+    # clips give all weight to the outermost voxel.
+    left = np.searchsorted(axis.centers_mm, positions_mm, side="right") - 1
+    left = np.clip(left, 0, len(axis) - 2)
+    step_mm = axis.centers_mm[left + 1] - axis.centers_mm[left]
+    fraction = np.clip((positions_mm - axis.centers_mm[left]) / step_mm, 0, 1)
+
+    is_in_gap = are_gaps(step_mm, axis.spacing_mm)
+    is_on_voxel = np.abs(fraction - np.round(fraction)) < 1e-7
+    fraction = np.where(is_in_gap | is_on_voxel, np.round(fraction), fraction)
+
+    weights = np.zeros((len(positions_mm), len(axis)))
+    rows = np.arange(len(positions_mm))
+    weights[rows, left] = 1 - fraction
+    weights[rows, left + 1] += fraction
     return weights
 
 
@@ -311,31 +340,6 @@ def _measured_share(is_padding: BoolArray, weights: Sequence[FloatArray]) -> Flo
     if len(is_padding) == 1:
         weights_z = np.ones((1, 1))
     return apply_weights(~is_padding, [weights_z, weights_y, weights_x])
-
-
-def _linear_weights(axis: Axis, positions_mm: FloatArray) -> FloatArray:
-    """Return the weights (positions, voxels) of linear interpolation between voxels' centres.
-
-    In a hole of the series, only the nearest voxel counts.
-    """
-    if len(axis) == 1:
-        return np.ones((len(positions_mm), 1))
-    # A position lies `fraction` of the way from the voxel `left` to the next. Beyond an end, the
-    # clips give all weight to the outermost voxel.
-    left = np.searchsorted(axis.centers_mm, positions_mm, side="right") - 1
-    left = np.clip(left, 0, len(axis) - 2)
-    step_mm = axis.centers_mm[left + 1] - axis.centers_mm[left]
-    fraction = np.clip((positions_mm - axis.centers_mm[left]) / step_mm, 0, 1)
-
-    is_in_hole = step_mm > HOLE_FACTOR * axis.spacing_mm
-    is_on_voxel = np.abs(fraction - np.round(fraction)) < 1e-7
-    fraction = np.where(is_in_hole | is_on_voxel, np.round(fraction), fraction)
-
-    weights = np.zeros((len(positions_mm), len(axis)))
-    rows = np.arange(len(positions_mm))
-    weights[rows, left] = 1 - fraction
-    weights[rows, left + 1] += fraction
-    return weights
 
 
 def _fill_uncovered_planes(image: FloatArray, is_inside: Sequence[BoolArray]) -> FloatArray:

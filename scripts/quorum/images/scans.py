@@ -355,7 +355,7 @@ def read_cube(scan: Scan, cube: Geometry) -> ResampledImage:
     box = []
     triples = zip(geometry.axes, geometry.positions_of(cube), cube.spacing_mm, strict=True)
     for axis, positions_mm, cube_spacing_mm in triples:
-        kernel_mm = max(axis.spacing_mm, cube_spacing_mm)
+        kernel_mm = max(axis.longest_step_mm, cube_spacing_mm)
         box.append(axis.index_range(positions_mm[0] - kernel_mm, positions_mm[-1] + kernel_mm))
     if any(start >= stop for start, stop in box):
         return ResampledImage(np.zeros(cube.shape, np.int16), np.zeros(cube.shape, np.uint8))

@@ -14,11 +14,10 @@ from quorum.core.tables import Row
 from quorum.images.dicom.pixels import local_path
 from quorum.images.dicom.series_geometry import (
     COSINE_TOLERANCE,
-    GAP_SHARE,
     off_axis_deg,
     why_not_axial,
 )
-from quorum.images.geometry import Geometry
+from quorum.images.geometry import MAX_SLICE_OFFSET, Geometry
 from quorum.images.issues import CheckResult, Decision
 from quorum.images.limits import BadFile
 from quorum.images.volume_files import read_volume_header, read_voxels
@@ -200,7 +199,7 @@ def _why_off_slices(file: VolumeFile, geometry: Geometry, series_z_mm: FloatArra
     lacks_slices = not file.is_cut_out and num_slices < len(series_z_mm)
     if exceeds_series or lacks_slices:
         return f"slices: {num_slices} from slice {lowest} on, but the series has {len(series_z_mm)}"
-    if np.max(np.abs(actual_mm - expected_mm)) > GAP_SHARE * geometry.spacing_mm[0]:
+    if np.max(np.abs(actual_mm - expected_mm)) > MAX_SLICE_OFFSET * geometry.spacing_mm[0]:
         return (
             f"slices: it spans z {actual_mm[0]:.2f} to {actual_mm[-1]:.2f} mm, but these slices of "
             f"the series {expected_mm[0]:.2f} to {expected_mm[-1]:.2f} mm"
@@ -239,7 +238,7 @@ def _reach_of_contours(file: VolumeFile, geometry: Geometry) -> _Boxes:
     """Return a volume's box, one voxel wider on all sides: contours run outside their nodule."""
     z_mm = _slice_z_mm(geometry)
     # Half a slice to its edge, one slice of widening, and the tolerance of positions.
-    margin_mm = (0.5 + 1 + GAP_SHARE) * geometry.spacing_mm[0]
+    margin_mm = (0.5 + 1 + MAX_SLICE_OFFSET) * geometry.spacing_mm[0]
     # Both corners belong to the box, so one past the last row and column is the widening.
     row_after_last = file.row0 + file.num_rows
     column_after_last = file.column0 + file.num_columns

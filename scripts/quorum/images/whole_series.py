@@ -6,25 +6,18 @@ from typing import NamedTuple, TypeVar
 import numpy as np
 from numpy.typing import NDArray
 
-from quorum.core.arrays import Array, BoolArray, IntArray
-from quorum.images.geometry import Axis, Geometry
+from quorum.core.arrays import Array, BoolArray
+from quorum.images.even_slices import EvenSlices, even_slices
+from quorum.images.geometry import Geometry
+from quorum.images.orientation import upright_orientation
 from quorum.images.scans import Scan
 
+# ASSUME: even slices may miss the stored ones' extents by 5 % on average. To get there, a step is
+# divided into at most four parts, of at least 1 mm (choice: 3 and 5 mm need 1 mm).
+_MAX_EXTENT_ERROR = 0.05
+_MAX_PARTS = 4
+_MIN_PART_MM = 1.0
 _Scalar = TypeVar("_Scalar", bound=np.generic)
-
-
-class EvenSlices(NamedTuple):
-    """Evenly spaced slices from a scan's first to its last.
-
-    Attributes:
-        axis: Their positions.
-        nearest: (slices,), the index of the stored slice that is nearest to each.
-        is_covered: (slices,), false in the scan's gaps.
-    """
-
-    axis: Axis
-    nearest: IntArray
-    is_covered: BoolArray
 
 
 class WholeSeries(NamedTuple):
@@ -32,8 +25,8 @@ class WholeSeries(NamedTuple):
 
     Attributes:
         values: (z, y, x); HU for CT, otherwise as rescaled by the files.
-        coverage: (z, y, x), false where the values mean nothing: in missing slices, padding, and
-            outside a tilted series' slices.
+        coverage: (z, y, x), false where the values mean nothing: in gaps, padding, and outside a
+            tilted series' slices.
         geometry: That of both arrays.
     """
 
@@ -43,28 +36,36 @@ class WholeSeries(NamedTuple):
 
 
 def read_series(scan: Scan) -> WholeSeries:
-    """Read all of a scan onto evenly spaced slices, each a copy of the nearest stored slice."""
-    slices = even_slices(scan)
+    """Read all of a scan onto its `series_slices`."""
+    slices = series_slices(scan)
     values, is_padding = scan.read([(0, length) for length in scan.geometry.shape])
-    if not np.array_equal(slices.nearest, np.arange(len(values))):
-        values = values[slices.nearest]
-        is_padding = is_padding[slices.nearest]
-    coverage = ~is_padding & slices.is_covered[:, None, None]
-    return WholeSeries(values, coverage, even_geometry(scan))
+    coverage = ~is_padding[slices.nearest] & slices.is_covered[:, None, None]
+    values = slices.interpolate(values, is_padding)
+    return WholeSeries(values, coverage, even_geometry(scan, slices))
 
 
-def even_slices(scan: Scan) -> EvenSlices:
-    """Return evenly spaced slices over a scan, at its median spacing."""
+def series_slices(scan: Scan) -> EvenSlices:
+    """Return evenly spaced slices over a scan, fine enough for its masks to keep their volumes.
+
+    A mask on a stored slice fills the even slices within that slice's extent.
+    """
     stored = scan.geometry.axes[0]
-    count = round((stored.centers_mm[-1] - stored.centers_mm[0]) / stored.spacing_mm) + 1
-    even = Axis.regular(count, stored.spacing_mm, first_mm=float(stored.centers_mm[0]))
-    return EvenSlices(even, stored.nearest(even.centers_mm), stored.contains(even.centers_mm))
+    candidates = [even_slices(stored)]
+    max_parts = min(_MAX_PARTS, int(candidates[0].axis.spacing_mm / _MIN_PART_MM))
+    for num_parts in range(2, max_parts + 1):
+        if candidates[-1].extent_error <= _MAX_EXTENT_ERROR:
+            break
+        finer = even_slices(stored, num_parts)
+        # Sagittal and coronal stacks are only recognised as such by their thick slices.
+        if upright_orientation(even_geometry(scan, finer)) == upright_orientation(scan.geometry):
+            candidates.append(finer)
+    return min(candidates, key=lambda slices: round(slices.extent_error, 3))
 
 
-def even_geometry(scan: Scan) -> Geometry:
-    """Return the geometry of `read_series`, without reading the images."""
+def even_geometry(scan: Scan, slices: EvenSlices) -> Geometry:
+    """Return the geometry of a scan on some even slices."""
     _, axis_y, axis_x = scan.geometry.axes
-    return replace(scan.geometry, axes=(even_slices(scan).axis, axis_y, axis_x))
+    return replace(scan.geometry, axes=(slices.axis, axis_y, axis_x))
 
 
 def axial_geometry(geometry: Geometry) -> Geometry:

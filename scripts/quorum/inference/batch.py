@@ -51,6 +51,7 @@ TOO_LARGE = "too large"
 # A larger scan isn't read while another is predicted, since that would raise the peak of memory.
 _MAX_BYTES_READ_AHEAD = 50 << 20
 _FILES = "files"
+_MAX_SHOWN_WARNED = 5
 
 
 @dataclass(frozen=True)
@@ -249,6 +250,15 @@ def count_reasons(excluded: Mapping[str, DropReason]) -> list[str]:
         f"{count} excluded ({reason}), such as {examples[reason]}"
         for reason, count in counts.most_common()
     ]
+
+
+def warning_lines(results: Sequence[CaseResult]) -> list[str]:
+    """Return how many results have warnings, and the first few of these; nothing if none has."""
+    warned = [result for result in results if result.warnings]
+    if not warned:
+        return []
+    shown = [f"  {each.name}: {'; '.join(each.warnings)}" for each in warned[:_MAX_SHOWN_WARNED]]
+    return [f"warning: cases.csv has warnings for {len(warned)} of them, such as", *shown]
 
 
 def _reason_for(error: Exception) -> DropReason | None:

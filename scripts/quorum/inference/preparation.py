@@ -11,11 +11,12 @@ import numpy as np
 
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import Dropped
+from quorum.core.logs import LOG
 from quorum.folders.cases import Case
 from quorum.folders.masks.channels import require_same_unit
 from quorum.folders.settings import SETTINGS_FILE
 from quorum.folders.voxels.grids import has_spacing
-from quorum.folders.voxels.reading import CaseImage, open_scans, read_channels
+from quorum.folders.voxels.reading import CaseImage, open_scans, read_channels, repairs_of
 from quorum.folders.voxels.survey import ChannelValues
 from quorum.images.geometry import Geometry
 from quorum.images.identical_channels import identical_channel_warnings
@@ -105,6 +106,8 @@ def read_checked_image(case: Case, root: Path, model: ModelDescription) -> Check
     for path in filter(is_nifti, map(Path, case.images)):
         warn_of_conflict(path.name, read_usable_geometry(path))
     scans = open_scans(case, root)
+    if repairs := repairs_of(scans):
+        LOG.warning("warning: %s", repairs)
     return check_image(case, read_channels(case, root, scans), scans, model)
 
 

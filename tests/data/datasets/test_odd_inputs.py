@@ -139,17 +139,33 @@ def test_oddly_written_files_are_read_without_repairs(tmp_path, change):
     assert sample.repairs is None
 
 
-def test_a_gap_in_the_lesion_drops_the_case_and_one_elsewhere_stays_uncovered(tmp_path):
-    for number, lost in enumerate((3, 6)):  # the lesion is on slices 2 to 4
-        paths, _ = write_patient(tmp_path, f"1.2.826.{number}")
+def test_a_missing_slice_drops_the_case_only_if_the_lesion_is_on_it(tmp_path, caplog):
+    for number, lost in enumerate((3, 9)):  # the lesion is on slices 2 to 4
+        paths, _ = write_patient(tmp_path, f"1.2.826.{number}", [3.0 * k for k in range(20)])
         paths[lost].unlink()
     in_lesion, elsewhere = read(tmp_path).values()
     assert str(in_lesion) == (
         "contours without image: 1 of 3 segmented slices are missing in the series"
     )
-    assert has_whole_lesion(elsewhere)
-    assert "1 gaps (3 mm) left uncovered" in elsewhere.repairs
-    assert elsewhere.coverage.all(axis=(1, 2)).tolist() == [True] * 6 + [False, True]
+    assert np.flatnonzero(elsewhere.readers[0].any(axis=(1, 2))).tolist() == [2, 3, 4]
+    assert elsewhere.coverage.shape[0] == 20
+    assert elsewhere.coverage.all()
+    assert "3 to 6 mm apart, and were interpolated" in elsewhere.repairs
+    assert elsewhere.repairs in caplog.text
+
+
+def test_a_gap_stays_uncovered(tmp_path):
+    write_patient(tmp_path, "1.2.826.0", [0, 3, 6, 9, 12, 15, 27, 30])
+    (sample,) = read(tmp_path).values()
+    assert "1 gaps (9 mm) left uncovered" in sample.repairs
+    assert sample.coverage.all(axis=(1, 2)).tolist() == [True] * 6 + [False] * 3 + [True] * 2
+
+
+def test_the_samples_grid_is_planned_from_a_step_that_the_series_has(tmp_path):
+    write_patient(tmp_path, "1.2.826.0", [0, 3, 6, 9, 12, 17, 22, 27])
+    source = FolderSource(kind="folder", root=str(tmp_path))
+    (listed,) = source.list_samples({})
+    assert measure_listed(source, listed).spacing_mm[0] == 3
 
 
 def test_an_enhanced_file_and_an_rtstruct_are_read(tmp_path):

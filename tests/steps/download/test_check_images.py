@@ -33,8 +33,6 @@ from quorum.images.dicom.headers import header_table
 from quorum.images.dicom.pixels import read_slices_hu
 from quorum.images.dicom.series_geometry import (
     count_steps,
-    covered_z,
-    half_extents,
     make_stack,
     slice_direction,
     tilt_and_drift,
@@ -146,9 +144,9 @@ def test_an_oblique_stack_along_its_own_normal_is_accepted_without_gantry_tilt(t
 # By patient: slices duplicated, missing and uneven, longest step [mm], decision, part of reason.
 FAULTY_SERIES = {
     "0514": (0, 18, 0, 38.0, "accepted", "1 gaps (36 mm) away from nodules"),
-    "0672": (0, 3, 0, 1.25, "repaired", "near a nodule, left uncovered"),
-    "0123": (0, 0, 3, 1.25, "accepted", "3 uneven steps: each slice keeps its own position"),
-    "0267": (0, 0, 2, 2.5, "accepted", "2 uneven steps: each slice keeps its own position"),
+    "0672": (0, 3, 0, 1.25, "accepted", "0.625 to 1.25 mm apart, and were interpolated"),
+    "0123": (0, 0, 3, 1.25, "accepted", "0.5 to 1.25 mm apart, and were interpolated"),
+    "0267": (0, 0, 2, 2.5, "accepted", "0.5 to 2.5 mm apart, and were interpolated"),
     "0085": (1, 0, 0, 1.25, "repaired", "1 slices dropped that are of another"),
     "0146": (1, 0, 0, 1.25, "repaired", "1 slices dropped that are of another"),
     "0418": (5, 0, 0, 1.25, "repaired", "5 slices dropped that are of another"),
@@ -224,8 +222,8 @@ def test_slices_keep_their_exact_positions_at_an_uneven_step(tmp_path):
 
 
 def test_a_gap_inside_a_nodule_leaves_that_nodule_out_and_keeps_the_others(tmp_path):
-    z_values = [z for z in EVEN_Z_MM if z not in (20.0, 22.0)]
-    nodules = [listed_nodule("cut", 16.0, 26.0), listed_nodule("whole", 4.0, 8.0)]
+    z_values = [z for z in EVEN_Z_MM if not 16 < z < 28]
+    nodules = [listed_nodule("cut", 16.0, 28.0), listed_nodule("whole", 4.0, 8.0)]
     result, slices = check(tmp_path, z_values, nodules)
     assert (result.decision, result.uncovered_nodules) == ("repaired", ["cut"])
     assert len(slices) == len(z_values)
@@ -233,8 +231,8 @@ def test_a_gap_inside_a_nodule_leaves_that_nodule_out_and_keeps_the_others(tmp_p
 
 
 def test_a_series_whose_only_nodule_is_in_a_gap_is_excluded(tmp_path):
-    z_values = [z for z in EVEN_Z_MM if z not in (20.0, 22.0)]
-    result, slices = check(tmp_path, z_values, [listed_nodule("cut", 16.0, 26.0)])
+    z_values = [z for z in EVEN_Z_MM if not 16 < z < 28]
+    result, slices = check(tmp_path, z_values, [listed_nodule("cut", 16.0, 28.0)])
     assert (result.decision, result.uncovered_nodules, len(slices)) == ("excluded", ["cut"], 0)
 
 
@@ -317,11 +315,16 @@ def test_different_slices_that_nothing_tells_apart_exclude_the_series(tmp_path):
     assert "nothing in their headers tells them apart" in result.reason
 
 
-def test_uneven_slices_throughout_exclude_the_series(tmp_path):
+def test_uneven_slices_throughout_are_accepted_with_a_note(tmp_path):
     z_values = np.cumsum([1.0, 1.3, 2.6, 0.8, 1.7, 3.1, 1.1, 2.3, 0.9, 1.45] * 2).tolist()
     result, _ = check(tmp_path, z_values, [listed_nodule("n", z_values[4], z_values[6])])
-    assert result.decision == "excluded"
-    assert result.reason.startswith("uneven slices:")
+    assert result.decision == "accepted"
+    assert result.reason == "its slices are 0.8 to 3.1 mm apart, and were interpolated"
+
+
+def test_a_series_that_is_too_long_for_its_steps_is_excluded(tmp_path):
+    result, _ = check(tmp_path, [*EVEN_Z_MM, 1e9])
+    assert result.reason.startswith("size beyond bounds")
 
 
 @pytest.mark.parametrize(("angle_deg", "decision"), [(0.3, "accepted"), (3.0, "repaired")])
@@ -374,19 +377,6 @@ def test_an_empty_shard_gives_empty_valid_tables(tmp_path):
 # Geometry only.
 
 
-@given(st.lists(st.floats(0.3, 6.0), min_size=2, max_size=40))
-def test_slices_never_overlap_and_never_reach_over_half_a_gap(steps):
-    steps = np.array(steps)
-    spacing = float(np.median(steps))
-    lower, upper = half_extents(steps, spacing, gap_share=0.1)
-    # How much of each step the slices at its two ends cover.
-    covered = upper[:-1] + lower[1:]
-    is_gap = steps > spacing * 1.1
-    assert np.allclose(covered[~is_gap], steps[~is_gap])
-    assert np.allclose(covered[is_gap], spacing)
-    assert (covered <= steps + 1e-9).all()
-
-
 @given(st.integers(2, 60), st.sets(st.integers(1, 58)), st.floats(0.4, 5.0))
 def test_missing_slices_are_counted(num_slices, holes, spacing):
     indices = [i for i in range(num_slices) if i not in holes or i in (0, num_slices - 1)]
@@ -404,13 +394,6 @@ def test_tilt_is_the_angle_of_the_stack_and_drift_a_slices_distance_from_its_lin
     positions[4, 0] += 3.0  # moves one slice along x; the fitted line follows it a little
     _, drift = tilt_and_drift(positions, np.array([0.0, 0.0, 1.0]))
     assert drift > 2.0
-
-
-def test_covered_intervals_are_split_only_at_gaps():
-    """Each slice extends 1 mm to either side, and the usual step is 2 mm."""
-    z_mm = np.array([0.0, 2.0, 4.0, 10.0])
-    covered = covered_z(z_mm, lower_mm=np.full(4, 1.0), upper_mm=np.full(4, 1.0), spacing_mm=2.0)
-    assert covered.tolist() == [[-1.0, 5.0], [9.0, 11.0]]
 
 
 def stack_of(headers):

@@ -22,7 +22,7 @@ columns:
   - {name: row_spacing_mm, dtype: number, unit: mm, nullable: false, meaning: "between the centres of neighbouring rows"}
   - {name: column_spacing_mm, dtype: number, unit: mm, nullable: false, meaning: "between the centres of neighbouring columns"}
   - {name: slice_spacing_mm, dtype: number, unit: mm, nullable: false, meaning: median distance between neighbouring slices along slice_direction}
-  - {name: slice_lower_mm, dtype: number, unit: mm, nullable: false, meaning: "how far the slice extends below its position, along slice_direction: half the distance to the neighbour; at the ends and next to a gap, half of slice_spacing_mm"}
+  - {name: slice_lower_mm, dtype: number, unit: mm, nullable: false, meaning: "how far the slice extends below its position, along slice_direction: half the distance to the neighbour; at the ends and next to a gap, as far as on its other side"}
   - {name: slice_upper_mm, dtype: number, unit: mm, nullable: false, meaning: "how far the slice extends above its position; for a volume, both refer to its outermost slices"}
   - {name: shift_px, dtype: numbers, unit: pixel, nullable: true, meaning: "rows and columns by which this slice of a tilted series is shifted against the first one; missing for upright series"}
   - {name: num_rows, dtype: integer, unit: pixel, nullable: false, meaning: "rows of this slice or volume"}

@@ -147,7 +147,7 @@ def _axis_between(axis: Axis, start: int, stop: int) -> Axis:
 def _slices_around(raster: Raster, contour_z_mm: FloatArray, margin_mm: float) -> Axis:
     """Return the slices from below the lowest contour to above the highest one.
 
-    Where the images lack slices (beyond a cut-out, or in a hole), slices are added for the contours
+    Where the images lack slices (beyond a cut-out, or in a gap), slices are added for the contours
     and at both ends, so that every contour has a slice and the border is empty.
     """
     axis = raster.geometry.axes[0]
@@ -165,7 +165,7 @@ def _slices_around(raster: Raster, contour_z_mm: FloatArray, margin_mm: float) -
         )
 
     # The scanned slices within the margin, and one more for each contour that lacks a slice.
-    reach_mm = max(margin_mm, axis.spacing_mm) + _ROUNDING
+    reach_mm = max(margin_mm, axis.longest_step_mm) + _ROUNDING
     low_mm = positions_mm.min() - reach_mm
     high_mm = positions_mm.max() + reach_mm
     scanned_mm = axis.part(*axis.index_range(low_mm, high_mm)).centers_mm

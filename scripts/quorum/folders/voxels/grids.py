@@ -11,13 +11,15 @@ from quorum.core.arrays import Array, FloatArray, IntArray, paste
 from quorum.core.errors import Dropped
 from quorum.folders.parsers.outlines import has_outlines
 from quorum.folders.voxels.label_files import LabelFile
+from quorum.images.even_slices import even_slices
 from quorum.images.geometry import Geometry, flip_array
 from quorum.images.image_files import as_itk
 from quorum.images.nifti_forms import are_alike
+from quorum.images.scans import Scan
 from quorum.images.suffixes import RASTER_SUFFIXES
 from quorum.images.usable_files import require_same_grid
 from quorum.images.volume_files import MAX_VALUES
-from quorum.images.whole_series import axial_array, axial_geometry
+from quorum.images.whole_series import axial_array, axial_geometry, even_geometry, series_slices
 
 Placement: TypeAlias = Literal["as stored", "rounded header", "cropped", "resampled"]
 """How a mask came onto its case's grid. Only `resampled` changes its shape."""
@@ -47,11 +49,20 @@ class CaseGrid(NamedTuple):
         path: The file or series that defines it.
         stored: The geometry of that file.
         geometry: The same or, if the file is a cropped mask, continued to hold the other masks.
+        scan: The series, if it is one. Both geometries are then those of its `series_slices`.
     """
 
     path: str
     stored: Geometry
     geometry: Geometry
+    scan: Scan | None = None
+
+    @property
+    def as_acquired(self) -> Geometry:
+        """The geometry to plan by. Unlike `geometry`, it never divides a series' steps."""
+        if self.scan is None:
+            return self.geometry
+        return even_geometry(self.scan, even_slices(self.scan.geometry.axes[0]))
 
 
 def has_spacing(path: str, geometry: Geometry) -> bool:
@@ -84,6 +95,9 @@ def labels_on_grid(
     """
     layers, geometry = file.layers, by_same_form(file.geometry, grid.stored)
     placement: Placement = "as stored"
+    if grid.scan and _is_on_stored_slices(geometry, grid.scan, grid.geometry):
+        stored = from_canonical(to_canonical(layers, geometry), grid.geometry)
+        return _from_stored_slices(stored, grid.scan, background), placement
     if _is_stored_alike(path, geometry, grid):
         if geometry.shape == grid.geometry.shape:
             return layers, placement
@@ -162,6 +176,36 @@ def by_same_form(geometry: Geometry, image: Geometry) -> Geometry:
         return image
     fits_as_it_is = _start_in(geometry, image.affine) is not None
     return geometry if fits_as_it_is else image.continued(start, geometry.shape)
+
+
+def _is_on_stored_slices(geometry: Geometry, scan: Scan, grid: Geometry) -> bool:
+    """Return whether a mask has a plane for each file of a series that is uneven or tilted.
+
+    Its header can't express such slices, so only its size and one corner are compared.
+    """
+    first = scan.first_row
+    shape = (len(scan.rows), first["num_rows"], first["num_columns"])
+    stored = Geometry.regular(shape, grid.spacing_mm, direction=grid.direction)
+    if shape == grid.shape or _canonical(geometry).shape != _canonical(stored).shape:
+        return False
+    ends = [geometry.lps_to_index(each) for each in scan.rows["position_lps_mm"].iloc[[0, -1]]]
+    errors_vox = np.abs(_corners(geometry, geometry)[:, None] - ends).max(axis=-1)
+    return bool(errors_vox.min() <= _MAX_ROUNDING_VOX)
+
+
+def _from_stored_slices(layers: Array, scan: Scan, background: int) -> Array:
+    """Return labels (layer, z, y, x) of a series' files upright, on its `series_slices`."""
+    slices = series_slices(scan)
+    raster = scan.raster
+    shifts_px = np.rint(raster.shifts_px(slices.stored.centers_mm)).astype(int)
+    shape = (len(layers), *scan.geometry.shape[1:])
+    upright = [
+        paste(layers[:, index], (0, down - raster.row0, right - raster.column0), shape, background)
+        for index, (down, right) in enumerate(shifts_px)
+    ]
+    even = np.stack([upright[index] for index in slices.nearest], axis=1)
+    even[:, ~slices.is_covered] = background
+    return even
 
 
 def _is_stored_alike(path: str, geometry: Geometry, grid: CaseGrid) -> bool:

@@ -38,7 +38,7 @@ from quorum.images.scans import Scan, ScanIndex
 from quorum.images.sparse_masks import is_sparse, skipped_in_structures
 from quorum.images.suffixes import SLICER_SUFFIX
 from quorum.images.usable_files import read_usable_geometry, read_usable_image
-from quorum.images.whole_series import even_geometry, read_series
+from quorum.images.whole_series import even_geometry, read_series, series_slices
 
 Headers: TypeAlias = Mapping[str, Geometry]
 """The geometry of files, by their paths."""
@@ -124,6 +124,11 @@ def open_scans(case: Case, root: Path, checked: ScanIndex | None = None) -> list
     return scans
 
 
+def repairs_of(scans: Sequence[Scan]) -> str | None:
+    """Return what the checks of a case's series repaired or noted, if anything."""
+    return "; ".join(dict.fromkeys(scan.repairs for scan in scans if scan.repairs)) or None
+
+
 def read_grid(case: Case, scans: Sequence[Scan], known: Headers = _NO_HEADERS) -> CaseGrid:
     """Return the grid of a case's image and masks, from headers; `scans` are its `open_scans`.
 
@@ -134,8 +139,8 @@ def read_grid(case: Case, scans: Sequence[Scan], known: Headers = _NO_HEADERS) -
         Dropped: If the image, or every mask, is unusable.
     """
     if scans:
-        geometry = even_geometry(scans[0])
-        return CaseGrid(case.images[0], geometry, geometry)
+        geometry = even_geometry(scans[0], series_slices(scans[0]))
+        return CaseGrid(case.images[0], geometry, geometry, scans[0])
     if case.images:
         path = grid_file(case, known)
         geometry = known.get(path) or read_usable_geometry(path)

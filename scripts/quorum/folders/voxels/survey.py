@@ -472,7 +472,7 @@ def _dicom_identity(case: Case, root: Path) -> Dataset:
 
 
 def _case_survey(case: Case, image: SurveyedImage, grid: CaseGrid) -> CaseSurvey:
-    upright = upright_orientation(grid.geometry).apply_to_geometry(grid.geometry)
+    upright = upright_orientation(grid.geometry).apply_to_geometry(grid.as_acquired)
     return CaseSurvey(
         shape_vox=upright.shape,
         spacing_mm=upright.spacing_mm,

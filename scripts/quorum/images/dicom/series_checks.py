@@ -1,7 +1,7 @@
 """Prepare a DICOM series for training: its row of the table `issues`, and its slices' rows.
 
 `select_slices` checks the series, as it does for reading. Masks are drawn on the stored slices, so
-these are never interpolated here: they must be evenly spaced, and cover the nodules.
+these keep their positions here, and must cover the nodules.
 """
 
 from dataclasses import replace
@@ -23,10 +23,8 @@ from quorum.images.dicom.files import (
 )
 from quorum.images.dicom.pixels import local_path, pixel_digest
 from quorum.images.dicom.series_geometry import (
-    GAP_SHARE,
     MAX_OFF_AXIS_DEG,
     Stack,
-    covered_z,
     make_stack,
     off_axis_deg,
     perpendicular_directions,
@@ -34,9 +32,12 @@ from quorum.images.dicom.series_geometry import (
 )
 from quorum.images.dicom.series_info import stored_uid
 from quorum.images.dicom.slice_selection import SliceSelection, select_slices
+from quorum.images.even_slices import describe_steps, even_slices
+from quorum.images.geometry import MAX_SLICE_OFFSET
 from quorum.images.issues import CheckResult, Decision, excluded
 from quorum.images.limits import BadFile
 from quorum.images.settings import ImageChecksConfig
+from quorum.images.volume_files import check_size
 
 LATENT_NAME = "latent.h5"
 """The file beside simulated slices that holds their true surfaces."""
@@ -48,9 +49,6 @@ NO_NODULES = pd.DataFrame(columns=["sample_id", "center_z_mm", "min_z_mm", "max_
 # and 5 mm for the resampling kernel on thick slices. It only affects the wording of a result;
 # coverage is always computed exactly, whatever the cube's size.
 _NEAR_NODULE_MM = 25.0
-# ASSUME: a series with more than a quarter of uneven steps has no common spacing (LIDC-IDRI has at
-# most three such steps per series: 0123).
-_MAX_UNEVEN_SHARE = 0.25
 
 
 def check_dicom(
@@ -103,7 +101,7 @@ def check_dicom(
         return excluded(issue, measurements)
     if not all(header.has_rescale for header in selection.slices):
         return excluded("no rescale: RescaleSlope or RescaleIntercept is missing", measurements)
-    if issue := _why_not_even(stack) or _why_undecodable(stack, nodules, root):
+    if issue := _why_no_volume(stack) or _why_undecodable(stack, nodules, root):
         return excluded(issue, measurements)
 
     is_tilted = stack.tilt_deg > config.max_tilt_deg
@@ -131,7 +129,7 @@ def _why_other_images(images: list[SliceHeader], images_uid: str, data_kind: str
     return None
 
 
-def _why_not_even(stack: Stack) -> str | None:
+def _why_no_volume(stack: Stack) -> str | None:
     """Return why a stack can't become a regular volume."""
     if stack.tilt_deg > MAX_OFF_AXIS_DEG:
         return (
@@ -141,12 +139,10 @@ def _why_not_even(stack: Stack) -> str | None:
     half_pixel_mm = min(stack.headers[0].pixel_spacing_mm) / 2
     if stack.drift_mm > half_pixel_mm:
         return f"shifted in plane: a slice is {stack.drift_mm:.2f} mm off the others"
-    num_steps = len(stack.headers) - 1
-    if stack.num_uneven > 1 and stack.num_uneven > _MAX_UNEVEN_SHARE * num_steps:
-        return (
-            f"uneven slices: {stack.num_uneven} of {num_steps} steps differ from the median of "
-            f"{stack.spacing_mm:.4g} mm and are not a multiple of it"
-        )
+    try:
+        check_size([len(even_slices(stack.axis).axis), *stack.headers[0].shape])
+    except BadFile as error:
+        return str(error)
     return None
 
 
@@ -183,8 +179,8 @@ def _measure_stack(stack: Stack, selection: SliceSelection) -> Row:
         "num_uneven": stack.num_uneven,
         "min_z_mm": stack.z_mm[0],
         "max_z_mm": stack.z_mm[-1],
-        "slice_spacing_mm": stack.spacing_mm,
-        "max_gap_mm": float(np.diff(stack.distances_mm).max()),
+        "slice_spacing_mm": stack.axis.spacing_mm,
+        "max_gap_mm": float(np.diff(stack.axis.centers_mm).max()),
         "tilt_deg": stack.tilt_deg,
     }
 
@@ -230,7 +226,7 @@ def _judge_stack(
     z_mm, covered_mm = _covered_intervals(stack)
     has_gaps = len(covered_mm) > 1
     has_gap_near_nodule = _has_gap_near_nodule(nodules, covered_mm)
-    uncovered = _uncovered_nodules(nodules, z_mm, covered_mm, stack.spacing_mm)
+    uncovered = _uncovered_nodules(nodules, z_mm, covered_mm, stack.axis.spacing_mm)
 
     notes = []
     if num_found < num_expected:
@@ -240,8 +236,8 @@ def _judge_stack(
         notes.append(f"tilted by {stack.tilt_deg:.1f} degrees: its slices are shifted upright")
     if has_gaps:
         notes.append(_describe_gaps(covered_mm, len(nodules), has_gap_near_nodule))
-    if stack.num_uneven:
-        notes.append(f"{stack.num_uneven} uneven steps: each slice keeps its own position")
+    if uneven_steps := describe_steps(stack.axis):
+        notes.append(uneven_steps)
     if uncovered:
         notes.append(f"{len(uncovered)} of {len(nodules)} nodules lie outside the slices")
 
@@ -260,14 +256,11 @@ def _covered_intervals(stack: Stack) -> tuple[FloatArray, FloatArray]:
 
     For slices that aren't axial, the position along their normal is used as z.
     """
+    axis = stack.axis
     if off_axis_deg(stack.headers[0].orientation) > MAX_OFF_AXIS_DEG:
         # Sagittal and coronal slices share their z; they have no nodules, but can have gaps.
-        z_mm = stack.distances_mm
-        rise = 1.0
-    else:
-        z_mm = stack.z_mm
-        rise = stack.rise
-    return z_mm, covered_z(z_mm, stack.lower_mm * rise, stack.upper_mm * rise, stack.spacing_mm)
+        return axis.centers_mm, axis.covered_mm
+    return stack.z_mm, stack.z_mm[0] + stack.rise * (axis.covered_mm - axis.centers_mm[0])
 
 
 def _has_gap_near_nodule(nodules: pd.DataFrame, covered_mm: FloatArray) -> bool:
@@ -303,7 +296,7 @@ def _uncovered_nodules(
 
     `z_mm` and `covered_mm` are the results of `_covered_intervals`.
     """
-    tolerance_mm = GAP_SHARE * spacing_mm
+    tolerance_mm = MAX_SLICE_OFFSET * spacing_mm
     lowest_mm = nodules["min_z_mm"].to_numpy(float)[:, None]
     highest_mm = nodules["max_z_mm"].to_numpy(float)[:, None]
     # Both are (nodules, intervals).
@@ -320,6 +313,7 @@ def _slice_rows(stack: Stack, file: pd.Series, root: str | Path, *, is_tilted: b
 
     Only if `is_tilted` do they have each slice's `shift_px`.
     """
+    axis = stack.axis
     shifts_px = stack.shifts_px().tolist()
     right, down = perpendicular_directions(*np.reshape(stack.headers[0].orientation, (2, 3)))
     latent_path = str(Path(file.path).with_name(LATENT_NAME))
@@ -335,7 +329,7 @@ def _slice_rows(stack: Stack, file: pd.Series, root: str | Path, *, is_tilted: b
         "is_cut_out": False,
         "orientation": [*right, *down],
         "slice_direction": stack.direction.tolist(),
-        "slice_spacing_mm": stack.spacing_mm,
+        "slice_spacing_mm": axis.spacing_mm,
         "latent": latent_path if has_latent else None,
     }
     return [
@@ -355,8 +349,8 @@ def _slice_rows(stack: Stack, file: pd.Series, root: str | Path, *, is_tilted: b
             "position_lps_mm": list(header.position_lps_mm),
             "row_spacing_mm": header.pixel_spacing_mm[0],
             "column_spacing_mm": header.pixel_spacing_mm[1],
-            "slice_lower_mm": stack.lower_mm[index],
-            "slice_upper_mm": stack.upper_mm[index],
+            "slice_lower_mm": axis.centers_mm[index] - axis.lower_mm[index],
+            "slice_upper_mm": axis.upper_mm[index] - axis.centers_mm[index],
             "shift_px": shifts_px[index] if is_tilted else None,
         }
         for index, header in enumerate(stack.headers)

@@ -14,14 +14,11 @@ import numpy as np
 
 from quorum.core.arrays import FloatArray
 from quorum.images.dicom.files import SliceHeader
+from quorum.images.geometry import MAX_SLICE_OFFSET, Axis
 
 Orientation: TypeAlias = Sequence[float]
 """ImageOrientationPatient: the LPS unit vector along a row, then that along a column."""
 
-# ASSUME: a step up to 10 % longer than the median leads to the next slice; a longer one leaves a
-# gap (among LIDC-IDRI's 1018 series, only 0123, 0267, 0514 and 0672 have any step that deviates by
-# more than 0.5 %).
-GAP_SHARE = 0.1
 # ASSUME: slices tilted by more than 30 degrees against the patient's axis aren't axial, because
 # gantries don't tilt further.
 MAX_OFF_AXIS_DEG = 30.0
@@ -40,10 +37,7 @@ class Stack:
     Attributes:
         headers: The slices, in ascending z.
         direction: (3,), the LPS unit vector of increasing slice index.
-        distances_mm: (n,), the slices' positions along `direction`.
-        spacing_mm: The median step.
-        lower_mm: (n,), how far each slice extends below its position.
-        upper_mm: (n,), how far it extends above.
+        axis: The slices' positions and extents along `direction`.
         num_missing: Slices missing within the stack.
         num_uneven: Steps that are neither the spacing nor a multiple of it.
         tilt_deg: The angle between the stack and the slices' normal.
@@ -52,10 +46,7 @@ class Stack:
 
     headers: list[SliceHeader]
     direction: FloatArray
-    distances_mm: FloatArray
-    spacing_mm: float
-    lower_mm: FloatArray
-    upper_mm: FloatArray
+    axis: Axis
     num_missing: int
     num_uneven: int
     tilt_deg: float
@@ -70,7 +61,7 @@ class Stack:
     def rise(self) -> float:
         """How much z grows per mm along the slices' normal."""
         z_mm = self.z_mm
-        return float((z_mm[-1] - z_mm[0]) / (self.distances_mm[-1] - self.distances_mm[0]))
+        return float((z_mm[-1] - z_mm[0]) / np.ptp(self.axis.centers_mm))
 
     def shifts_px(self) -> FloatArray:
         """Return each slice's shift against the first, in rows and columns: (n, 2)."""
@@ -90,19 +81,13 @@ def make_stack(headers: list[SliceHeader], max_deviation: float) -> Stack:
     """
     direction = slice_direction(headers[0].orientation)
     positions_mm = _positions_lps_mm(headers)
-    distances_mm = positions_mm @ direction
-    steps_mm = np.diff(distances_mm)
-    spacing_mm = float(np.median(steps_mm))
-    lower_mm, upper_mm = half_extents(steps_mm, spacing_mm, max(GAP_SHARE, max_deviation))
-    num_missing, num_uneven = count_steps(steps_mm / spacing_mm, max_deviation)
+    axis = Axis.uneven(positions_mm @ direction)
+    num_missing, num_uneven = count_steps(np.diff(axis.centers_mm) / axis.spacing_mm, max_deviation)
     tilt_deg, drift_mm = tilt_and_drift(positions_mm, direction)
     return Stack(
         headers=headers,
         direction=direction,
-        distances_mm=distances_mm,
-        spacing_mm=spacing_mm,
-        lower_mm=lower_mm,
-        upper_mm=upper_mm,
+        axis=axis,
         num_missing=num_missing,
         num_uneven=num_uneven,
         tilt_deg=tilt_deg,
@@ -159,26 +144,10 @@ def count_steps(ratios: FloatArray, max_deviation: float) -> tuple[int, int]:
     """
     multiples = np.rint(ratios)
     is_even = np.abs(ratios - 1) <= max_deviation
-    is_multiple = (multiples >= 2) & (np.abs(ratios - multiples) <= GAP_SHARE)
+    is_multiple = (multiples >= 2) & (np.abs(ratios - multiples) <= MAX_SLICE_OFFSET)
     num_missing = int((multiples[is_multiple] - 1).sum())
     num_uneven = int((~is_even & ~is_multiple).sum())
     return num_missing, num_uneven
-
-
-def half_extents(
-    steps_mm: FloatArray, spacing_mm: float, gap_share: float
-) -> tuple[FloatArray, FloatArray]:
-    """Return how far each slice extends below and above its position: (n,) each [mm].
-
-    This is half the distance to the neighbour, and half the median spacing next to a gap and at the
-    ends, so that gaps stay uncovered. A gap is a step that exceeds the median by `gap_share`.
-    """
-    half_spacing_mm = spacing_mm / 2
-    is_gap = steps_mm > spacing_mm * (1 + gap_share)
-    halves_mm = np.where(is_gap, half_spacing_mm, steps_mm / 2)
-    lower_mm = np.concatenate([[half_spacing_mm], halves_mm])
-    upper_mm = np.concatenate([halves_mm, [half_spacing_mm]])
-    return lower_mm, upper_mm
 
 
 def tilt_and_drift(positions_mm: FloatArray, direction: FloatArray) -> tuple[float, float]:
@@ -201,27 +170,6 @@ def tilt_and_drift(positions_mm: FloatArray, direction: FloatArray) -> tuple[flo
     residuals_mm = across_mm - np.outer(along_mm, slope)
     drift_mm = np.linalg.norm(residuals_mm, axis=1).max()
     return math.degrees(math.atan(np.linalg.norm(slope))), float(drift_mm)
-
-
-def covered_z(
-    z_mm: FloatArray, lower_mm: FloatArray, upper_mm: FloatArray, spacing_mm: float
-) -> FloatArray:
-    """Return the z intervals that slices cover, (m, 2) [mm]; those that nearly touch are one.
-
-    Args:
-        z_mm: The slices' positions, (n,).
-        lower_mm: How far each extends below its position, (n,).
-        upper_mm: How far each extends above it, (n,).
-        spacing_mm: The usual step. A tenth of it is no gap.
-    """
-    order = np.argsort(z_mm)
-    intervals: list[list[float]] = []
-    for low, high in zip((z_mm - lower_mm)[order], (z_mm + upper_mm)[order], strict=True):
-        if intervals and low - intervals[-1][1] <= GAP_SHARE * spacing_mm:
-            intervals[-1][1] = max(high, intervals[-1][1])
-        else:
-            intervals.append([low, high])
-    return np.array(intervals)
 
 
 def _positions_lps_mm(headers: Iterable[SliceHeader]) -> FloatArray:

@@ -15,14 +15,12 @@ from pydicom.pixels.utils import iter_pixels
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
 from quorum.core.errors import Dropped
 from quorum.images.dicom.files import frame_value, open_header, read_dicom
-from quorum.images.geometry import Geometry
+from quorum.images.geometry import MAX_SLICE_OFFSET, Geometry
 from quorum.images.limits import BadFile, check_bounds, count_frames
 from quorum.images.mask import Mask
 from quorum.images.scans import Scan
-from quorum.images.whole_series import even_slices
+from quorum.images.whole_series import series_slices
 
-# ASSUME: a mask belongs to a slice that is within a tenth of the spacing (as in series_geometry).
-_MAX_SLICE_OFFSET = 0.1
 # Over 512 pixels, rounded positions add up to a twentieth of a pixel.
 _SAME_GRID_PX = 1e-4
 # A pixel of an interpolated or fractional mask is inside if at least half of it is.
@@ -77,7 +75,7 @@ def read_segments(path: Path, scan: Scan, numbers: Set[int]) -> dict[int, Mask]:
     Raises:
         Dropped: If the file is unusable, or a mask is where the series has no image.
     """
-    slices = even_slices(scan)
+    slices = series_slices(scan)
     shape = (len(slices.nearest), *scan.geometry.shape[1:])
     parts: dict[int, list[Mask]] = {number: [] for number in numbers}
     num_planes = 0
@@ -228,7 +226,7 @@ def _move_to_grid(
     normal_steps_mm = steps[0]
     to_series = steps[1:]  # (2, 2), to the series' rows and columns
     off_plane_mm = np.abs(normal_steps_mm).max() * max(mask.shape)  # across the whole frame
-    if off_plane_mm > _MAX_SLICE_OFFSET * geometry.spacing_mm[0]:
+    if off_plane_mm > MAX_SLICE_OFFSET * geometry.spacing_mm[0]:
         raise BadFile("mask on other planes", "its slices aren't parallel to those of the series")
     slice_index = _slice_at(corner[0], geometry)
 
@@ -257,7 +255,7 @@ def _contour_planes(rtstruct: Dataset, geometry: Geometry, wanted: Set[int]) -> 
         masks: dict[int | None, BoolArray] = {}
         for contour in _closed_contours(roi):
             points = _to_grid(np.reshape(contour.ContourData, (-1, 3)), geometry)
-            if np.ptp(points[:, 0]) > _MAX_SLICE_OFFSET * geometry.spacing_mm[0]:
+            if np.ptp(points[:, 0]) > MAX_SLICE_OFFSET * geometry.spacing_mm[0]:
                 raise BadFile("mask on other planes", "its contours aren't parallel to the slices")
             slice_index = _slice_at(points[0, 0], geometry)
             mask = masks.setdefault(slice_index, np.zeros(geometry.shape[1:], bool))
@@ -316,7 +314,7 @@ def _slice_at(position_mm: float, geometry: Geometry) -> int | None:
     axis = geometry.axes[0]
     index = int(axis.nearest(position_mm))
     offset = abs(axis.centers_mm[index] - position_mm) / axis.spacing_mm
-    if _MAX_SLICE_OFFSET < offset < 0.5 - _MAX_SLICE_OFFSET:
+    if MAX_SLICE_OFFSET < offset < 0.5 - MAX_SLICE_OFFSET:
         detail = f"its slices lie {offset:.1f} of a slice beside those of the series"
         raise BadFile("mask on other slices", detail)
-    return index if offset <= _MAX_SLICE_OFFSET else None
+    return index if offset <= MAX_SLICE_OFFSET else None

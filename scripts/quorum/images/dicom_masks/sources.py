@@ -219,6 +219,10 @@ def on_stored_slice(masks: Array, geometry: Geometry, header: Dataset) -> Array:
     if not -1 < corner[normal_axis] < masks.shape[1 + normal_axis]:
         return stored
 
+    # A slice that is half-way between two planes takes the lower one, and not their union.
+    if not is_soft and corner[normal_axis].round(3) % 1 == 0.5:
+        corner[normal_axis] = np.floor(corner[normal_axis])
+
     # Only the pixels around the masks' box are interpolated. Its 8 corners are taken one voxel
     # outside the masks, as far as interpolation reaches, and projected to (row, column).
     box_corners = np.array(list(itertools.product(*[(-1, side) for side in masks.shape[1:]])))

@@ -26,10 +26,8 @@ from quorum.images.legend import Legend, Structure
 from quorum.images.orientation import orientation_to
 from quorum.images.sample_grid import as_stored, nominal_geometry
 from quorum.images.series_masks import scan_around
+from quorum.images.whole_series import even_geometry, series_slices
 from quorum.results.export.run_masks import RunMasks
-
-# ASSUME: steps between slices may differ by 0.01 mm, the precision of their positions.
-_MAX_UNEVENNESS_MM = 0.01
 
 
 def has_local_files(source: SourceConfig) -> bool:
@@ -86,7 +84,7 @@ def export_stored(
         headers: The table `headers`, for DICOM SEG; None for NIfTI.
 
     Raises:
-        InputError: If the sample isn't one of these series, or NIfTI can't hold its grid.
+        InputError: If the sample isn't one of these series.
     """
     samples = run.cubes
     index = run.index_of[sample_id]
@@ -94,7 +92,8 @@ def export_stored(
     if slices is None:
         grid = stored_grid
     elif sample_id in set(slices["series_uid"]):
-        grid = scan_around(slices[slices["series_uid"] == sample_id], stored_grid).geometry
+        scan = scan_around(slices[slices["series_uid"] == sample_id], stored_grid)
+        grid = even_geometry(scan, series_slices(scan))
     else:
         fix = "pass --format nifti --grid cube"
         raise InputError(f"{sample_id} isn't one series", "a series' grid", fix)
@@ -109,8 +108,6 @@ def export_stored(
         "consensus": list(itertools.compress(references, samples.drawn_by[index])),
     }
     methods = {"prediction": run.subjects[1].label, "consensus": run.subjects[0].label}
-    if headers is None:
-        require_even_slices(sample_id, grid)
     for name, masks in masks_by_name.items():
         writer = MaskWriter(
             sample_id,
@@ -122,17 +119,6 @@ def export_stored(
         )
         if masks:
             writer.write_masks(folder / name, masks, methods[name])
-
-
-def require_even_slices(name: str, geometry: Geometry) -> None:
-    """Raise an `InputError` if a series' slices are unevenly spaced, which NIfTI can't express."""
-    steps_mm = np.diff(geometry.axes[0].centers_mm)
-    if len(steps_mm) and np.ptp(steps_mm) > _MAX_UNEVENNESS_MM:
-        raise InputError(
-            f"the slices of {name} are {steps_mm.min():.3f} to {steps_mm.max():.3f} mm apart",
-            "evenly spaced slices, which NIfTI needs",
-            "pass --grid cube or --format dicom",
-        )
 
 
 def _resampled(

@@ -123,7 +123,9 @@ class NodulePredictor:
             predictions += results
         shown = reading.findings[:_MAX_PICTURES]
         return CasePredictions(
-            predictions, lambda: [_draw(case, reading.scan, finding) for finding in shown]
+            predictions,
+            lambda: [_draw(case, reading.scan, finding) for finding in shown],
+            warnings=[scan.repairs] if scan.repairs else [],
         )
 
     def _classes(

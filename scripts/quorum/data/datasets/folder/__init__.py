@@ -49,7 +49,7 @@ class CaseSource(SourceConfig):
         from quorum.images.orientation import find_orientation
 
         case = listed.recipe_as(Case)
-        stored = read_grid(case, open_scans(case, self._series_root)).geometry
+        stored = read_grid(case, open_scans(case, self._series_root)).as_acquired
         grid = find_orientation(stored, self.legend().planes).apply_to_geometry(stored)
         return ImageSize(grid.shape, grid.spacing_mm)
 

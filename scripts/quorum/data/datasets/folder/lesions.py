@@ -15,7 +15,7 @@ from quorum.config.types import Shape
 from quorum.core import advice
 from quorum.core.arrays import IntArray
 from quorum.core.errors import Dropped, DropReason, InputError, check_name
-from quorum.core.logs import progress
+from quorum.core.logs import LOG, progress
 from quorum.data.samples.lesion import AnnotatedLesion
 from quorum.data.samples.sample import MAX_READERS, WHOLE_SCAN, ListedSample
 from quorum.folders.cases import Case
@@ -35,6 +35,7 @@ from quorum.folders.voxels.reading import (
     open_scans,
     read_channels,
     read_masks,
+    repairs_of,
 )
 from quorum.images.geometry import Geometry
 from quorum.images.instances import Instance, match_instances
@@ -289,9 +290,11 @@ class LesionReader:
         if self._last is None or self._last[0] != case.name:
             self._last = None  # Memory holds one scan.
             series = open_scans(case, self._root)
+            if repairs := repairs_of(series):
+                LOG.warning("warning: %s: %s", case.name, repairs)
             found = find_case_lesions(case, case.structure, self._root, series)
             image = read_channels(case, self._root, series)
-            scan = to_scan(case, image, series[0].repairs if series else None)
+            scan = to_scan(case, image, repairs)
             self._last = case.name, scan, found
         _, scan, found = self._last
 

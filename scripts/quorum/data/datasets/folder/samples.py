@@ -20,6 +20,7 @@ from quorum.folders.voxels.reading import (
     open_scans,
     read_channels,
     read_masks,
+    repairs_of,
 )
 from quorum.images.intensities import loses_values, to_network_scale
 from quorum.images.label_map import LabelMap, LabelMapBuilder
@@ -98,6 +99,8 @@ def read_case(case: Case, root: Path, checked_series: ScanIndex) -> Sample:
         Dropped: If a file is unusable, or the files don't fit together.
     """
     scans = open_scans(case, root, checked_series)
+    if repairs := repairs_of(scans):
+        LOG.warning("warning: %s: %s", case.name, repairs)
     image = read_channels(case, root, scans)
     masks = read_masks(case, root, scans)
     label_map = to_label_map(masks, case.legend)
@@ -132,7 +135,7 @@ def read_case(case: Case, root: Path, checked_series: ScanIndex) -> Sample:
             for channel, read, stored in channels
             if loses_values(read, stored, is_segmented)
         ),
-        repairs="; ".join(scan.repairs for scan in scans if scan.repairs) or None,
+        repairs=repairs,
     )
 
 
