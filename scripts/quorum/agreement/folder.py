@@ -186,15 +186,16 @@ class ComparedFolder:
         if all(mask.reader in self.models for mask in case.masks):
             raise Dropped("no mask", "no reader annotated it")
         masks = read_masks(case, self.root)
-        if masks.scan and masks.scan.repairs:
-            LOG.warning("warning: %s: %s", case.name, masks.scan.repairs)
+        repairs = masks.scan.repairs if masks.scan else None
+        if repairs:
+            LOG.warning("warning: %s: %s", case.name, repairs)
         if masks.without(self.models).is_sparse:
             raise Dropped("sparse masks", "any two masks seem to agree on the labelled voxels")
         for file in masks.unusable:
             detail = None if self.letters else file.detail
             yield "skipped", {"name": case.name, "reason": file.reason, "detail": detail}
         unit = "mm" if self.has_spacing else "pixel"
-        key: Row = {"case": case.name, "patient_id": case.patient, "unit": unit}
+        key: Row = {"case": case.name, "patient_id": case.patient, "unit": unit, "repairs": repairs}
         known = {"class": case.category, **case.labels}
         key |= {
             f"{COVARIATE_PREFIX}{name}": str(value)

@@ -1,19 +1,17 @@
 """Put slices that are unevenly spaced, or have gaps, on evenly spaced positions."""
 
 import math
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import numpy as np
-from numpy.typing import NDArray
 
-from quorum.core.arrays import BoolArray, IntArray
+from quorum.core.arrays import Array, BoolArray, IntArray
 from quorum.images.geometry import MAX_SLICE_OFFSET, TOLERANCE_MM, Axis, are_gaps
+from quorum.images.limits import check_size
 from quorum.images.resampling import linear_weights
-from quorum.images.volume_files import check_size
 
 # Uneven slices get the spacing that this share of their steps is below.
 _FINE_STEP_QUANTILE = 0.1
-_Scalar = TypeVar("_Scalar", bound=np.generic)
 
 
 class EvenSlices(NamedTuple):
@@ -37,14 +35,14 @@ class EvenSlices(NamedTuple):
         counts = np.bincount(self.nearest[self.is_covered], minlength=len(self.stored))
         return float(np.abs(counts * self.axis.spacing_mm / self.stored.extents_mm - 1).mean())
 
-    def interpolate(self, values: NDArray[_Scalar], is_padding: BoolArray) -> NDArray[_Scalar]:
+    def interpolate(self, values: Array, is_padding: BoolArray) -> Array:
         """Return stored values (z, y, x) on these slices, linear between their true positions.
 
         In gaps, and beside padding, they are those of the nearest stored slice.
         """
         if self.stored.is_even:
             return values
-        even = values[self.nearest]
+        even: Array = values[self.nearest]
         all_weights = linear_weights(self.stored, self.axis.centers_mm)
         for plane, weights in zip(even, all_weights, strict=True):
             sources = np.flatnonzero(weights)
@@ -78,7 +76,7 @@ def even_slices(stored: Axis, num_parts: int = 1) -> EvenSlices:
     num_above = math.ceil((stored.upper_mm[-1] - anchor_mm) / spacing_mm)
     check_size([num_below + num_above, len(stored)])
     positions_mm = anchor_mm + spacing_mm * np.arange(-num_below, num_above + 1)
-    first, *_, last = np.flatnonzero(stored.contains(positions_mm))
+    first, *_, last = np.flatnonzero(stored.contains(positions_mm)).tolist()
     even = Axis.regular(last + 1 - first, spacing_mm, first_mm=float(positions_mm[first]))
     # As in `contains`, a position on the border of two slices belongs to the upper one.
     nearest = stored.nearest(even.centers_mm + TOLERANCE_MM)

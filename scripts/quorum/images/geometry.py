@@ -30,8 +30,8 @@ Flips: TypeAlias = Sequence[bool]
 
 # ASSUME: a step between slices is interpolated if it is at most 10 mm, or at most 1.5 times the
 # median step. A longer one is a gap, where nothing is made up (choice: the thickest slices in use).
-MAX_INTERPOLATED_MM = 10.0
-MAX_INTERPOLATED_STEPS = 1.5
+_MAX_INTERPOLATED_MM = 10.0
+_MAX_INTERPOLATED_STEPS = 1.5
 # ASSUME: a mask or a contour belongs to a slice that is within a tenth of the spacing (choice).
 MAX_SLICE_OFFSET = 0.1
 TOLERANCE_MM = 1e-6
@@ -40,7 +40,7 @@ TOLERANCE_MM = 1e-6
 # ASSUME: slices within 0.15 steps of evenly spaced positions are evenly spaced (positions of
 # slices 0.625 mm apart that are written with one decimal are up to 0.12 steps off).
 _MAX_EVEN_DEVIATION = 0.15
-# Files state positions with two decimals or more.
+# Rounded positions may lengthen a step by this much.
 _WRITTEN_PRECISION_MM = 0.01
 # Between unit vectors: 0.01 mm over 100 mm.
 _MAX_DIRECTION_DEVIATION = 1e-4
@@ -393,7 +393,7 @@ class Geometry:
 
 def are_gaps(steps_mm: FloatArray, median_mm: float) -> BoolArray:
     """Return which steps between slices are too long to interpolate, given the median step."""
-    longest_mm = max(MAX_INTERPOLATED_MM, MAX_INTERPOLATED_STEPS * median_mm)
+    longest_mm = max(_MAX_INTERPOLATED_MM, _MAX_INTERPOLATED_STEPS * median_mm)
     return steps_mm > longest_mm + _WRITTEN_PRECISION_MM
 
 

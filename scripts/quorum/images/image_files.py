@@ -20,7 +20,7 @@ from quorum.core.errors import reading
 from quorum.images import tiff_files, volume_files
 from quorum.images.dicom.pixels import read_header_2d, read_image_2d
 from quorum.images.geometry import Geometry
-from quorum.images.limits import FETCH_AGAIN, BadFile, unreadable
+from quorum.images.limits import FETCH_AGAIN, BadFile, check_size, unreadable
 from quorum.images.nifti_forms import FORM_FIELDS, RAS_TO_LPS
 from quorum.images.suffixes import IMAGE_SUFFIXES, RASTER_SUFFIXES, VOLUME_SUFFIXES
 from quorum.images.volume_files import ImageHeader
@@ -183,7 +183,7 @@ def _open_raster_image(path: Path) -> Iterator[tuple[ImageFile.ImageFile, Geomet
         # A JPEG's further frames are previews.
         num_pages = getattr(image, "n_frames", 1) if image.format == "TIFF" else 1
         shape = (num_pages, image.height, image.width)
-        volume_files.check_size((*shape, len(image.getbands())))
+        check_size((*shape, len(image.getbands())))
         # Pillow would read 16-bit colour as 8 bits. Only its decoder's mode shows the true depth.
         if image.mode == "RGB" and ";16" in str(image.tile[0].args):
             raise BadFile("16-bit colour", "8 bits per channel expected; save it as TIFF")

@@ -6,7 +6,7 @@ import os
 import re
 import struct
 import zlib
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import BinaryIO
 
 import pydicom
@@ -39,6 +39,8 @@ PARSE_ERRORS = (
 UNDEFINED_LENGTH = 0xFFFFFFFF
 """The length of an element that ends at a marker instead (PS3.5 section 7.1.1)."""
 
+# Four channels of 1,000 slices of 512 x 512.
+MAX_VALUES = 1 << 30
 # A deflated file holds one slice, or one enhanced series.
 _MAX_INFLATED_BYTES = 1 << 30
 # A mammogram has up to 5928 x 4728.
@@ -128,6 +130,13 @@ def check_inflated_size(stream: BinaryIO) -> None:
         num_bytes += len(inflater.decompress(block, max_length=1 << 20))
         if num_bytes > _MAX_INFLATED_BYTES:
             raise BadFile("size beyond bounds", f"inflates to over {_MAX_INFLATED_BYTES} bytes")
+
+
+def check_size(lengths: Sequence[int]) -> None:
+    """Raise BadFile if axes of these lengths have more values than we read into memory."""
+    if not 0 < math.prod(lengths) <= MAX_VALUES:
+        claimed = " x ".join(str(length) for length in lengths)
+        raise BadFile("size beyond bounds", f"claims {claimed} values, at most {MAX_VALUES}")
 
 
 def check_bounds(header: Dataset) -> None:

@@ -13,9 +13,8 @@ from quorum.core.arrays import FloatArray
 from quorum.images.dicom.pixels import shift_slice
 from quorum.images.even_slices import describe_steps, even_slices
 from quorum.images.geometry import Axis, Geometry, flip_array
-from quorum.images.limits import BadFile
+from quorum.images.limits import BadFile, check_size
 from quorum.images.padding import OUTSIDE_HU
-from quorum.images.volume_files import check_size
 from quorum.images.whole_series import axial_array, axial_geometry
 
 MIN_SHIFT_PX = 0.5

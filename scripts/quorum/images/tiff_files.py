@@ -12,8 +12,8 @@ from PIL import Image
 
 from quorum.core.arrays import Array
 from quorum.images.geometry import Geometry
-from quorum.images.limits import BadFile, unreadable
-from quorum.images.volume_files import ImageHeader, check_size
+from quorum.images.limits import BadFile, check_size, unreadable
+from quorum.images.volume_files import ImageHeader
 
 SUFFIXES = (".tif", ".tiff")
 

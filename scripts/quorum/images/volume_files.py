@@ -26,7 +26,7 @@ from quorum.core.files import scratch_file
 from quorum.core.logs import LIBRARY_LOG, LOG
 from quorum.images.dicom.pixels import local_path
 from quorum.images.geometry import Box, Geometry
-from quorum.images.limits import FETCH_AGAIN, PARSE_ERRORS, BadFile, unreadable
+from quorum.images.limits import FETCH_AGAIN, PARSE_ERRORS, BadFile, check_size, unreadable
 from quorum.images.nifti_forms import SHEARED, NiftiForms, direction_of
 from quorum.images.padding import PADDING_BELOW_HU
 from quorum.images.suffixes import NIFTI_SUFFIXES, TEXT_HEADER_SUFFIXES, VOLUME_SUFFIXES
@@ -35,8 +35,6 @@ if TYPE_CHECKING:
     from nibabel import Nifti1Header
 
 
-# Four channels of 1,000 slices of 512 x 512.
-MAX_VALUES = 1 << 30
 # LIDC-IDRI's largest series has 764 slices of 512 x 512: 0.4 GB.
 _MAX_VOLUME_BYTES = 2 << 30
 _MAX_HEADER_BYTES = 1 << 16
@@ -176,13 +174,6 @@ def read_volume_hu(
     # False for nan.
     is_measured = hu >= PADDING_BELOW_HU
     return np.nan_to_num(hu, copy=False), ~is_measured
-
-
-def check_size(lengths: Sequence[int]) -> None:
-    """Raise BadFile if axes of these lengths have more values than we read into memory."""
-    if not 0 < math.prod(lengths) <= MAX_VALUES:
-        claimed = " x ".join(str(length) for length in lengths)
-        raise BadFile("size beyond bounds", f"claims {claimed} values, at most {MAX_VALUES}")
 
 
 def is_volume(name: str) -> bool:

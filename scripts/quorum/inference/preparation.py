@@ -22,6 +22,7 @@ from quorum.images.geometry import Geometry
 from quorum.images.identical_channels import identical_channel_warnings
 from quorum.images.intensities import to_network_scale
 from quorum.images.legend import EIGHT_BIT, RELATIVE, Channel, Legend
+from quorum.images.limits import MAX_VALUES
 from quorum.images.orientation import Orientation, find_orientation
 from quorum.images.resampling import resample_all
 from quorum.images.sample_grid import (
@@ -34,7 +35,7 @@ from quorum.images.sample_grid import (
 from quorum.images.scans import Scan
 from quorum.images.suffixes import IMAGE_SUFFIXES, RASTER_SUFFIXES
 from quorum.images.usable_files import read_usable_geometry
-from quorum.images.volume_files import MAX_VALUES, is_nifti, warn_of_conflict
+from quorum.images.volume_files import is_nifti, warn_of_conflict
 from quorum.inference.crops import NetworkImage
 from quorum.inference.description import ModelDescription
 from quorum.inference.domain import domain_warnings

@@ -304,13 +304,14 @@ def test_only_names_csv_identifies_the_patients_even_of_dropped_series(tmp_path)
     """Doe's series is sound. Roe's lacks a file and Poe's has a torn one, so both are dropped."""
     root = tmp_path / "data"
     mask = np.ones((4, ROWS, COLUMNS), np.uint8)
+    mask[0] = 0
     names = ("Doe Jane", "Roe_Rick", "Poe (Ann)")
     for number, name in enumerate(names, start=1):
         uid = f"1.2.826.0.1.{number}"
         ids = {"SeriesInstanceUID": uid, "PatientID": f"{name}/4711", "PatientName": name}
         series = write_series(root / name, [0, 3, 6, 9], FrameOfReferenceUID="1.2.4", **ids)
         make_seg(series, mask, f"{uid}.9").save_as(root / f"{name}.dcm")
-    (root / "Roe_Rick" / "1-002.dcm").unlink()  # its series has a gap
+    (root / "Roe_Rick" / "1-002.dcm").unlink()  # its mask is on that slice
     torn = root / "Poe (Ann)" / "1-002.dcm"
     torn.write_bytes(torn.read_bytes()[:-100])
 

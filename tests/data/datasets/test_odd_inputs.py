@@ -6,6 +6,7 @@ import unicodedata
 from pathlib import Path
 
 import numpy as np
+import pandas as pd
 import pydicom
 import pytest
 from dicom_factory import (
@@ -20,6 +21,7 @@ from dicom_factory import (
 from image_folders import make_seg, write
 from PIL import Image
 
+import quorum
 from quorum.core.errors import Dropped, InputError
 from quorum.core.walking import list_data_files
 from quorum.data.datasets.folder import FolderSource
@@ -159,6 +161,16 @@ def test_a_gap_stays_uncovered(tmp_path):
     (sample,) = read(tmp_path).values()
     assert "1 gaps (9 mm) left uncovered" in sample.repairs
     assert sample.coverage.all(axis=(1, 2)).tolist() == [True] * 6 + [False] * 3 + [True] * 2
+
+
+def test_a_comparison_has_the_true_volume_on_uneven_slices_and_notes_them(tmp_path):
+    paths, _ = write_patient(tmp_path / "data", "1.2.826.0", [0, 5, 10, 15, 20, 25, 28, 31, 34])
+    other = make_seg(paths, np.ones((9, ROWS, COLUMNS), np.uint8), "1.2.7", ContentCreatorName="B")
+    other.save_as(tmp_path / "data/other.seg")
+    quorum.compare(tmp_path / "data", out_folder=tmp_path / "out")
+    case = pd.read_csv(tmp_path / "out/cases.csv").iloc[0]
+    assert case.volume_all_mm3 == pytest.approx(3 * 5 * 7 * 7)
+    assert case.repairs == "its slices are 3 to 5 mm apart, and were interpolated"
 
 
 def test_the_samples_grid_is_planned_from_a_step_that_the_series_has(tmp_path):

@@ -14,3 +14,4 @@ columns:
   - {name: unit, dtype: string, meaning: "mm, or pixel for images without a spacing: then all lengths and volumes are in pixels"}
   - patient_id
   - {name: "covariate_*", dtype: string, nullable: true, meaning: "what else is known of the case, such as its site"}
+  - {name: repairs, dtype: string, nullable: true, meaning: "what the check of its DICOM series repaired or noted"}

@@ -25,8 +25,7 @@ from quorum.core.errors import Dropped, InputError
 from quorum.core.files import read_text
 from quorum.core.yaml_files import Block
 from quorum.folders.parsers.declarations import MALFORMED, read_json_object
-from quorum.images.limits import BadFile
-from quorum.images.volume_files import check_size
+from quorum.images.limits import BadFile, check_size
 
 IGNORED = -1
 """The label of labelme's `__ignore__` and, among numbered objects, of COCO's crowds."""

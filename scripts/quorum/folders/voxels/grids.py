@@ -14,11 +14,11 @@ from quorum.folders.voxels.label_files import LabelFile
 from quorum.images.even_slices import even_slices
 from quorum.images.geometry import Geometry, flip_array
 from quorum.images.image_files import as_itk
+from quorum.images.limits import MAX_VALUES
 from quorum.images.nifti_forms import are_alike
 from quorum.images.scans import Scan
 from quorum.images.suffixes import RASTER_SUFFIXES
 from quorum.images.usable_files import require_same_grid
-from quorum.images.volume_files import MAX_VALUES
 from quorum.images.whole_series import axial_array, axial_geometry, even_geometry, series_slices
 
 Placement: TypeAlias = Literal["as stored", "rounded header", "cropped", "resampled"]

@@ -35,9 +35,8 @@ from quorum.images.dicom.slice_selection import SliceSelection, select_slices
 from quorum.images.even_slices import describe_steps, even_slices
 from quorum.images.geometry import MAX_SLICE_OFFSET
 from quorum.images.issues import CheckResult, Decision, excluded
-from quorum.images.limits import BadFile
+from quorum.images.limits import BadFile, check_size
 from quorum.images.settings import ImageChecksConfig
-from quorum.images.volume_files import check_size
 
 LATENT_NAME = "latent.h5"
 """The file beside simulated slices that holds their true surfaces."""

@@ -9,8 +9,8 @@ from quorum.images.dicom.pixels import read_whole_slices
 from quorum.images.dicom.series_geometry import perpendicular_directions
 from quorum.images.dicom.series_info import SeriesInfo
 from quorum.images.dicom.slice_selection import SliceSelection
+from quorum.images.limits import check_size
 from quorum.images.regular_volume import SliceStack
-from quorum.images.volume_files import check_size
 
 # ASSUME: slices that are more than 1.5 times their thickness apart leave tissue out (choice).
 _MAX_SPACING_PER_THICKNESS = 1.5

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from quorum.config.samples import LesionSelection, SamplesConfig
 from quorum.config.types import Shape, expand_path
 from quorum.core.errors import InputError
+from quorum.core.logs import LOG
 from quorum.core.saved_listings import saved_for_jobs
 from quorum.core.walking import unreadable_warning
 from quorum.core.yaml_files import Block
@@ -40,7 +41,10 @@ class CaseSource(SourceConfig):
         from quorum.data.datasets.folder.samples import read_case
         from quorum.folders.cases import Case
 
-        return read_case(listed.recipe_as(Case), self._series_root, context.images)
+        sample = read_case(listed.recipe_as(Case), self._series_root, context.images)
+        if sample.repairs:
+            LOG.warning("warning: %s: %s", listed.sample_id, sample.repairs)
+        return sample
 
     def measure(self, listed: ListedSample) -> ImageSize:
         """Return an image's size and spacing, from its headers."""

@@ -291,7 +291,7 @@ class LesionReader:
             self._last = None  # Memory holds one scan.
             series = open_scans(case, self._root)
             if repairs := repairs_of(series):
-                LOG.warning("warning: %s: %s", case.name, repairs)
+                LOG.warning("warning: %s: %s", listed.sample_id, repairs)
             found = find_case_lesions(case, case.structure, self._root, series)
             image = read_channels(case, self._root, series)
             scan = to_scan(case, image, repairs)

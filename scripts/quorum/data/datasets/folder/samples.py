@@ -99,8 +99,6 @@ def read_case(case: Case, root: Path, checked_series: ScanIndex) -> Sample:
         Dropped: If a file is unusable, or the files don't fit together.
     """
     scans = open_scans(case, root, checked_series)
-    if repairs := repairs_of(scans):
-        LOG.warning("warning: %s: %s", case.name, repairs)
     image = read_channels(case, root, scans)
     masks = read_masks(case, root, scans)
     label_map = to_label_map(masks, case.legend)
@@ -135,7 +133,7 @@ def read_case(case: Case, root: Path, checked_series: ScanIndex) -> Sample:
             for channel, read, stored in channels
             if loses_values(read, stored, is_segmented)
         ),
-        repairs=repairs,
+        repairs=repairs_of(scans),
     )
 
 
