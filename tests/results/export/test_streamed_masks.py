@@ -8,6 +8,7 @@ import pytest
 import SimpleITK as sitk
 from export_inputs import EXPERIMENT, ROTATED, phantom_results
 from prediction_factory import write_predicted_masks
+from shard_factory import make_consensus
 
 from quorum.cli import export_masks as command
 from quorum.core.tables import read_table
@@ -44,6 +45,7 @@ def test_masks_return_to_their_place_in_a_deleted_series(tmp_path, monkeypatch):
     spacing_mm = (2.5, 2.8, 2.8)
     with ShardWriter(shard, spacing_mm=spacing_mm, structures=["nodule"]) as writer:
         writer.add(to_grid(sample, spacing_mm))
+    make_consensus([shard])
     samples = open_shards(shard)
     path = results / f"predict_samples/{EXPERIMENT}/fold0_seed0.h5"
     masks = [samples.readers(0)]
