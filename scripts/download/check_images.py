@@ -55,7 +55,8 @@ def check_images(
     - Uneven steps and missing slices: every slice keeps its position. A step of at most 10 mm, or
       at most 1.5 times the median, is interpolated when the series is read.
     - A longer step is a gap, and stays uncovered. The series is accepted if no nodule is near,
-      otherwise repaired; nodules with contours in a gap are listed in uncovered_nodules.
+      otherwise repaired; nodules in a gap, or on a missing slice, are listed in
+      uncovered_nodules.
     - Fewer slices than in the public index: partial, and used.
     - Slices tilted against their stack (a tilted gantry): each is shifted upright when it is read.
     - Localizers and other images that don't fit the volume are skipped (repaired).
@@ -137,7 +138,7 @@ def _check_series(
     if files["images_uid"].nunique() > 1 or files["kind"].nunique() > 1:
         return excluded("its files belong to several series or formats")
     if (files["kind"] == "dicom").all():
-        return check_dicom(files, nodules, root, config, num_expected=series["num_instances"])
+        return check_dicom(files, nodules, root, config, series["num_instances"], z_mm)
     return check_volumes(
         files, nodules, root, pixel_spacing_mm=series["pixel_spacing_mm"], series_z_mm=z_mm
     )

@@ -684,9 +684,9 @@ def test_a_real_series_has_its_known_geometry_and_padding(real_data):
     headers = [read_headers(p, p.name)[0] for p in sorted(folder.iterdir()) if p.suffix == ".dcm"]
     stack = stack_of(headers)
     assert len(stack.headers) == 133
-    assert stack.spacing_mm == 2.5
+    assert stack.axis.spacing_mm == 2.5
     assert (stack.num_missing, stack.num_uneven) == (0, 0)
-    assert (stack.headers[0].position_lps_mm[2], stack.distances_mm[-1]) == (-340.0, -10.0)
+    assert (stack.headers[0].position_lps_mm[2], stack.axis.centers_mm[-1]) == (-340.0, -10.0)
     assert {h.padding_value for h in headers} == {-2000}
     rows = pd.DataFrame([vars(h) for h in stack.headers[60:62]])
     hu, is_padding = read_slices_hu(rows, row_range=(0, 512), column_range=(0, 512), root=folder)

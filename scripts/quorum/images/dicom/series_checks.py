@@ -10,6 +10,7 @@ from statistics import mode
 
 import numpy as np
 import pandas as pd
+from numpy.typing import ArrayLike
 from pydicom.uid import UID
 
 from quorum.core.arrays import FloatArray
@@ -56,6 +57,7 @@ def check_dicom(
     root: str | Path,
     config: ImageChecksConfig,
     num_expected: int | None = None,
+    annotated_z_mm: ArrayLike = (),
 ) -> CheckResult:
     """Accept, repair or exclude a series of DICOM files; the step check_images says how.
 
@@ -67,6 +69,7 @@ def check_dicom(
         config: Limits on its geometry.
         num_expected: Its number of files according to a public index, if there is one. It is
             ignored unless the files' `data_kind` is "scan".
+        annotated_z_mm: The z of the slices that the nodules' readers saw.
     """
     first_file = files.iloc[0]
     if first_file.data_kind != "scan":
@@ -108,6 +111,7 @@ def check_dicom(
         stack,
         nodules,
         measurements,
+        uncovered=_uncovered_nodules(nodules, stack, np.asarray(annotated_z_mm, float)),
         repairs=selection.repairs,
         num_found=len(images),
         num_expected=count_expected_images(images) if num_expected is None else num_expected,
@@ -206,6 +210,7 @@ def _judge_stack(
     nodules: pd.DataFrame,
     measurements: Row,
     *,
+    uncovered: list[str],
     repairs: list[str],
     num_found: int,
     num_expected: int,
@@ -217,15 +222,15 @@ def _judge_stack(
         stack: The slices.
         nodules: The nodules in them, with the columns of `NO_NODULES`.
         measurements: The series' columns so far, which the result carries.
+        uncovered: The `_uncovered_nodules`.
         repairs: Those of the `SliceSelection`.
         num_found: The number of the series' images.
         num_expected: How many it should have.
         is_tilted: Whether the slices will be shifted upright.
     """
-    z_mm, covered_mm = _covered_intervals(stack)
+    _, covered_mm = _covered_intervals(stack)
     has_gaps = len(covered_mm) > 1
     has_gap_near_nodule = _has_gap_near_nodule(nodules, covered_mm)
-    uncovered = _uncovered_nodules(nodules, z_mm, covered_mm, stack.axis.spacing_mm)
 
     notes = []
     if num_found < num_expected:
@@ -285,17 +290,17 @@ def _describe_gaps(covered_mm: FloatArray, num_nodules: int, is_near_nodule: boo
 
 
 def _uncovered_nodules(
-    nodules: pd.DataFrame, z_mm: FloatArray, covered_mm: FloatArray, spacing_mm: float
+    nodules: pd.DataFrame, stack: Stack, annotated_z_mm: FloatArray
 ) -> list[str]:
     """Return the IDs of the nodules whose contours lie outside the slices.
 
     A nodule is covered if one interval contains it from its lowest to its highest contour, and both
     lie on a slice (within a tenth of the spacing). So it is uncovered if it contains a gap, extends
-    beyond the series, or its contours lie half a step off the slices.
-
-    `z_mm` and `covered_mm` are the results of `_covered_intervals`.
+    beyond the series, or its contours lie half a step off the slices. It is also uncovered if a
+    slice that its readers drew on is missing.
     """
-    tolerance_mm = MAX_SLICE_OFFSET * spacing_mm
+    z_mm, covered_mm = _covered_intervals(stack)
+    tolerance_mm = MAX_SLICE_OFFSET * stack.axis.spacing_mm
     lowest_mm = nodules["min_z_mm"].to_numpy(float)[:, None]
     highest_mm = nodules["max_z_mm"].to_numpy(float)[:, None]
     # Both are (nodules, intervals).
@@ -304,6 +309,9 @@ def _uncovered_nodules(
     is_covered = (starts_inside & ends_inside).any(axis=1)
     for end_mm in (lowest_mm, highest_mm):
         is_covered &= np.abs(z_mm - end_mm).min(axis=1) <= tolerance_mm
+    is_missing = np.abs(z_mm - annotated_z_mm[:, None]).min(axis=1) > tolerance_mm
+    missing_mm = annotated_z_mm[is_missing]
+    is_covered &= ~((lowest_mm < missing_mm) & (missing_mm < highest_mm)).any(axis=1)
     return list(nodules["sample_id"][~is_covered])
 
 
