@@ -62,7 +62,7 @@ def test_a_step_with_a_syntax_error_is_named_without_a_traceback(project):
     (project / "scripts/samples/make_samples.py").write_text("def main(:\n")
     result = snakemake(project, "-n")
     assert result.returncode != 0
-    assert "steps/samples/make_samples.py is not valid Python (line 1" in result.stdout
+    assert "scripts/samples/make_samples.py is not valid Python (line 1" in result.stdout
     assert "Traceback" not in result.stdout
 
 
