@@ -164,10 +164,14 @@ def _print_summary(
 
 
 def _count_results(results: Sequence[CaseResult], *, has_objects: bool) -> Iterator[str]:
-    """Yield a line each on the lesions, the points, the classes, and what is empty or dropped."""
+    """Yield a line each on the lesions, the points, the classes, and the doubtful structures."""
 
     def rows_of(table: str) -> list[Record]:
         return [row for result in results for row in result.rows.get(table, ())]
+
+    def warned_of(*kinds: str) -> Counter[str]:
+        rows = rows_of("segmented_images")
+        return Counter(row["structure"] for row in rows if row.get("warning") in kinds)
 
     if lesions := [row for row in rows_of("segmented_images") if "num_lesions" in row]:
         kept, dropped_lesions, specks = (
@@ -193,6 +197,8 @@ def _count_results(results: Sequence[CaseResult], *, has_objects: bool) -> Itera
         "predicted": classes,
         "not found": empty - dropped,
         "dropped for low confidence (--keep-all keeps them)": dropped,
+        "cut off": warned_of("cut off"),
+        "implausible size": warned_of("too small", "too large"),
     }
     for label, counts in by_label.items():
         listed = [f"{name} in {count}" for name, count in counts.most_common(_MAX_COUNTED)]

@@ -25,8 +25,8 @@ def counted(counts: Mapping[str, int]) -> str:
     return joined(f"{count} {name}" for name, count in Counter(counts).most_common())
 
 
-def joined(texts: Iterable[str]) -> str:
+def joined(texts: Iterable[str], limit: int = _MAX_NAMED) -> str:
     """Return the first few texts, and how many more there are."""
     items = list(texts)
-    more = f" and {len(items) - _MAX_NAMED} more" if len(items) > _MAX_NAMED else ""
-    return ", ".join(items[:_MAX_NAMED]) + more
+    more = f" and {len(items) - limit} more" if len(items) > limit else ""
+    return ", ".join(items[:limit]) + more

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from typing import Self
 
 import numpy as np
+import scipy  # Loads its parts on first use.
 
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.images.geometry import joint_box, tight_box
@@ -105,6 +106,22 @@ class Mask:
         if any(first.stop <= second.start or second.stop <= first.start for first, second in sides):
             return 0
         return int(np.count_nonzero(self.inside & other.within(self.box)))
+
+    def is_truncated(self, coverage: BoolArray) -> bool:
+        """Return whether it touches the grid's border, or a voxel (z, y, x) without coverage.
+
+        An axis of length 1, such as z in a 2D image, has no border.
+        """
+        if not self.num_voxels:
+            return False
+        box = [
+            slice(side.start - 1, side.stop + 1) if length > 1 else side
+            for side, length in zip(self.box, self.shape, strict=True)
+        ]
+        has_data = Mask(self.shape, tuple(slice(0, n) for n in self.shape), coverage).within(box)
+        if has_data.all():
+            return False
+        return bool((scipy.ndimage.binary_dilation(self.within(box)) & ~has_data).any())
 
     def dice(self, other: "Mask") -> float:
         """Return the Dice coefficient with another mask; 0 if both are empty."""

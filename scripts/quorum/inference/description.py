@@ -146,6 +146,8 @@ class SegmenterDescription(ModelDescription):
     """The structures of lesions whose components below the minimum size stay in the masks."""
     never_absent: tuple[str, ...] = ()
     """The structures of lesions that no training case lacks."""
+    poorly_segmented: tuple[str, ...] = ()
+    """The structures that it mostly got wrong in validation. Their sizes get no warning."""
     core_rule: CoreRule | None = None
     """For instances or boxes. Without it, each connected component is one object."""
 

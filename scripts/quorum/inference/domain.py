@@ -1,10 +1,12 @@
 """The distribution of a model's training images, and warnings for out-of-distribution images."""
 
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple, Self, SupportsFloat, TypeAlias
 
 import numpy as np
-from pydantic import NonNegativeFloat, PositiveFloat
+import scipy  # Loads its parts on first use.
+from pydantic import Field, NonNegativeFloat, PositiveFloat
 
 from quorum.core.arrays import Array, BoolArray
 from quorum.core.settings import Settings
@@ -25,6 +27,13 @@ _MAX_INTENSITY_SHIFT = 0.3
 # ASSUME: of four or more training images, one or up to a tenth may be outliers (choice).
 _MIN_IMAGES_FOR_OUTLIERS = 4
 _MAX_OUTLIER_SHARE = 0.1
+# ASSUME: an organ's size is implausible outside the prediction interval of a log-normal
+# distribution, which holds all organs of 19 in 20 new patients (Bonferroni; Hahn and Meeker 1991).
+_IMPLAUSIBLE_SHARE = 0.05
+# ASSUME: but that limit is 1.5 to 10 times beyond the training cases' range, since predictions err
+# too, and a few cases give no useful interval. A case that is 3 times off is an outlier (choice).
+_SIZE_MARGIN_RATIOS = (1.5, 10)
+_OUTLIER_SIZE_RATIO = 3
 _MAX_MEASURED_VOXELS = 1 << 18
 _AXES = ("across its slices", "vertically in its plane", "horizontally in its plane")
 
@@ -79,6 +88,42 @@ class ChannelDomain(Settings):
         )
 
 
+class StructureDomain(Settings):
+    """One structure's masks, in the training cases that have it."""
+
+    is_3d: bool
+    """Whether its sizes are volumes, and not areas."""
+    size_vox: tuple[PositiveFloat, PositiveFloat]
+    """The smallest and the largest, without outliers."""
+    plausible_vox: tuple[PositiveFloat, PositiveFloat]
+    """The limits beyond which a size is far from these."""
+    is_often_truncated: bool
+    """Whether more cases than could be outliers have it at the image's border, or at a gap."""
+
+    @classmethod
+    def of(
+        cls, sizes_vox: Array, are_truncated: BoolArray, *, num_organs: int, is_3d: bool
+    ) -> Self:
+        """Summarise one or more cases (case,), for a model with so many organs."""
+        usual_vox = sizes_vox[are_inliers(np.log(sizes_vox), np.log(_OUTLIER_SIZE_RATIO))]
+        return cls(
+            is_3d=is_3d,
+            size_vox=_range(usual_vox),
+            plausible_vox=_range(_plausible_sizes(usual_vox, num_organs)),
+            is_often_truncated=bool(are_truncated.sum() > _max_outliers(len(are_truncated))),
+        )
+
+    @classmethod
+    def union(cls, domains: Sequence[Self]) -> Self:
+        """Return the ranges that hold one structure of several runs."""
+        return cls(
+            is_3d=domains[0].is_3d,
+            size_vox=_range([domain.size_vox for domain in domains]),
+            plausible_vox=_range([domain.plausible_vox for domain in domains]),
+            is_often_truncated=any(domain.is_often_truncated for domain in domains),
+        )
+
+
 class TrainingDomain(Settings):
     """The range of a model's training images, on its grid. It names none of them.
 
@@ -93,6 +138,8 @@ class TrainingDomain(Settings):
     """The largest angle between an image's axes and those of the data set's planes."""
     channels: tuple[ChannelDomain, ...]
     """The intensities of each channel."""
+    structures: dict[str, StructureDomain] = Field(default_factory=dict)
+    """Those that a fully labelled case has. A model of Quorum 2.1 has none."""
 
     @classmethod
     def of(
@@ -115,11 +162,16 @@ class TrainingDomain(Settings):
     def union(cls, domains: Sequence[Self]) -> Self:
         """Return the range that holds the training images of several runs of one experiment."""
         by_channel = zip(*(domain.channels for domain in domains), strict=True)
+        by_structure = defaultdict(list)
+        for domain in domains:
+            for name, structure in domain.structures.items():
+                by_structure[name].append(structure)
         return cls(
             min_extent_mm=_lengths(np.min([domain.min_extent_mm for domain in domains], axis=0)),
             max_extent_mm=_lengths(np.max([domain.max_extent_mm for domain in domains], axis=0)),
             max_tilt_deg=max(domain.max_tilt_deg for domain in domains),
             channels=tuple(ChannelDomain.union(channel) for channel in by_channel),
+            structures={name: StructureDomain.union(runs) for name, runs in by_structure.items()},
         )
 
 
@@ -145,12 +197,29 @@ def domain_warnings(
 
 def are_inliers(values: Array, margin: float) -> BoolArray:
     """Return which values are within a margin of the range that is left without the outermost."""
-    num_outermost = 0
-    if len(values) >= _MIN_IMAGES_FOR_OUTLIERS:
-        num_outermost = max(1, int(_MAX_OUTLIER_SHARE * len(values)))
+    num_outermost = _max_outliers(len(values))
     lowest, highest = np.sort(values)[[num_outermost, -1 - num_outermost]]
     is_inlier: BoolArray = (lowest - margin <= values) & (values <= highest + margin)
     return is_inlier
+
+
+def _max_outliers(num_images: int) -> int:
+    if num_images < _MIN_IMAGES_FOR_OUTLIERS:
+        return 0
+    return max(1, int(_MAX_OUTLIER_SHARE * num_images))
+
+
+def _plausible_sizes(sizes: Array, num_organs: int) -> Array:
+    """Return the lowest and the highest size (2,) that aren't far from some sizes (case,)."""
+    logs = np.log(sizes)
+    half_width = np.inf
+    if len(logs) > 1:
+        quantile = scipy.special.stdtrit(len(logs) - 1, 1 - _IMPLAUSIBLE_SHARE / (2 * num_organs))
+        half_width = quantile * logs.std(ddof=1) * np.sqrt(1 + 1 / len(logs))
+    ends = np.array([logs.min(), logs.max()])
+    margins = np.clip(half_width - abs(ends - logs.mean()), *np.log(_SIZE_MARGIN_RATIOS))
+    limits: Array = np.exp(ends + margins * [-1, 1])
+    return limits
 
 
 def _tilt_warnings(domain: TrainingDomain, legend: Legend, grid: Geometry) -> Iterator[str]:

@@ -3,7 +3,7 @@
 import os
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
-from functools import partial
+from functools import cached_property, partial
 from pathlib import Path
 from typing import IO, Literal, NamedTuple, TypeAlias
 
@@ -29,6 +29,7 @@ from quorum.images.scans import Scan
 from quorum.inference.coco import coco_image
 from quorum.inference.description import SegmenterDescription
 from quorum.inference.objects import instance_map, object_row
+from quorum.inference.plausibility import SizeWarning, check_size, describe_warnings
 from quorum.inference.postprocessing import (
     SizeUnit,
     describe_confidence,
@@ -133,9 +134,10 @@ class SegmentedImage:
 
     @property
     def warnings(self) -> list[str]:
-        """The removals that may have taken the structure itself, in words."""
+        """Which sizes can't be trusted, and which removals may have taken the structure itself."""
         unit = self._size_unit
-        return [removal.describe(unit) for removal in self.removals if removal.needs_review]
+        removals = [removal.describe(unit) for removal in self.removals if removal.needs_review]
+        return describe_warnings(self._size_warnings) + removals
 
     def object_rows(self) -> list[Row]:
         """Return the `objects` as rows of objects.csv."""
@@ -196,8 +198,7 @@ class SegmentedImage:
 
     def summarize(self) -> Prediction:
         """Return the sizes of the structures, for structures.csv and for the page."""
-        sizes_vox = (self.masks.counts @ self.masks.table).tolist()
-        rows = [self._structure_row(*pair) for pair in enumerate(sizes_vox)]
+        rows = [self._structure_row(*pair) for pair in enumerate(self._sizes_vox)]
         shown = [self._shown_row(*pair) for pair in enumerate(rows)]
         contours = {
             structure.name: partial(self.masks.mask, number)
@@ -208,7 +209,7 @@ class SegmentedImage:
             for number, each in enumerate(shown)
             if rows[number]["is_dropped"]
         ]
-        quality = self._expected_quality(sizes_vox)
+        quality = self._expected_quality()
         return Prediction(
             "segmented_images", rows, quality, remarks, contours, shown, objects=self.objects
         )
@@ -263,10 +264,13 @@ class SegmentedImage:
         removals = [each for each in self.removals if each.structure == structure.name]
         removed_vox = self._dropped_vox.get(structure.name, 0)
         removed_vox += sum(each.num_voxels for each in removals)
+        warning = self._size_warnings[number]
         return {
             "value": structure.label if self._has_labels else None,
             "num_voxels": size_vox,
             "volume_ml": unit.volume_ml(size_vox),
+            "is_truncated": self._are_truncated[number],
+            "warning": warning.kind if warning else None,
             "dice_between_runs": self._agreements[number],
             "confidence": self._confidences[number],
             "num_removed_components": self._count_removed(number),
@@ -287,6 +291,8 @@ class SegmentedImage:
         if row["is_dropped"] and confidence is not None:
             confidence = max(self._dropped_confidences(number))
         kept, removed = self._describe_sizes(number, row)
+        if mark := row.get("warning") or (row.get("is_truncated") and "cut off"):
+            kept += f" ({mark})"
         agreement = row.get("dice_between_runs")
         return StructureRow(row["structure"], kept, removed, confidence, agreement)
 
@@ -304,11 +310,11 @@ class SegmentedImage:
                 removed = f"{dropped}, {removed}"
         return size, removed
 
-    def _expected_quality(self, sizes_vox: Sequence[int]) -> float:
+    def _expected_quality(self) -> float:
         model = self._model
         quality = lowest(self._agreements)
         if quality is None:
-            structures = zip(model.structures, sizes_vox, self._confidences, strict=True)
+            structures = zip(model.structures, self._sizes_vox, self._confidences, strict=True)
             qualities = [
                 confidence if size_vox else float(model.may_be_absent(name))
                 for name, size_vox, confidence in structures
@@ -331,6 +337,23 @@ class SegmentedImage:
             return 0
         odds_ratio = max(below) * (1 - threshold) / (threshold * (1 - max(below)))
         return odds_ratio / (1 + sum(not each.is_dropped for each in self._objects_of(name)))
+
+    @cached_property
+    def _sizes_vox(self) -> list[int]:
+        return list(map(int, self.masks.counts @ self.masks.table))
+
+    @cached_property
+    def _are_truncated(self) -> list[bool]:
+        masks = map(self.masks.mask, range(self.masks.num_structures))
+        return [mask.is_truncated(self.image.original.coverage) for mask in masks]
+
+    @cached_property
+    def _size_warnings(self) -> list[SizeWarning | None]:
+        measured = enumerate(zip(self._sizes_vox, self._are_truncated, strict=True))
+        return [
+            check_size(self._model, number, self.image, size_vox, is_truncated=is_truncated)
+            for number, (size_vox, is_truncated) in measured
+        ]
 
     @property
     def _size_unit(self) -> SizeUnit:
@@ -384,6 +407,11 @@ class ImageWithBoxes(ImageWithInstances):
 
     def write_masks(self, folder: Path, name: str, dicom_format: DicomFormat) -> None:
         """Write nothing."""
+
+    @property
+    def warnings(self) -> list[str]:
+        """None, since all of them are about masks."""
+        return []
 
     def _mask_columns(self, number: int, size_vox: int) -> Row:
         return {}

@@ -14,7 +14,7 @@ from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
 from quorum.learning.tasks.segmentation.calibration import (
     WholeImageCalibration,
-    joint_largest_component,
+    named_by_most,
 )
 from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.run_spec import RunSpec
@@ -93,4 +93,4 @@ def test_what_is_removed_from_a_sample_is_logged_with_its_size(tmp_path, monkeyp
 def test_an_ensemble_removes_components_if_most_of_its_runs_do():
     choices = [["liver", "tumour"], ["liver"], []]
     runs = [WholeImageCalibration(thresholds=None, largest_component=names) for names in choices]
-    assert joint_largest_component(runs) == ("liver",)
+    assert named_by_most([run.largest_component for run in runs]) == ("liver",)

@@ -7,6 +7,8 @@ columns:
   - {name: value, dtype: integer, unit: null, nullable: true, meaning: "its value in the mask; missing if it has a file of its own"}
   - {name: num_voxels, dtype: integer, unit: null, nullable: true, meaning: number of voxels or pixels}
   - {name: volume_ml, dtype: number, unit: ml, nullable: true, meaning: "volume; missing for 2D images, and without a spacing"}
+  - {name: is_truncated, dtype: boolean, unit: null, nullable: true, meaning: "whether it touches the image's border or a gap, so that its size may be incomplete; missing for boxes"}
+  - {name: warning, dtype: string, unit: null, nullable: true, meaning: "how it differs from the training cases, if it does: `cut off`, `missing`, `too small` or `too large`"}
   - {name: num_lesions, dtype: integer, unit: null, nullable: true, meaning: "number of kept lesions, instances or boxes; missing for organs and vessels, as the next two are"}
   - {name: num_dropped_lesions, dtype: integer, unit: null, nullable: true, meaning: "number of lesions that post-processing removed; objects.csv lists them"}
   - {name: num_specks, dtype: integer, unit: null, nullable: true, meaning: "number of components that are too small to be lesions; they are usually removed"}

@@ -1,6 +1,7 @@
 """What comes before and after the training of a run: choose its samples, and write its files."""
 
 import dataclasses
+from collections import defaultdict
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -11,6 +12,7 @@ import pandas as pd
 from pydantic import JsonValue
 
 from quorum.config.experiment import Experiment
+from quorum.config.types import Consensus
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.paths import PROJECT
@@ -20,7 +22,7 @@ from quorum.core.table_schemas import column_names
 from quorum.core.tables import write_table
 from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import TEST_PART, fold_name, run_samples
-from quorum.inference.domain import Intensities, TrainingDomain
+from quorum.inference.domain import Intensities, StructureDomain, TrainingDomain
 from quorum.inference.scale import WholeImageSizes
 from quorum.learning.planning.fingerprint import spread_out
 from quorum.learning.training.added_inputs import add_clinical, add_positions, fit_clinical
@@ -33,6 +35,7 @@ from quorum.learning.training.task import AnyTask, create_task
 from quorum.learning.training.transfer import check_unseen, inspect_start
 
 _NUM_MEASURED_IMAGES = 40
+_NUM_MEASURED_MASKS = 100
 
 
 def prepare_run(
@@ -96,7 +99,8 @@ def prepare_run(
 
     clinical = fit_clinical(samples, settings.clinical, parts.train)
     add_clinical(samples, clinical)
-    task.run = task.run.replace(clinical=clinical, domain=_measure_domain(samples, parts.train))
+    domain = _measure_domain(samples, parts.train, run.consensus)
+    task.run = task.run.replace(clinical=clinical, domain=domain)
     return task, TrainingData(samples, parts, start.patients)
 
 
@@ -164,7 +168,9 @@ def write_run(
     model.save(outputs.model)
 
 
-def _measure_domain(samples: SampleSet, indices: Iterable[int]) -> TrainingDomain | None:
+def _measure_domain(
+    samples: SampleSet, indices: Iterable[int], consensus: Consensus
+) -> TrainingDomain | None:
     if not samples.is_whole:
         return None
     ordered = sorted(indices, key=samples.stable_id)
@@ -173,7 +179,33 @@ def _measure_domain(samples: SampleSet, indices: Iterable[int]) -> TrainingDomai
         [Intensities.of(channel) for channel in samples.image(index)]
         for index in spread_out(ordered, _NUM_MEASURED_IMAGES)
     ]
-    return TrainingDomain.of(grids, images, samples.legend)
+    structures = _measure_structures(samples, ordered, consensus)
+    return TrainingDomain.of(grids, images, samples.legend).replace(structures=structures)
+
+
+def _measure_structures(
+    samples: SampleSet, indices: Sequence[int], consensus: Consensus
+) -> dict[str, StructureDomain]:
+    """Return the domain of each structure that the consensus of a fully labelled case has."""
+    has_any = samples.is_present.any(axis=1)
+    sizes_vox, are_truncated = defaultdict(list), defaultdict(list)
+    for index in spread_out([index for index in indices if has_any[index]], _NUM_MEASURED_MASKS):
+        masks = samples.consensus_map(index, consensus)
+        coverage = samples.coverage(index) > 0
+        for number, name in enumerate(samples.structures):
+            mask = masks.mask(number)
+            if mask.num_voxels:
+                sizes_vox[name].append(mask.num_voxels)
+                are_truncated[name].append(mask.is_truncated(coverage))
+    return {
+        name: StructureDomain.of(
+            np.array(sizes_vox[name]),
+            np.array(are_truncated[name]),
+            num_organs=max(len(samples.structures) - len(samples.legend.lesions), 1),
+            is_3d=samples.shape_vox[0] > 1,
+        )
+        for name in sizes_vox
+    }
 
 
 def _seen_patients(data: TrainingData) -> tuple[str, ...]:

@@ -18,8 +18,8 @@ from quorum.learning.tasks.segmentation.calibration import (
     NoduleCalibration,
     WholeImageCalibration,
     joint_core_rule,
-    joint_largest_component,
     joint_min_confidences,
+    named_by_most,
 )
 from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.run_spec import CategoricalColumn, RunSpec
@@ -52,7 +52,8 @@ def describe_segmenter(models: Sequence[TrainedModel]) -> SegmenterDescription:
         **dict(describe_runs([model.run for model in models])),
         structures=models[0].run.structures,
         thresholds=thresholds or None,
-        largest_component=joint_largest_component(calibrations),
+        largest_component=named_by_most([run.largest_component for run in calibrations]),
+        poorly_segmented=named_by_most([run.poorly_segmented for run in calibrations]),
         min_confidences=joint_min_confidences(calibrations),
         min_lesion=calibrations[0].min_lesion,
         keeps_specks=tuple(sorted({name for run in calibrations for name in run.keeps_specks})),

@@ -3,6 +3,7 @@
 import statistics
 from collections import Counter
 from collections.abc import Sequence
+from itertools import compress
 from typing import Annotated, TypeAlias
 
 import torch
@@ -24,6 +25,9 @@ from quorum.learning.training.task import Calibration
 TEMPERATURES = (0.5, 0.63, 0.79, 1.0, 1.26, 1.58, 2.0, 2.51, 3.16, 3.98)
 THRESHOLDS = tuple(round(0.2 + 0.05 * step, 2) for step in range(13))
 """The thresholds to try, from 0.2 to 0.8."""
+
+# ASSUME: below this Dice, a wrong size is the model's habit, and says nothing of an image (choice).
+_MIN_RELIABLE_DICE = 0.5
 
 _Probability: TypeAlias = Annotated[float, Field(ge=0, le=1)]
 
@@ -93,6 +97,8 @@ class WholeImageCalibration(Calibration):
     """
     validation_dice: float = float("nan")
     """Mean Dice over the structures, in crops of the validation fold."""
+    poorly_segmented: tuple[str, ...] = ()
+    """The structures whose Dice in these crops is so low that their sizes can't be judged."""
     is_flipped: bool = False
     """Whether its masks are predicted with a test-time flip. Instances and boxes always are."""
     largest_component: tuple[str, ...] = ()
@@ -134,10 +140,10 @@ class WholeImageCalibration(Calibration):
         )
 
 
-def joint_largest_component(calibrations: Sequence[WholeImageCalibration]) -> tuple[str, ...]:
-    """Return the structures of which most runs of an ensemble keep only the largest component."""
-    votes = Counter(name for calibration in calibrations for name in calibration.largest_component)
-    return tuple(name for name, count in votes.items() if count > len(calibrations) / 2)
+def named_by_most(names_by_run: Sequence[Sequence[str]]) -> tuple[str, ...]:
+    """Return the structures that most runs of an ensemble list, as in `largest_component`."""
+    votes = Counter(name for names in names_by_run for name in names)
+    return tuple(name for name, count in votes.items() if count > len(names_by_run) / 2)
 
 
 def joint_min_confidences(calibrations: Sequence[WholeImageCalibration]) -> dict[str, float]:
@@ -204,8 +210,12 @@ def calibrate_whole_images(predict: Predict, store: Store, run: RunSpec) -> Whol
     if run.legend.object_kind:
         return WholeImageCalibration(thresholds=None)
     if run.settings.activation == "softmax":
-        mean = whole_images.mean_dice(predict, store, run)
-        return WholeImageCalibration(thresholds=None, validation_dice=mean)
+        dice = whole_images.validation_dice(predict, store, run, [0.5]).nanmean(0)[:, 0]
+        return WholeImageCalibration(
+            thresholds=None,
+            validation_dice=float(dice.nanmean().nan_to_num()),
+            poorly_segmented=_poorly_segmented(dice, run),
+        )
     dice = whole_images.validation_dice(predict, store, run, THRESHOLDS)
     if "is_sparse" in store.columns:
         # Scribbles keep away from the outline, so they fit almost any threshold.
@@ -218,6 +228,7 @@ def calibrate_whole_images(predict: Predict, store: Store, run: RunSpec) -> Whol
     return WholeImageCalibration(
         thresholds=tuple(THRESHOLDS[index] for index in chosen.tolist()),
         validation_dice=float(best.values[is_judged].mean().nan_to_num()),
+        poorly_segmented=_poorly_segmented(torch.where(is_judged, best.values, torch.nan), run),
     )
 
 
@@ -234,6 +245,11 @@ def is_as_good(dice: Tensor, best_dice: Tensor) -> bool:
         return True
     standard_error = shortfalls.std(correction=0) / len(shortfalls) ** 0.5
     return bool(shortfalls.mean() <= 2 * standard_error)
+
+
+def _poorly_segmented(dice: Tensor, run: RunSpec) -> tuple[str, ...]:
+    """Return the structures with a low Dice (structure,). That of nan is unknown, and not low."""
+    return tuple(compress(run.structures, (dice < _MIN_RELIABLE_DICE).tolist()))
 
 
 def _best_operating_point(
