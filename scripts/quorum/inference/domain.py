@@ -30,9 +30,11 @@ _MAX_OUTLIER_SHARE = 0.1
 # ASSUME: an organ's size is implausible outside the prediction interval of a log-normal
 # distribution, which holds all organs of 19 in 20 new patients (Bonferroni; Hahn and Meeker 1991).
 _IMPLAUSIBLE_SHARE = 0.05
-# ASSUME: but that limit is 1.5 to 10 times beyond the training cases' range, since predictions err
-# too, and a few cases give no useful interval. A case that is 3 times off is an outlier (choice).
-_SIZE_MARGIN_RATIOS = (1.5, 10)
+# ASSUME: the limits leave room beyond the training cases' range for a prediction's own error, with
+# this standard deviation of the log size, but are at most 10 times beyond it (choice).
+_LOG_SIZE_ERROR = 0.2
+_MAX_SIZE_RATIO = 10
+# ASSUME: a training case whose size is 3 times beyond the others' is an outlier (choice).
 _OUTLIER_SIZE_RATIO = 3
 _MAX_MEASURED_VOXELS = 1 << 18
 _AXES = ("across its slices", "vertically in its plane", "horizontally in its plane")
@@ -212,12 +214,14 @@ def _max_outliers(num_images: int) -> int:
 def _plausible_sizes(sizes: Array, num_organs: int) -> Array:
     """Return the lowest and the highest size (2,) that aren't far from some sizes (case,)."""
     logs = np.log(sizes)
+    level = 1 - _IMPLAUSIBLE_SHARE / (2 * num_organs)
     half_width = np.inf
     if len(logs) > 1:
-        quantile = scipy.special.stdtrit(len(logs) - 1, 1 - _IMPLAUSIBLE_SHARE / (2 * num_organs))
+        quantile = scipy.special.stdtrit(len(logs) - 1, level)
         half_width = quantile * logs.std(ddof=1) * np.sqrt(1 + 1 / len(logs))
     ends = np.array([logs.min(), logs.max()])
-    margins = np.clip(half_width - abs(ends - logs.mean()), *np.log(_SIZE_MARGIN_RATIOS))
+    min_margin = scipy.special.ndtri(level) * _LOG_SIZE_ERROR
+    margins = np.clip(half_width - abs(ends - logs.mean()), min_margin, np.log(_MAX_SIZE_RATIO))
     limits: Array = np.exp(ends + margins * [-1, 1])
     return limits
 

@@ -127,3 +127,13 @@ def test_fp16_scales_the_loss_and_learns_as_fp32_does(tmp_path):
         losses[precision] = [row["loss"] for row in train(task, data).history]
     assert losses["fp16"][0] == pytest.approx(losses["fp32"][0], rel=0.01)
     assert losses["fp16"][-1] < 0.8 * losses["fp16"][0]
+
+
+def test_a_run_records_each_structures_sizes_and_whether_the_border_cuts_it_off(tmp_path):
+    samples = discs(tmp_path, (1, 24))
+    task, data = planned_run(samples)
+    cut_off, whole = task.run.domain.structures.values()
+    areas_px = [samples.label_map(index).mask(1).num_voxels for index in data.parts.train]
+    assert whole.size_vox == (min(areas_px), max(areas_px))
+    assert (cut_off.is_often_truncated, whole.is_often_truncated) == (True, False)
+    assert not whole.is_3d

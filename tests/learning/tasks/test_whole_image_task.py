@@ -32,6 +32,23 @@ def test_each_structure_has_a_threshold_of_its_own(store):
     calibration = calibrate_whole_images(see_liver_and_tumour, store, run)
     assert len(calibration.thresholds) == 2
     assert calibration.validation_dice > 0.9
+    assert not calibration.poorly_segmented
+
+
+@pytest.mark.parametrize("activation", ["sigmoid", "softmax"])
+def test_a_structure_that_the_model_misses_is_recorded(store, activation):
+    def see_only_the_liver(inputs):
+        liver = see_liver_and_tumour(inputs)[:, :1]
+        return torch.cat([liver, torch.full_like(liver, -50)], 1)
+
+    run = tiny_run_spec(
+        crop_vox=[8, 16, 16],
+        intensity_window=[0.0, 255.0],
+        target="majority",
+        activation=activation,
+    )
+    run = run.replace(structures=("liver", "tumour"))
+    assert calibrate_whole_images(see_only_the_liver, store, run).poorly_segmented == ("tumour",)
 
 
 def test_at_least_a_third_of_the_crops_lies_on_the_foreground_and_others_stay_random(store):
