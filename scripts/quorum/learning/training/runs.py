@@ -187,9 +187,10 @@ def _measure_structures(
     samples: SampleSet, indices: Sequence[int], consensus: Consensus
 ) -> dict[str, StructureDomain]:
     """Return the domain of each structure that the consensus of a fully labelled case has."""
-    has_any = samples.is_present.any(axis=1)
+    is_present = samples.is_present
+    labelled = [index for index in indices if is_present[index].any()]
     sizes_vox, are_truncated = defaultdict(list), defaultdict(list)
-    for index in spread_out([index for index in indices if has_any[index]], _NUM_MEASURED_MASKS):
+    for index in spread_out(labelled, _NUM_MEASURED_MASKS):
         masks = samples.consensus_map(index, consensus)
         coverage = samples.coverage(index) > 0
         for number, name in enumerate(samples.structures):
