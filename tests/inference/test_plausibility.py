@@ -249,7 +249,9 @@ def test_the_commands_show_the_warnings(tmp_path, model_file, command, capsys, c
     assert sizes["warning"].fillna("").tolist() == ["cut off", "too small", ""]
     cases = read_table(out / "cases.csv", "predicted_cases").dropna(subset="warnings")
     assert set(cases["image"]) == {"short", "small"}
-    assert "far smaller than in the training cases" in (out / "index.html").read_text()
+    page = (out / "index.html").read_text()
+    assert "far smaller than in the training cases" in page
+    assert command == "evaluate" or "≥4 ml" in page
     assert cases["warnings"].iloc[0] in capsys.readouterr().out + caplog.text
 
 

@@ -291,8 +291,6 @@ class SegmentedImage:
         if row["is_dropped"] and confidence is not None:
             confidence = max(self._dropped_confidences(number))
         kept, removed = self._describe_sizes(number, row)
-        if mark := row.get("warning") or (row.get("is_truncated") and "cut off"):
-            kept += f" ({mark})"
         agreement = row.get("dice_between_runs")
         return StructureRow(row["structure"], kept, removed, confidence, agreement)
 
@@ -301,6 +299,8 @@ class SegmentedImage:
         unit = self._size_unit
         name = row["structure"]
         size = unit.describe(row["num_voxels"]) if row["num_voxels"] else "not found"
+        if row["is_truncated"]:
+            size = f"≥{size}"
         removed = unit.describe(row["removed_voxels"]) if row["removed_voxels"] else ""
         if self._model.is_lesion(number):
             num_dropped_specks = 0 if name in self._model.keeps_specks else row["num_specks"]
