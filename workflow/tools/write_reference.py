@@ -19,6 +19,7 @@ from pydantic_core.core_schema import ModelSchema
 
 from quorum.agreement.measures import MEASURES, Measure
 from quorum.cli import SUBCOMMANDS, Subcommand
+from quorum.config.augmentation import UserTransform
 from quorum.config.experiment import experiment_paths
 from quorum.config.losses import LOSSES, Loss
 from quorum.config.network import NETWORKS, NetworkConfig
@@ -206,6 +207,10 @@ def settings_page() -> str:
         parts += [f"### Loss `{name}`", _docstring(loss), f"Source: {loss.source}."]
         if names := [setting for setting in loss.model_fields if setting != "weight"]:
             parts.append(_table(_SETTINGS_HEADINGS, _setting_rows(loss, names, _defaults(loss))))
+
+    parts += ["## Transforms", "Each entry of `train_model.transforms` has:"]
+    rows = _setting_rows(UserTransform, UserTransform.model_fields, _defaults(UserTransform))
+    parts.append(_table(_SETTINGS_HEADINGS, rows))
     return _page("Settings", parts)
 
 
