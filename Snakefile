@@ -12,7 +12,8 @@
 #   6. report     write_report
 #
 # A stage's rules are in workflow/rules/<stage>.smk, and a rule's code in scripts/<stage>/<rule>.py.
-# By default, they run on simulated scans; for the real ones, add `--configfile config/studies/lidc.yaml`.
+# The top of workflow/rules/common.smk explains the params that all rules have.
+# By default, simulate_images replaces the download; for real CTs, add `--configfile config/studies/lidc.yaml`.
 # Other images, such as your own, go through the same rules from make_samples on.
 import sys
 from pathlib import Path

@@ -1,5 +1,5 @@
 # Real CT on a laptop: LIDC-IDRI's nodules of four readers in NODE21's cubes, a download of 0.2 GB,
-# on the benchmark's frozen split.
+# on a frozen split.
 #   quorum train --study nodules
 # This trains one fold. For all, add: --config 'run_folds=[0, 1, 2, 3, 4]'
 # The test set stays locked; docs/explanations/benchmarks.md shows how to open it.

@@ -10,7 +10,15 @@ source:
   disk_budget_gb: 20
 
 select_nodules:
+  min_annotations: 4
+  max_annotations: 4
   num_patients: null
+
+make_samples:
+  spacing_mm: [1.0, 1.0, 1.0]
+  shape_vox: [40, 80, 80]
+
+consensus: majority
 
 plan_shards:
   num_shards: 32

@@ -172,13 +172,9 @@ def train_model(
         if saved_models:
             store = ModelStore(saved_models, planned.name, run_name(fold, seed))
         key = _model_key(planned, task, data, hardware)
-        saved = find_saved(store, key, keep_models=keep_models) if store and key else None
-        if store and is_first_process():
-            announce_replacement(store, key, saved)
-            if saved and key:
-                restore(saved, store, key, outputs)
-                outputs.renew_study_digest(study_digest)
-        if saved:
+        if store and _restore_equal_model(
+            store, key, outputs, study_digest, keep_models=keep_models
+        ):
             return
 
         if key:
@@ -200,12 +196,8 @@ def train_model(
             digests=key.digests if key else None,
             study_digest=study_digest,
         )
-        if store and key:
-            store.save(outputs)
-        elif store:
-            store.forget_latest()
         if store:
-            store.end_forcing()
+            _save_copy(store, key, outputs)
     if result.checkpoint_folder:
         remove_folder(result.checkpoint_folder)
 
@@ -230,6 +222,32 @@ def _model_key(
         return None
     digests = compute_digests(task, data, Path(__file__), hardware.num_processes)
     return ModelKey(run=task.run.replace(experiment=planned), digests=digests)
+
+
+def _restore_equal_model(
+    store: ModelStore,
+    key: ModelKey | None,
+    outputs: RunFiles,
+    study_digest: str,
+    *,
+    keep_models: bool,
+) -> bool:
+    """Copy a saved network with this key to the outputs, and return whether there is one."""
+    saved = find_saved(store, key, keep_models=keep_models) if key else None
+    if is_first_process():
+        announce_replacement(store, key, saved)
+        if saved and key:
+            restore(saved, store, key, outputs)
+            outputs.renew_study_digest(study_digest)
+    return saved is not None
+
+
+def _save_copy(store: ModelStore, key: ModelKey | None, outputs: RunFiles) -> None:
+    if key:
+        store.save(outputs)
+    else:
+        store.forget_latest()
+    store.end_forcing()
 
 
 def _train_network(

@@ -11,7 +11,7 @@ from quorum.learning.training.saved_models import SAVED_MODELS, ModelStore
 pytestmark = pytest.mark.slow
 
 MODELS = [f"results/train_model/unet/fold{fold}_seed0/model.pt" for fold in (0, 1)]
-STUDY = ["--config", "source={kind: idc}", "plan_shards={num_shards: 1}"]
+STUDY = ["--config", "source={kind: idc}", "plan_shards={num_shards: 1}", "run_folds=[0, 1]"]
 
 
 @pytest.fixture
@@ -49,13 +49,23 @@ def test_only_the_trainings_that_the_user_forces_are_forced(trained):
         assert forced_folds(trained) == folds, flags
 
 
+def test_after_an_interruption_only_the_trainings_that_are_due_stay_forced(trained):
+    # The substitutes leave both runs marked, as if neither had finished.
+    run(trained, *MODELS, "--forcerun", "train_model")
+    (trained / MODELS[1]).unlink()
+    run(trained, *MODELS)
+    assert forced_folds(trained) == [1]
+
+
 def test_results_without_their_records_need_touching_once(trained):
     shutil.rmtree(trained / ".snakemake")
-    refused = snakemake(trained, *MODELS, "-n", *STUDY)
-    assert refused.returncode
-    assert "--touch --forceall" in refused.stdout
+    # With a target, the other results would stay without records.
+    for flags in (["-n"], [MODELS[0], "--cores", "1", "--touch", "--forceall"]):
+        refused = snakemake(trained, *flags, *STUDY)
+        assert refused.returncode
+        assert "--touch --forceall" in refused.stdout
 
-    run(trained, *MODELS, "--touch", "--forceall")
+    run(trained, "--touch", "--forceall")
     run(trained, *MODELS)
     assert rules_run(trained) == []
     assert forced_folds(trained) == []

@@ -32,6 +32,7 @@ RUNS = RunInputs(STUDY)
 #   scripts=SCRIPTS         the folder `scripts`; Snakemake's linter allows no constant in `shell`
 #   files=file_flags        a flag for each named input and output: `--shards a.h5 --out-model b.pt`
 #   code=step_code(...)     a digest of the script and of all that it uses, so that an edit reruns it
+# Like `code`, any param that `shell` doesn't use is there to rerun its rule when it changes.
 SCRIPTS = scripts_beside(PROJECT / "Snakefile")
 
 # Snakemake fills in <results> in inputs and outputs by itself. In params, this does.

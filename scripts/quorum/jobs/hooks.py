@@ -63,12 +63,13 @@ from quorum.jobs.snakemake_internals import (
     command_line_settings,
     command_line_targets,
     default_resources,
+    due_outputs,
     forced_outputs,
     has_own_config,
     in_module_folders,
-    is_all_forced,
     is_dry_run,
     is_module,
+    is_whole_study_forced,
     mend_partial_runs,
     use_folders,
 )
@@ -158,7 +159,7 @@ def start_run(workflow: "WorkflowExecutorInterface", study: Study) -> None:
         for config in configs:
             claim_results(config.results, config.source)
             check_rule_folders(config.results)
-            force_trainings(config.results, forced_outputs(workflow))
+            force_trainings(config.results, forced_outputs(workflow), due_outputs(workflow))
     if executor != "local":
         logs = [Path(config.pathvars.resolve("<logs>")) for config in configs]
         threading.Thread(target=_show_replacements, args=(logs,), daemon=True).start()
@@ -199,8 +200,8 @@ def end_on_sigterm() -> None:
 
 
 def _require_history(workflow: "WorkflowExecutorInterface", study: Study) -> None:
-    # That flag records every job anew, whether it runs or is only touched.
-    if not is_all_forced(workflow):
+    # Then every job is recorded anew, whether it runs or is only touched.
+    if not is_whole_study_forced(workflow):
         require_history(study.config.results)
 
 

@@ -129,8 +129,8 @@ def require_history(results: Path) -> None:
             f"the folder .snakemake doesn't record the settings that {results} was made with, as "
             "if it had been deleted, or the results had been moved",
             "the two folders together",
-            f"restore .snakemake, or run once with {advice.flags('--touch --forceall')}, which "
-            "declares that the results match the present settings",
+            f"restore .snakemake, or run once with {advice.flags('--touch --forceall')} and no "
+            "target, which declares that the results match the present settings",
         )
 
 

@@ -226,9 +226,17 @@ def before_dag(workflow: Any, action: Callable[[], None]) -> None:
     workflow._build_dag = act_and_build_dag
 
 
-def is_all_forced(workflow: Any) -> bool:
-    """Return whether `--forceall` was given; see `before_dag`."""
-    return bool(workflow.dag_settings and workflow.dag_settings.forceall)
+def is_whole_study_forced(workflow: Any) -> bool:
+    """Return whether `--forceall` was given for the target `all`; see `before_dag`."""
+    settings = workflow.dag_settings
+    if not settings or settings.until or settings.omit_from:
+        return False
+    return bool(settings.forceall and (not settings.targets or "all" in settings.targets))
+
+
+def due_outputs(workflow: Any) -> set[Path]:
+    """Return the absolute paths of all outputs that the run is about to make."""
+    return {Path(path).absolute() for job in workflow.dag.needrun_jobs() for path in job.output}
 
 
 def forced_outputs(workflow: Any) -> set[Path]:

@@ -11,7 +11,7 @@ import contextlib
 import itertools
 import json
 import shutil
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
@@ -185,7 +185,7 @@ class ModelStore:
         write_text(self._forced_file, "")
 
     def end_forcing(self) -> None:
-        """Note that the run has been trained anew."""
+        """Let the run restore an equal model again."""
         self._forced_file.unlink(missing_ok=True)
 
     @property
@@ -234,10 +234,21 @@ def save_outputs(results: Path) -> None:
                 _store_of(model, results).save(files)
 
 
-def force_trainings(results: Path, outputs: Iterable[Path]) -> None:
-    """Let those of a study's runs train anew whose models are among some absolute paths."""
+def force_trainings(results: Path, forced: Collection[Path], due: Collection[Path]) -> None:
+    """Note which of a study's runs have to train anew, as a run of the workflow starts.
+
+    A run that an interrupted workflow forced stays so only if its model is still to be made.
+
+    Args:
+        results: The study's folder.
+        forced: The absolute paths of the outputs that the user forces.
+        due: Those of all outputs that the workflow is about to make.
+    """
     folder = (results / "train_model").absolute()
-    for path in outputs:
+    for model in folder.glob("*/*/model.pt"):
+        if model not in due:
+            _store_of(model, results).end_forcing()
+    for path in forced:
         if path.name == "model.pt" and path.is_relative_to(folder):
             _store_of(path, results).force()
 

@@ -33,7 +33,7 @@ class Node21Config(LidcNodulesConfig):
     }
 
     published_split: bool = False
-    """Whether patients keep their test set or fold of the benchmark lidc_v1."""
+    """Whether patients keep their test set or fold of the frozen split lidc_v1."""
 
     @property
     def download_url(self) -> str:
