@@ -2,12 +2,14 @@
 
 import os
 import socket
+import time
 from pathlib import Path
 
 import pytest
 
 from quorum.cli.workflow import cluster_lines, status, status_lines
 from quorum.core.errors import InputError
+from quorum.jobs.display import LogProgress
 from quorum.jobs.events import (
     RUNS_FOLDER,
     JobEnded,
@@ -80,6 +82,18 @@ def test_the_status_lists_running_waiting_and_failed_jobs(folder):
         f"failed: make_samples shard00 ({folder / 'cubes.log'})",
         "error: the disk filled up.",
     ]
+
+
+def test_without_a_terminal_a_long_job_is_shown_once_a_minute(folder, monkeypatch, capsys):
+    run, display = read(folder), LogProgress()
+    display.show(run)
+    capsys.readouterr()
+    started_s = time.time()
+    for passed_s in (30, 61, 90):
+        monkeypatch.setattr(time, "time", lambda passed_s=passed_s: started_s + passed_s)
+        display.show(run)
+    (line,) = capsys.readouterr().out.splitlines()
+    assert line.endswith("train_model (step 20 of 90, about 700 s left)")
 
 
 def test_a_job_that_is_nearly_done_gives_no_time_for_the_run(folder):

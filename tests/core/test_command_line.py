@@ -184,4 +184,4 @@ def test_the_time_left_leaves_out_a_slow_first_item(monkeypatch, caplog):
     clock = iter([0, 90, 92, 94])
     monkeypatch.setattr(logs.time, "monotonic", lambda: next(clock))
     list(logs.progress(range(3), "steps", total=1000))
-    assert caplog.messages == ["steps: 2 of 1000 done, about 1996 s left"]
+    assert caplog.messages == ["steps: 1 of 1000 done", "steps: 2 of 1000 done, about 1996 s left"]

@@ -64,6 +64,8 @@ def progress(items: Iterable[_Item], label: str, total: int | None = None) -> It
         now = time.monotonic()
         if num_done == 1:
             first_done = now
+            if now - last_logged >= _PROGRESS_EVERY_S:
+                LOG.info("%s: 1 of %d done", label, total)
         elif now - last_logged >= _PROGRESS_EVERY_S:
             last_logged = now
             left_s = (now - first_done) / (num_done - 1) * (total - num_done)

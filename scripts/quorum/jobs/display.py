@@ -16,7 +16,7 @@ from quorum.jobs.status import Job, RunStatus, format_duration
 from quorum.learning.training.saved_models import REPLACING
 
 # Without a terminal, a long step is announced again after this time [s].
-_REMIND_EVERY_S = 600.0
+_REMIND_EVERY_S = 60.0
 _MAX_NAMED_JOBS = 5
 _MAX_WARNINGS_PER_RULE = 3
 # With less free space, a failure is attributed to a full disk.
@@ -52,13 +52,15 @@ class LogProgress:
         self._last_line_s = time.time()
 
     def show(self, status: RunStatus) -> None:
-        """Announce the rules that have just started; after a long silence, the running ones."""
+        """Announce the rules that have just started; after a silence, how far the others are."""
         now_s = time.time()
         jobs = [job for job in status.jobs.values() if job.rule not in self._announced_rules]
-        if not jobs and now_s - self._last_line_s > _REMIND_EVERY_S:
-            jobs = status.jobs_in("running")
-        for rule in dict.fromkeys(job.rule for job in jobs):
-            say(f"{status.progress_line()}: {rule}")
+        news = dict.fromkeys((job.rule for job in jobs), "")
+        if not news and now_s - self._last_line_s > _REMIND_EVERY_S:
+            news = dict.fromkeys((job.rule for job in status.jobs_in("running")), "")
+            news |= {job.rule: job.last_log_line() for job in status.running_jobs()}
+        for rule, line in news.items():
+            say(f"{status.progress_line()}: {rule}" + (f" ({line})" if line else ""))
             self._announced_rules.add(rule)
             self._last_line_s = now_s
 

@@ -1,16 +1,22 @@
 """Whole images: where crops are taken, and a threshold for each structure."""
 
+from unittest import mock
+
 import numpy as np
 import pytest
 import torch
-from model_factory import make_images, tiny_run_spec
+from model_factory import history_of, make_images, tiny_run_spec
 
 from quorum.data.samples.grid import LOCATIONS_PER_STRUCTURE
 from quorum.data.samples.shards import open_shards
+from quorum.learning.tasks.segmentation import whole_images
 from quorum.learning.tasks.segmentation.calibration import calibrate_whole_images
+from quorum.learning.tasks.segmentation.task import WholeImageTask
 from quorum.learning.tasks.segmentation.whole_images import oversample_foreground
 from quorum.learning.training.batches import fixed_spec
+from quorum.learning.training.model_files import load_model
 from quorum.learning.training.store import MemoryStore, load_store
+from quorum.learning.training.task import Monitor
 
 
 def see_liver_and_tumour(inputs):
@@ -49,6 +55,55 @@ def test_a_structure_that_the_model_misses_is_recorded(store, activation):
     )
     run = run.replace(structures=("liver", "tumour"))
     assert calibrate_whole_images(see_only_the_liver, store, run).poorly_segmented == ("tumour",)
+
+
+@pytest.fixture
+def train_and_count(tmp_path, monkeypatch):
+    """A function that validates twice, and returns the calibration and the predicted batches."""
+    volumes = make_images(tmp_path)
+    counted = mock.Mock(wraps=whole_images.structure_probabilities)
+    monkeypatch.setattr(whole_images, "structure_probabilities", counted)
+
+    def train(name, **changes):
+        settings = {"crop_vox": [8, 16, 16], "max_shift_vox": [0, 2, 2], "validate_every_steps": 2}
+        experiment = volumes.write_experiment(
+            max_steps=4, intensity_window=[0, 255], **settings, **changes
+        )
+        counted.reset_mock()
+        model = load_model(volumes.train(experiment, tmp_path / name))
+        return model.calibration, counted.call_count
+
+    return train
+
+
+@pytest.mark.parametrize("activation", ["sigmoid", "softmax"])
+@pytest.mark.parametrize("best", ["max", "min"])
+def test_the_best_validation_is_reused_for_the_same_calibration(
+    train_and_count, monkeypatch, tmp_path, activation, best
+):
+    # In one of these modes, the best validation isn't the last.
+    monkeypatch.setattr(WholeImageTask, "monitor", Monitor("dice", best))
+    reused, num_with_reuse = train_and_count("reused", activation=activation)
+    assert history_of(tmp_path / "reused")["validation_dice"].nunique() == 2
+
+    # Like a run that resumes after its best validation.
+    monkeypatch.setattr(WholeImageTask, "on_best_validation", lambda *_: None)
+    repeated, num_without = train_and_count("repeated", activation=activation)
+    assert reused == repeated
+    assert num_with_reuse / num_without == 2 / 3
+
+
+def test_weights_that_change_after_the_training_are_predicted_again(train_and_count, monkeypatch):
+    _, num_unchanged = train_and_count("unchanged")
+    finish = WholeImageTask.finish
+
+    def prune_and_finish(task, network, *others):
+        next(network.parameters()).zero_()
+        return finish(task, network, *others)
+
+    monkeypatch.setattr(WholeImageTask, "finish", prune_and_finish)
+    _, num_changed = train_and_count("changed")
+    assert num_unchanged / num_changed == 2 / 3
 
 
 def test_at_least_a_third_of_the_crops_lies_on_the_foreground_and_others_stay_random(store):

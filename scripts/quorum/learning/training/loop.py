@@ -264,8 +264,11 @@ class Trainer:
         if metrics is None:
             return
         self.state.record_scores(metrics, "validation")
-        if not self.state.is_preview(self.settings):
-            self.state.keep_if_best(metrics, self.task.monitor, self.average.module)
+        if self.state.is_preview(self.settings):
+            return
+        self.state.keep_if_best(metrics, self.task.monitor, self.average.module)
+        if self.state.best and self.state.num_worse == 0:
+            self.task.on_best_validation(self.state.best["weights"])
 
     def save(self) -> None:
         """Write a checkpoint, if there is a folder for it and this is the first process."""

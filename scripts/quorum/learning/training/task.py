@@ -2,7 +2,7 @@
 
 import copy
 import importlib
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from typing import (
     TYPE_CHECKING,
     Any,
@@ -277,6 +277,9 @@ class Task(Generic[BatchT, CalibrationT]):
     def validate(self, predict: Predict, store: Store) -> Metrics:
         """Return metrics on the validation samples. They include the one that `monitor` names."""
         raise NotImplementedError
+
+    def on_best_validation(self, weights: Mapping[str, Tensor]) -> None:
+        """Learn that the last call of `validate` was the best so far, and of which weights."""
 
     def finish(self, network: nn.Module, predict: Predict, stores: Stores) -> CalibrationT:
         """Return the calibration of the trained network, which holds the best weights.

@@ -12,7 +12,7 @@ from quorum.agreement.lesion_scores.instances import InstanceScorer, Match
 from quorum.agreement.lesion_scores.scoring import FALSE_POSITIVE, FOUND, MISSED
 from quorum.agreement.presence import HIT_DICE
 from quorum.core.arrays import BoolArray, FloatArray
-from quorum.core.logs import LOG
+from quorum.core.logs import LOG, progress
 from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import RunSamples
 from quorum.images.cores import have_contact, is_in_core
@@ -182,7 +182,7 @@ def _gather(
     run = model.run
     segmenter = WholeImageSegmenter([model], samples)
     evidence = {run.structures[number]: _Evidence() for number in np.flatnonzero(is_judged)}
-    for row in np.flatnonzero(is_needed).tolist():
+    for row in progress(np.flatnonzero(is_needed).tolist(), "choosing thresholds"):
         # Small lesions and specks are only told apart on the grid of the files.
         native = samples.native_masks(cases[row])
         predicted = segmenter.segment(cases[row], native)
@@ -217,7 +217,7 @@ def _gather_objects(
     # A model without false positives on these cases may yet have faint ones on others.
     evidence = {rule: {name: _Evidence(of_false=[0.0]) for name in names} for rule in rules}
     segmenter = WholeImageSegmenter([model], samples)
-    for index in cases:
+    for index in progress(cases, "choosing thresholds"):
         native = samples.native_masks(index)
         foreground = segmenter.segment(index, native).foreground
         assert foreground is not None

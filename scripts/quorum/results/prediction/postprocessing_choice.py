@@ -10,7 +10,7 @@ from dataclasses import replace
 import numpy as np
 
 from quorum.config.types import Consensus
-from quorum.core.logs import LOG
+from quorum.core.logs import LOG, progress
 from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import RunSamples
 from quorum.images.sparse_masks import with_touched_components
@@ -91,7 +91,7 @@ def _measure_gains(
 ) -> dict[str, list[float]]:
     """Return the Dice of the largest component minus that of all, in each case with a structure."""
     gains: dict[str, list[float]] = {name: [] for name in structures}
-    for index in cases:
+    for index in progress(cases, "choosing the post-processing"):
         predictions = segmenter.segment(index).masks
         references = samples.consensus_map(index, consensus)
         for name, number in structures.items():

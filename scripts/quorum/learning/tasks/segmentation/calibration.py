@@ -202,23 +202,32 @@ def calibrate_nodules(predict: Predict, store: Store, run: RunSpec) -> NoduleCal
     )
 
 
-def calibrate_whole_images(predict: Predict, store: Store, run: RunSpec) -> WholeImageCalibration:
+def thresholds_to_try(run: RunSpec) -> tuple[float, ...]:
+    """Return those for whole images. After a softmax, the most probable structure wins at any."""
+    return (0.5,) if run.settings.activation == "softmax" else THRESHOLDS
+
+
+def calibrate_whole_images(
+    predict: Predict, store: Store, run: RunSpec, dice: Tensor | None = None
+) -> WholeImageCalibration:
     """Choose each structure's threshold by the mean Dice on the validation samples in `store`.
 
-    After a softmax there is none to choose, since the most probable structure wins.
+    After a softmax there is none to choose. If their `validation_dice` at the `thresholds_to_try`
+    is given as `dice`, nothing is predicted.
     """
     if run.legend.object_kind:
         return WholeImageCalibration(thresholds=None)
+    if dice is None:
+        dice = whole_images.validation_dice(predict, store, run, thresholds_to_try(run))
     if run.settings.activation == "softmax":
-        dice = whole_images.validation_dice(predict, store, run, [0.5]).nanmean(0)[:, 0]
         return WholeImageCalibration(
             thresholds=None,
-            validation_dice=float(dice.nanmean().nan_to_num()),
-            poorly_segmented=_poorly_segmented(dice, run),
+            validation_dice=whole_images.mean_dice(dice[..., 0]),
+            poorly_segmented=_poorly_segmented(dice[..., 0].nanmean(0), run),
         )
-    dice = whole_images.validation_dice(predict, store, run, THRESHOLDS)
     if "is_sparse" in store.columns:
         # Scribbles keep away from the outline, so they fit almost any threshold.
+        dice = dice.clone()
         dice[store.columns["is_sparse"]] = torch.nan
     mean_dice = dice.nanmean(0).nan_to_num()  # (structure, threshold)
     best = mean_dice.max(1)

@@ -20,6 +20,7 @@ from quorum.learning.tasks.segmentation.calibration import (
     WholeImageCalibration,
     calibrate_nodules,
     calibrate_whole_images,
+    thresholds_to_try,
 )
 from quorum.learning.tasks.segmentation.hard_shapes import has_hard_shape
 from quorum.learning.tasks.segmentation.loss import (
@@ -315,6 +316,11 @@ class WholeImageTask(SegmentationTask[WholeImageCalibration]):
             check_name(name, run.structures, "structure", remedy)
         if self.settings.lesion_crop_share:
             self.columns = (*self.columns, whole_images.LESION_CENTERS)
+        # The `validation_dice` of the last validation, of the best one, and of the final weights.
+        self._last_dice: Tensor | None = None
+        self._best_dice: Tensor | None = None
+        self._final_dice: Tensor | None = None
+        self._best_weights: Mapping[str, Tensor] = {}
 
     def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
         """Return the samples that have masks, and find their lesions if crops are to show them."""
@@ -333,7 +339,21 @@ class WholeImageTask(SegmentationTask[WholeImageCalibration]):
 
     def validate(self, predict: Predict, store: Store) -> Metrics:
         """Return the mean Dice at the probability 0.5, in crops that show every structure."""
-        return {self.monitor.metric: whole_images.mean_dice(predict, store, self.run)}
+        thresholds = thresholds_to_try(self.run)
+        self._last_dice = whole_images.validation_dice(predict, store, self.run, thresholds)
+        at_one_half = self._last_dice[..., thresholds.index(0.5)]
+        return {self.monitor.metric: whole_images.mean_dice(at_one_half)}
+
+    def on_best_validation(self, weights: Mapping[str, Tensor]) -> None:
+        """Keep its Dice, from which the thresholds will be chosen."""
+        self._best_weights, self._best_dice = weights, self._last_dice
+
+    def finish(self, network: nn.Module, predict: Predict, stores: Stores) -> WholeImageCalibration:
+        """Calibrate, without predicting again if this process has validated the same weights."""
+        weights = network.state_dict()
+        is_same = all(weights[name].cpu().equal(best) for name, best in self._best_weights.items())
+        self._final_dice = self._best_dice if is_same else None
+        return super().finish(network, predict, stores)
 
     def calibration_type(self) -> type[WholeImageCalibration]:
         """Return the class of what `calibrate` returns."""
@@ -341,7 +361,7 @@ class WholeImageTask(SegmentationTask[WholeImageCalibration]):
 
     def calibrate(self, predict: Predict, stores: Stores) -> WholeImageCalibration:
         """Choose each structure's threshold. Predictions will use a flip if the training did."""
-        calibration = calibrate_whole_images(predict, stores.validation, self.run)
+        calibration = calibrate_whole_images(predict, stores.validation, self.run, self._final_dice)
         return calibration.replace(
             largest_component=self.settings.largest_component,
             is_flipped=bool(self.settings.flip_axes),

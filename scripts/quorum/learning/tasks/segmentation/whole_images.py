@@ -13,6 +13,7 @@ from torch import Tensor
 
 from quorum.config.training import TrainingConfig
 from quorum.core.arrays import Array, FloatArray, IntArray
+from quorum.core.logs import progress
 from quorum.data.samples.grid import LOCATIONS_PER_STRUCTURE
 from quorum.data.samples.shards import SampleSet
 from quorum.images.lesions import split_components
@@ -148,15 +149,15 @@ def validation_dice(
     """
     dice = [
         _sample_dice(predict, store.part(index, index + 1), run, thresholds)
-        for index in range(len(store))
+        for index in progress(range(len(store)), "validation")
     ]
     return torch.stack(dice)
 
 
-def mean_dice(predict: Predict, store: Store, run: RunSpec) -> float:
-    """Return the Dice in the validation crops, averaged over samples and then over structures."""
-    dice = validation_dice(predict, store, run, thresholds=[0.5])
-    return float(dice.nanmean(0).nanmean().nan_to_num())
+def mean_dice(dice: Tensor) -> float:
+    """Return the mean of `dice` (sample, structure) over samples, and then over structures."""
+    # Contiguous, so that the last digit doesn't depend on which other thresholds were tried.
+    return float(dice.contiguous().nanmean(0).nanmean().nan_to_num())
 
 
 def crops_per_batch(crop_vox: Sequence[int], num_structures: int) -> int:
