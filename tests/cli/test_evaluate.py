@@ -356,6 +356,28 @@ def test_sides_are_matched_by_name_whatever_their_labels(tmp_path, kidney_model)
     assert "by lesion" not in page
 
 
+def test_of_many_structures_the_console_has_only_the_worst(tmp_path, monkeypatch, capsys):
+    names = [f"gyrus_{letter}" for letter in "abcdefghijklmnop"]
+
+    def find_only_the_first(networks, crops):
+        is_bright = torch.as_tensor(crops) > 50
+        yield torch.cat([is_bright, *[torch.zeros_like(is_bright)] * 15], 1).float()
+
+    monkeypatch.setattr(TorchNetworks, "predict", find_only_the_first)
+    labels = ORGAN.astype(np.uint8)
+    labels[0, 0, :15] = range(2, 17)
+    save_pairs(tmp_path / "other", [labels], ct)
+    structures = {name: label for label, name in enumerate(names, 1)}
+    (tmp_path / "other/quorum.yaml").write_text(f"structures: {structures}\nlesions: []")
+    score(tmp_path / "other", save_segmenter(tmp_path / "model.pt", names))
+    description, result = capsys.readouterr().out.split("result:")
+    assert "gyrus_o and 1 more" in description
+    assert re.findall(r"gyrus_\w", result) == names[1:6]
+    page = (tmp_path / "out/index.html").read_text()
+    assert "over 16 structures; lowest: gyrus_b 0.00" in page
+    assert all(f"<td>{name}</td>" in page for name in names)
+
+
 @pytest.mark.parametrize("min_confidences", [{}, {"tumour": 0.1}])
 def test_a_model_that_knows_no_lesions_is_scored_by_the_folders(tmp_path, capsys, min_confidences):
     """The model marks the bright organ and a bright spot, but not the dark lesion."""

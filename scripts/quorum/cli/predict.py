@@ -10,6 +10,7 @@ import tyro
 from quorum.core.cpus import resolve_threads
 from quorum.core.errors import DropReason, InputError
 from quorum.core.logs import LOG
+from quorum.core.many_structures import MAX_LISTED, name_structures
 from quorum.core.output_folders import check_output_folder
 from quorum.core.provenance import command
 from quorum.core.terminal import say
@@ -152,7 +153,7 @@ def _print_summary(
     num_images = len(results) + len(excluded)
     say(f"{len(results)} of {num_images} images have a prediction.")
     first = results[0]
-    if len(results) == 1:
+    if len(results) == 1 and len(first.remarks) <= MAX_LISTED:
         say(*first.remarks)
     if first.channels:
         say(f"channels of {first.name}: {first.channels}")
@@ -201,14 +202,13 @@ def _count_results(results: Sequence[CaseResult], *, has_objects: bool) -> Itera
         "implausible size": warned_of("too small", "too large"),
     }
     for label, counts in by_label.items():
-        listed = [f"{name} in {count}" for name, count in counts.most_common(_MAX_COUNTED)]
-        if listed:
-            yield f"{label}: {', '.join(listed)}{', ...' if len(counts) > len(listed) else ''}"
+        if listed := [f"{name} in {count}" for name, count in counts.most_common()]:
+            yield f"{label}: {joined(listed, _MAX_COUNTED)}"
 
 
 def _describe_removals(rows: Sequence[Record]) -> str:
     components = format_count(sum(row["num_removed_components"] for row in rows), "component")
-    structures = joined(dict.fromkeys(row["structure"] for row in rows))
+    structures = name_structures(list(dict.fromkeys(row["structure"] for row in rows)))
     images = format_count(len({row["image"] for row in rows}), "image")
     return (
         f"removed: {components} of {structures}, in {images} "

@@ -7,6 +7,7 @@ from dataclasses import replace
 
 import numpy as np
 
+from quorum.core.many_structures import MAX_LISTED
 from quorum.core.terminal import printable
 from quorum.core.walking import ACCESS_ADVICE, unreadable_warning
 from quorum.folders.cases import Case
@@ -288,7 +289,7 @@ def _mask_facts(description: FolderDescription) -> list[Fact]:
             line = f"lesions: {_quoted([*description.legend.lesions, doubtful[0]])}"
             remedy = f"if {doubtful[0]} is a lesion, set `{line}` in {SETTINGS_FILE}"
             effect = "a model may keep only their largest component"
-            facts.append(Fact("organs", ", ".join(organs), f"{effect}; {remedy}"))
+            facts.append(Fact("organs", joined(organs, MAX_LISTED), f"{effect}; {remedy}"))
     if repeats:
         names = sorted({repeat for _, repeat in repeats.values()})
         facts.insert(1, Fact("repeats", joined(names), origins["readers"]))

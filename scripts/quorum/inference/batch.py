@@ -52,6 +52,7 @@ TOO_LARGE = "too large"
 _MAX_BYTES_READ_AHEAD = 50 << 20
 _FILES = "files"
 _MAX_SHOWN_WARNED = 5
+_MAX_WARNINGS_PER_LINE = 3
 
 
 @dataclass(frozen=True)
@@ -257,7 +258,11 @@ def warning_lines(results: Sequence[CaseResult]) -> list[str]:
     warned = [result for result in results if result.warnings]
     if not warned:
         return []
-    shown = [f"  {each.name}: {'; '.join(each.warnings)}" for each in warned[:_MAX_SHOWN_WARNED]]
+    shown = []
+    for each in warned[:_MAX_SHOWN_WARNED]:
+        num_more = len(each.warnings) - _MAX_WARNINGS_PER_LINE
+        more = f"; and {num_more} more" if num_more > 0 else ""
+        shown.append(f"  {each.name}: {'; '.join(each.warnings[:_MAX_WARNINGS_PER_LINE])}{more}")
     return [f"warning: cases.csv has warnings for {len(warned)} of them, such as", *shown]
 
 

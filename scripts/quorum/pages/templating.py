@@ -8,6 +8,7 @@ from pathlib import Path
 import jinja2
 from markupsafe import Markup
 
+from quorum.core.many_structures import MAX_LISTED, NUM_WORST
 from quorum.core.paths import THEME
 from quorum.core.terminal import printable, printable_lines
 from quorum.pages.formatting import format_number
@@ -33,6 +34,7 @@ def open_templates(
         trim_blocks=True,
         lstrip_blocks=True,
     )
+    templates.globals.update(MAX_LISTED=MAX_LISTED, NUM_WORST=NUM_WORST)
     templates.filters.update(number=format_number, cell=_markdown_cell, **filters)
     return templates
 

@@ -61,6 +61,19 @@ def test_the_table_has_every_method_with_the_best_in_bold_and_the_corrected_mark
     assert all(f">{name}<" in answer.figure.body for name in METHODS)
 
 
+def test_of_many_structures_only_the_worst_are_named():
+    tables = study_tables()
+    liver = tables["summary"].query("subset == 'liver'")
+    gyri = [liver.assign(subset=f"gyrus{k}", value=0.6 - k / 1000) for k in range(132)]
+    tables["summary"] = pd.concat([tables["summary"], *gyri])
+    (answer,) = MainResults(ReportInputs(tables=tables)).answers()
+    (table,) = answer.shown_tables
+    assert "gyrus" not in answer.latex(table, tag="")
+    for text in (answer.note, answer.console_lines(tag="")[-1]):
+        assert "mean 0.54 over 134 structures; lowest: gyrus131 0.47, gyrus130" in text
+        assert text.count("gyrus") == 5
+
+
 @pytest.mark.parametrize(
     ("test", "phrase"),
     [

@@ -113,10 +113,17 @@ def test_a_few_training_cases_give_the_fit_of_every_structure_that_they_have(res
 
 def test_the_run_ends_with_the_fit_and_warns_of_what_was_not_learned(results):
     fit, absent, poor = outcome_lines(results)[-3:]
-    assert "(not a score): rare 0.00, organ0 1.00" in fit
+    assert "(not a score): mean 0.95 over 19 structures; lowest: rare 0.00, organ0 1.00" in fit
+    assert fit.count("organ") == 4
     assert re.match("warning: .* learned absent,", absent)
     assert re.match("warning: .* learned rare:.* --config 'train_model={budget: 6}'", poor)
     assert "learned rare:" in (results / "write_report/index.html").read_text("utf-8")
+
+
+def test_the_report_opens_with_the_number_of_structures_and_not_their_names(results):
+    opening = (results / "write_report/index.html").read_text("utf-8").split("<section")[0]
+    assert "20 structures" in opening
+    assert "organ0" not in opening
 
 
 def test_a_cube_in_thick_slices_is_a_square_in_all_three_planes(results):
@@ -146,6 +153,9 @@ def test_a_structure_has_its_own_colour_on_both_pages_and_no_line_in_the_console
     assert reference == fitted == predicted
     assert len(set(predicted)) == 18
     assert all("soft-tissue window" in page.read_text("utf-8") for page in pages)
+    unfolded = re.sub("<(details|svg).*?</\\1>", "", pages[1].read_text("utf-8"), flags=re.DOTALL)
+    assert unfolded.count("18 of 20 structures were found") == 4
+    assert len(re.findall(r">organ\d+<", unfolded)) == 4 * 5
     printed = capsys.readouterr().out
     assert "not found: rare in 4, absent in 4" in printed
     assert "organ0" not in printed

@@ -30,10 +30,12 @@ from quorum.agreement.presence import PRESENCE_MEASURES
 from quorum.agreement.scoring import CONSENSUS
 from quorum.core.errors import DropReason
 from quorum.core.files import write_text
+from quorum.core.many_structures import MAX_LISTED, list_scores, shown_structures
 from quorum.core.tables import make_table, write_table
 from quorum.folders.description import FolderDescription
 from quorum.inference.batch import FAILED, TOO_LARGE
 from quorum.inference.description import describe_scales
+from quorum.inference.diagnostic_measures import ALL_CLASSES
 from quorum.inference.external_test.scoring import (
     CLASS_SCORES,
     LESION_COUNTS,
@@ -165,6 +167,10 @@ class ExternalTestPage(ReviewPage):
                 main = rows[rows["measure"].isin(MAIN_OBJECT_MEASURES[kind])]
             patients = format_count(self._num_patients(rows), "patient")
             sentence = f"The {title} was tested on {patients}"
+            dice = _dice_by_structure(rows)
+            if len(dice) > MAX_LISTED:
+                main = main[main["of"].isin([ALL_CLASSES, *shown_structures(dice)])]
+                sentence += f". Of {len(dice)} structures, these have the lowest Dice"
             lacks_interval = bool(main["low"].isna().any())
             lines += ["", *result_lines(sentence, self._table(main), lacks_interval=lacks_interval)]
         lines += describe_pooling(self._lesions)
@@ -196,8 +202,10 @@ class ExternalTestPage(ReviewPage):
             notes=self._notes,
             scales=describe_scales(self._predictor.models),
             tables=[
-                (title, self._table(rows).to_dict("split")) for title, rows in self._by_model()
+                (title, self._table(rows).to_dict("split"), _dice_by_structure(rows))
+                for title, rows in self._by_model()
             ],
+            list_scores=list_scores,
             verdicts=self._verdicts,
             thresholds=thresholds,
             lesions=[
@@ -331,6 +339,13 @@ class ExternalTestPage(ReviewPage):
 
 def _is_of_segmenter(summary: pd.DataFrame) -> bool:
     return bool(summary["measure"].isin(["dice", FALSE_POSITIVES]).any())
+
+
+def _dice_by_structure(summary: pd.DataFrame) -> dict[str, float]:
+    """Return the mean Dice over all sites of each structure that has one."""
+    is_overall = summary["site"].fillna("") == ""
+    rows = summary[is_overall & (summary["measure"] == "dice") & (summary["of"] != ALL_CLASSES)]
+    return {row["of"]: row["value"] for row in python_rows(rows.dropna(subset="value"))}
 
 
 def _describe_counts(case: CaseResult, noun: str) -> list[str]:

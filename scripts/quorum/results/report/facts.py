@@ -12,6 +12,7 @@ from quorum.agreement.summarizing import run_means
 from quorum.config.training import TrainingConfig
 from quorum.core.data_kinds import DataLabel, label_of
 from quorum.core.errors import InputError
+from quorum.core.many_structures import name_structures
 from quorum.data.samples.shards import NODULE
 from quorum.data.splits.split import TEST_PART
 from quorum.learning.training.records import RunRecord, load_record
@@ -282,7 +283,7 @@ class StudyFacts:
     @property
     def structures(self) -> str:
         """What was segmented."""
-        return ", ".join(self.inputs.structure_labels)
+        return name_structures(self.inputs.structure_labels)
 
     @property
     def max_readers(self) -> int:

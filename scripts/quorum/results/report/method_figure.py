@@ -8,6 +8,7 @@ from matplotlib.axes import Axes
 from matplotlib.patches import Patch
 
 from quorum.core.arrays import Array
+from quorum.core.many_structures import MAX_LISTED
 from quorum.pages.figures import Figure, open_canvas
 from quorum.pages.pictures import structure_color
 from quorum.results.report.inputs import ReportInputs
@@ -25,7 +26,8 @@ _MASK_OPACITY = 0.25
 def draw_methods(inputs: ReportInputs, methods: Sequence[str], cases: Mapping[str, str]) -> Figure:
     """Return the figure, given experiments with masks, and each row's label by its sample id."""
     titles = [textwrap.wrap(name, _LETTERS_PER_PANEL) for name in ("image", "reference", *methods)]
-    structures = inputs.structure_labels
+    # Nobody can tell the colours of many structures apart, so they get no legend.
+    structures = inputs.structure_labels if len(inputs.structure_labels) <= MAX_LISTED else []
     num_legend_columns = len(titles) - 1
     top = _LINE_HEIGHT * max(map(len, titles)) + _LINE_HEIGHT
     bottom = _LINE_HEIGHT * (len(structures) // num_legend_columns) + _MARGIN
@@ -48,7 +50,8 @@ def draw_methods(inputs: ReportInputs, methods: Sequence[str], cases: Mapping[st
         for axes, lines in zip(grid[0], titles, strict=True):
             axes.set_title("\n".join(lines), fontsize="medium")
         legend = [Patch(color=structure_color(k), label=name) for k, name in enumerate(structures)]
-        canvas.figure.legend(handles=legend, loc="lower center", ncols=num_legend_columns)
+        if legend:
+            canvas.figure.legend(handles=legend, loc="lower center", ncols=num_legend_columns)
         description = f"Rows: {', '.join(cases)}. Columns: image, reference, {', '.join(methods)}."
         return canvas.finish("The reference and each method’s masks", description)
 

@@ -5,6 +5,7 @@ from dataclasses import replace
 import pandas as pd
 
 from quorum.agreement.presence import PRESENCE_MEASURES, SPECIFICITY
+from quorum.core.many_structures import MAX_LISTED
 from quorum.pages.formatting import Record, format_count, python_rows
 from quorum.results.evaluation.paired_tests import MODEL_TEST
 from quorum.results.report.inputs import ReportInputs
@@ -24,10 +25,11 @@ def method_table(inputs: ReportInputs, reference: str) -> Table | None:
     terms = inputs.terms
     summary = inputs.tables["summary"].query("reference == 'consensus' and subset != 'truncated'")
     structures = [name for name in summary["subset"].unique() if name != _ALL_STRUCTURES]
+    named = structures if len(structures) <= MAX_LISTED else []
     specificities = summary[summary["measure"] == SPECIFICITY]
     headings = [
         Heading("method", "method"),
-        *(Heading(f"dice_of_{name}", name.replace("_", " "), 3, best=max) for name in structures),
+        *(Heading(f"dice_of_{name}", name.replace("_", " "), 3, best=max) for name in named),
         _tested_heading(Heading("dice", "mean Dice" if structures else "Dice", 3, best=max)),
         _tested_heading(Heading("hd95_mm", terms.measure_label("hd95_mm"), 2, best=min)),
         *(_specificity_heading(name, inputs) for name in shown_subsets(specificities)),
@@ -37,7 +39,7 @@ def method_table(inputs: ReportInputs, reference: str) -> Table | None:
     caption = f"Dice and HD95 of each method against {reference}"
     table = make_table("methods", caption, rows, headings, terms=terms)
     sentences = [
-        "A structure’s column has its Dice." if structures else "",
+        "A structure’s column has its Dice." if named else "",
         f"Mean ± standard deviation over {terms.samples}, after averaging any seeds.",
         _describe_absence(specificities, inputs),
         _describe_penalties(summary, inputs),

@@ -8,6 +8,7 @@ import jinja2
 from markupsafe import Markup
 
 from quorum.core.data_kinds import label_of
+from quorum.core.many_structures import name_structures
 from quorum.core.tables import csv_text
 from quorum.inference.lesion_errors import describe_colors
 from quorum.pages.formatting import capitalize, format_count, python_rows
@@ -168,7 +169,7 @@ def _subject(inputs: ReportInputs) -> dict[str, str]:
     subject = {"Data set": inputs.study.source.title or inputs.study.source.kind}
     if inputs.structure_labels:
         kind = f" ({inputs.terms.object_kind})" if inputs.terms.object_kind else ""
-        subject["Structure"] = ", ".join(inputs.structure_labels) + kind
+        subject["Structure"] = name_structures(inputs.structure_labels) + kind
     experiment = inputs.shown_experiment
     if architecture := inputs.architecture_of(experiment):
         subject["Network"] = f"{architecture} (experiment {experiment})"

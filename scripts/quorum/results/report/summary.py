@@ -60,6 +60,7 @@ class MainResult:
         is_share: Whether the values are shares, to be shown in percent.
         baseline: What is reached without learning from the images; higher values are better.
         other_measures: The experiment's further scores, by what the table calls them.
+        by_structure: A sentence on the worst of many structures.
         measures_of_others: Other experiments' further scores for the console, by experiment.
         caution: Why a good score may mislead, as a phrase.
         lists_other_measures: Whether a page has them in its table, and not in a note below it.
@@ -82,6 +83,7 @@ class MainResult:
     other_measures: Mapping[str, Estimate] = field(default_factory=dict)
     measures_of_others: Mapping[str, Mapping[str, Estimate]] = field(default_factory=dict)
     caution: str = ""
+    by_structure: str = ""
     lists_other_measures: bool = False
     methods: Table | None = None
     is_beside_reader: bool = False

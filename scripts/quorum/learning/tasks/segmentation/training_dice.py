@@ -7,6 +7,7 @@ from torch import Tensor
 
 from quorum.config.training import TrainingConfig
 from quorum.core.logs import LOG
+from quorum.core.many_structures import list_scores, name_structures
 
 # Counting every batch would slow a small network down.
 _COUNT_EVERY_STEPS = 10
@@ -33,10 +34,11 @@ class TrainingDice:
             return
         shared, total = torch.stack(self._counts).sum(0).tolist()
         self._counts.clear()
-        parts = [
-            f"{name} {2 * num_shared / num_total:.2f}" if num_total else f"{name} not seen"
-            for name, num_shared, num_total in zip(self._structures, shared, total, strict=True)
-        ]
+        counted = zip(self._structures, shared, total, strict=True)
+        dice = {name: 2 * in_both / in_each for name, in_both, in_each in counted if in_each}
+        parts = [list_scores(dice)] if dice else []
+        if unseen := [name for name in self._structures if name not in dice]:
+            parts.append(f"not seen: {name_structures(unseen)}")
         LOG.info(
-            "step %d: %s on the training batches: %s", step + 1, self._measure, ", ".join(parts)
+            "step %d: %s on the training batches: %s", step + 1, self._measure, "; ".join(parts)
         )

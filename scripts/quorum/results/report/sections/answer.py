@@ -96,7 +96,8 @@ class Answer:
         counts = f" ({self.counts})" if self.counts else ""
         sentence = prefix + result.answer.replace("**", "") + counts
         lines = result_lines(sentence, table, lacks_interval=_lacks_interval(result))
-        return lines + [f"  {printable(caveat)}" for caveat in self.caveats]
+        remarks = filter(None, [result.by_structure, *self.caveats])
+        return lines + [f"  {printable(remark)}" for remark in remarks]
 
 
 @SECTIONS.register
@@ -194,7 +195,7 @@ class MainResults(Section):
             f"{capitalize(measure)}: {_format_estimate(score)}."
             for measure, score in in_note.items()
         ]
-        note = " ".join([*sentences, result.note])
+        note = " ".join(filter(None, [result.by_structure, *sentences, result.note]))
         if result.caution:
             note = f"Warning: {result.caution}. {note}"
         if _lacks_interval(result):

@@ -3,6 +3,7 @@
 import pandas as pd
 
 from quorum.agreement.summarizing import estimate_mean
+from quorum.folders.facts import joined
 from quorum.pages.formatting import Record
 from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section
@@ -28,7 +29,7 @@ class Structures(Section):
             return Content(title="Several readers") if has_readers else None
         groups = masks.groupby("structure", sort=False)
         rows = [_describe(self.inputs.structure_label(name), group) for name, group in groups]
-        gist = ", ".join(row["structure"] for row in rows[:_MAX_NAMES_IN_GIST])
+        gist = joined((row["structure"] for row in rows), _MAX_NAMES_IN_GIST)
         # A study with one reader has no page on readers.
         pages = self.pages if masks["num_readers"].max() > 1 else {"data": 12}
         return Content(gist, [self.table("structures", rows)], pages=pages)

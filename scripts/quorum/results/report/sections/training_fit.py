@@ -2,13 +2,13 @@
 
 import pandas as pd
 
+from quorum.core.many_structures import list_scores, name_structures
 from quorum.pages.formatting import format_count
 from quorum.results.report import FIT_LINES, SECTIONS
 from quorum.results.report.section import Content, File, Section
 
 # ASSUME: a structure wasn't learned if its Dice on the training cases is below one half (choice).
 _MIN_FIT = 0.5
-_MAX_NAMED_STRUCTURES = 15
 
 
 @SECTIONS.register
@@ -73,7 +73,7 @@ class TrainingFit(Section):
         warnings = []
         if absent := fits.index[fits.isna()].tolist():
             warnings.append(
-                f"{name} can't have learned {_join(absent)}, which no training "
+                f"{name} can't have learned {name_structures(absent)}, which no training "
                 f"{self.terms.sample} has."
             )
         if poor := _unlearned(fits):
@@ -81,7 +81,7 @@ class TrainingFit(Section):
             if any(remedy in warning for warning in earlier):
                 remedy = "see above."
             warnings.append(
-                f"{name} hasn't learned {_join(poor)}: a run's fit to its own training "
+                f"{name} hasn't learned {name_structures(poor)}: a run's fit to its own training "
                 f"{self.terms.samples} is below {_MIN_FIT}. To train longer, {remedy}"
             )
         return warnings
@@ -93,10 +93,4 @@ def _unlearned(fits: pd.Series) -> list[str]:
 
 def _list_fits(fits: pd.Series) -> str:
     lowest_first = fits.dropna().sort_values(kind="stable")
-    return _join([f"{structure} {fit:.2f}" for structure, fit in lowest_first.items()])
-
-
-def _join(names: list[str]) -> str:
-    listed = ", ".join(names[:_MAX_NAMED_STRUCTURES])
-    num_more = len(names) - _MAX_NAMED_STRUCTURES
-    return f"{listed} and {num_more} more" if num_more > 0 else listed
+    return list_scores(lowest_first.to_dict())

@@ -9,6 +9,7 @@ import pandas as pd
 from quorum.agreement.fifth_reader.wording import summarize_verdicts
 from quorum.agreement.lesion_scores.summary import LESION_MEASURES, MAIN_LESION_MEASURES
 from quorum.agreement.presence import PRESENCE_MEASURES, SPECIFICITY
+from quorum.core.many_structures import MAX_LISTED, list_scores
 from quorum.data.splits.split import TEST_PART
 from quorum.metrics.bootstrap import Estimate
 from quorum.pages import charts
@@ -66,12 +67,22 @@ class SegmentationSummary(Summary):
             result,
             methods=method_table(self.inputs, self._reference()),
             baseline=baseline or self._best_rule(result),
+            by_structure=self._by_structure(all_subsets, result.experiment),
             other_measures=self._lesion_measures(result.experiment)
             | self._presence_measures(all_subsets, result.experiment, PRESENCE_MEASURES),
             measures_of_others={
                 name: self._presence_measures(all_subsets, name, [SPECIFICITY]) for name in others
             },
         )
+
+    def _by_structure(self, results: pd.DataFrame, experiment: str) -> str:
+        """Return a sentence on the worst structures, if there are too many to read through."""
+        rows = results[(results["experiment"] == experiment) & (results["measure"] == "dice")]
+        rows = rows.query("reference == 'consensus' and subset not in ('whole', 'truncated')")
+        dice = rows.set_index("subset")["value"].dropna().rename(self.inputs.structure_label)
+        if len(dice) <= MAX_LISTED:
+            return ""
+        return f"Dice by structure: {list_scores(dice.to_dict())}."
 
     def _lesion_measures(self, experiment: str) -> dict[str, Estimate]:
         """Return the sensitivity by lesion and the false positives per image."""
@@ -182,7 +193,8 @@ class SegmentationSummary(Summary):
         if results is None:
             return None
         dice = results.loc[results["experiment"] == experiment, "consensus_dice"]
-        title = f"Dice of each {self.terms.sample}"
+        each = "structure in each " if len(self.inputs.structure_labels) > 1 else ""
+        title = f"Dice of each {each}{self.terms.sample}"
         return charts.histogram("dice-distribution", title, dice, x_label="Dice with the reference")
 
     def _verdict(self, experiment: str) -> str:
