@@ -10,7 +10,7 @@ WORKERS := -n 3 --dist loadfile --no-loadscope-reorder
 # Waiting threads sleep, and memory is kept for the next array, as in scripts/quorum/jobs/environment.py.
 PYTEST = PATH="$(CURDIR)/$(BIN):$$PATH" OMP_NUM_THREADS=1 OMP_WAIT_POLICY=PASSIVE \
   MALLOC_MMAP_THRESHOLD_=33554432 MALLOC_TRIM_THRESHOLD_=268435456 $(BIN)/python -m pytest
-REHEARSE = PYTHONPATH=scripts:tests/helpers:tests/slurm $(BIN)/python tests/rehearsal/rehearse.py
+REHEARSE = PYTHONPATH=.:scripts:tests/helpers:tests/slurm $(BIN)/python tests/rehearsal/rehearse.py
 # The command `quorum` of this clone.
 QUORUM = QUORUM_STARTED_BY=make PYTHONPATH="$(CURDIR)/scripts" $(BIN)/python -m quorum
 # Where npm is installed, the 3D viewer comes from its registry.
@@ -69,7 +69,7 @@ coverage: dev-env  ## run test-full and test-side-topics, and write which lines 
 	$(PYTEST) -m "not release" $(WORKERS) -p pytest_cov --cov --cov-report=term --cov-report=html:build/coverage $(ARGS)
 
 check-gpu: test-env env-extensions  ## run each task and network, and a tiny study, on this machine's GPU
-	@PYTHONPATH=scripts:tests/helpers $(BIN)/python tests/check_gpu.py
+	@PYTHONPATH=.:scripts:tests/helpers $(BIN)/python tests/check_gpu.py
 
 rehearsal: dev-env  ## run config/studies/lidc.yaml on a simulated cluster; ARGS="--patients 12" is short
 	@$(REHEARSE) $(ARGS)

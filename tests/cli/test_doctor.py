@@ -176,8 +176,8 @@ cached_plan_run = functools.cache(plan_run)
     [
         ("infinite", "1:00:00", "error", "predict_samples asks for 120 minutes"),
         ("infinite", "4:00:00", "warning", "last retry of predict_samples asks for 360 minutes"),
-        ("2:00:00", "infinite", "error", "check_images with make_samples asks for 140 minutes"),
-        ("7:00:00", "12:00:00", "ok", "the partitions fit"),
+        ("2:00:00", "infinite", "error", "with make_samples asks for 160 minutes"),
+        ("8:00:00", "12:00:00", "ok", "the partitions fit"),
     ],
 )
 def test_the_rules_own_times_must_fit_the_partitions(

@@ -56,7 +56,9 @@ def test_the_check_for_gpus_runs_with_a_cpu_in_its_place(tmp_path, monkeypatch, 
 @pytest.mark.slow
 def test_without_a_gpu_the_check_for_gpus_ends_with_a_one_line_error():
     argv = [sys.executable, ROOT / "tests" / "check_gpu.py"]
-    python_path = os.pathsep.join(str(ROOT / folder) for folder in ("scripts", "tests/helpers"))
+    python_path = os.pathsep.join(
+        str(ROOT / folder) for folder in (".", "scripts", "tests/helpers")
+    )
     variables = os.environ | {"CUDA_VISIBLE_DEVICES": "", "PYTHONPATH": python_path}
     result = subprocess.run(argv, env=variables, capture_output=True, text=True, check=False)
     assert result.returncode == 1

@@ -62,7 +62,9 @@ def test_two_processes_train_as_one_with_twice_the_batch(
 
 @pytest.mark.slow
 def test_the_ranks_weights_stay_equal_in_every_task_and_when_frozen_layers_thaw(tmp_path):
-    result = call(tmp_path, sys.executable, ROOT / "tests/helpers/two_ranks.py")
+    result = call(
+        tmp_path, sys.executable, ROOT / "tests/helpers/two_ranks.py", PYTHONPATH=str(ROOT)
+    )
     assert result.returncode == 0, result.stdout
     first, second = (torch.load(tmp_path / f"rank{rank}/weights.pt") for rank in (0, 1))
     assert {"adversarial", "thawing"} < first.keys()
