@@ -42,6 +42,7 @@ def image(seed):
 def data(tmp_path_factory):
     folder = tmp_path_factory.mktemp("data")
     save_pairs(folder, [tumour_with_nodes()] * NUM_CASES, image)
+    (folder / "quorum.yaml").write_text("lesions: [roi]")
     return folder
 
 
@@ -56,7 +57,9 @@ def fingerprint(samples):
     return extract_fingerprint(samples, range(NUM_CASES), window=(-900, 100))
 
 
-def test_the_summary_says_which_structures_are_lesions_and_one_line_corrects_it(data):
+def test_the_summary_says_which_structures_are_lesions_and_one_line_corrects_it(tmp_path):
+    data = tmp_path
+    save_pairs(data, [tumour_with_nodes()] * NUM_CASES + [np.zeros(SHAPE, bool)], image)
     description = describe(data)
     assert any(line.startswith("lesions: roi (a guess") for line in summarize(description))
     assert 'lesions: ["roi"]' in to_yaml(description).splitlines()

@@ -1,7 +1,7 @@
 """What all samples of a data set have in common: `description.json` of the rule list_samples."""
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Annotated
@@ -48,7 +48,7 @@ def describe_data_set(
     spacing_mm: Sequence[float],
     spacing_reason: str,
     common_size_px: tuple[int, int] | None = None,
-    needed_spacings_mm: Mapping[str, float] | None = None,
+    needed_spacings_mm: dict[str, float] | None = None,
 ) -> DataSetDescription:
     """Ask a data set for its structures and fields. It may read some of its files for that."""
     spacing_z, spacing_y, spacing_x = spacing_mm

@@ -62,7 +62,7 @@ class Resolution(NamedTuple):
     reason: str
     common_size_px: tuple[int, int] | None = None
     """As in `Legend`."""
-    needed_spacings_mm: Mapping[str, float] | None = None
+    needed_spacings_mm: dict[str, float] | None = None
     """As in `DataSetDescription`."""
 
 
