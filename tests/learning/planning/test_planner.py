@@ -120,6 +120,14 @@ def test_few_or_sparse_labels_get_strong_augmentation_and_only_mr_a_bias_field()
     assert angles_deg == [30, 15]
 
 
+def test_a_3d_network_gets_mild_augmentation_but_many_steps_from_few_labels():
+    small = data((32, 48, 32), window=(0, 900), is_scaled_per_image=True, num_cases=3)
+    few, many = (plan(small.replace(num_fully_drawn_patients=n)).settings for n in (3, 20))
+    assert few.train_crop_vox[0] > 1
+    assert (few.random_transforms(), few.intensity) == (many.random_transforms(), many.intensity)
+    assert few.max_steps > many.max_steps
+
+
 def test_a_small_budget_gives_dinov2s_segmenter_nine_blocks_and_muon_at_adamws_rate():
     small, large = (plan(IMAGES_2D, budget=budget).settings for budget in (1, 20))
     classifier = plan(IMAGES_2D, **CLASSES).settings

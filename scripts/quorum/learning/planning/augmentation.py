@@ -92,7 +92,7 @@ def choose_intensity_augmentation(draft: Draft) -> None:
     """Choose how much the intensities vary in training."""
     data = draft.data
     is_eight_bit = data.window == _EIGHT_BIT_WINDOW
-    if data.is_scaled_per_image and (why_scarce := why_labels_are_scarce(draft)):
+    if data.is_scaled_per_image and (why_scarce := _why_strongly_augmented(draft)):
         draft.choose(
             {"intensity.max_scale": _STRONG_CONTRAST_CHANGE},
             f"{why_scarce}, and without a unit, a tissue's brightness differs between patients",
@@ -116,7 +116,7 @@ def choose_intensity_augmentation(draft: Draft) -> None:
 def choose_spatial_augmentation(draft: Draft) -> None:
     """Choose flips, rotation, scaling and translation, and more for few labels or long runs."""
     _choose_flips(draft)
-    why_scarce = why_labels_are_scarce(draft)
+    why_scarce = _why_strongly_augmented(draft)
     if why_scarce and draft.data.is_scaled_per_image:
         draft.choose(
             {"bias_field.probability": 1.0},
@@ -172,6 +172,11 @@ def why_labels_are_scarce(draft: Draft) -> str | None:
     if num_patients < _MIN_PATIENTS_FOR_MILD_AUGMENTATION:
         return f"fewer than {_MIN_PATIENTS_FOR_MILD_AUGMENTATION} patients are fully labelled"
     return None
+
+
+def _why_strongly_augmented(draft: Draft) -> str | None:
+    # ASSUME: only 2D networks gain from it. 3D networks lost on four sets of 6 to 15 patients.
+    return why_labels_are_scarce(draft) if draft.settings.train_crop_vox[0] == 1 else None
 
 
 def _has_several_sequences(data: Fingerprint) -> bool:

@@ -41,7 +41,7 @@ _MAX_STEPS = 250_000
 # ASSUME: at a budget of 1, nothing is gained by seeing each voxel more often than this.
 _MAX_EPOCHS = 100
 _MIN_STEPS = 150
-# ASSUME: at a budget of 1, strongly augmented images are worth this many steps, however few they
+# ASSUME: at a budget of 1, augmented images are worth this many steps, however few they
 # are. Three hippocampi gave a Dice of 0.79 after 150 steps, and 0.84 after 800.
 _STEPS_FOR_FEW_LABELS = 2000
 _NUM_VALIDATIONS = 8
@@ -237,7 +237,7 @@ def _useful_steps(draft: Draft) -> tuple[str, float]:
     num_augmented_steps = _STEPS_FOR_FEW_LABELS * draft.budget
     is_augmented = why_labels_are_scarce(draft) and not settings.start_from.weights
     if is_augmented and num_augmented_steps > num_steps:
-        return "strong augmentation makes a few images worth many steps", num_augmented_steps
+        return "augmentation makes a few images worth many steps", num_augmented_steps
     return f"enough to see every image {num_epochs:g} times", num_steps
 
 
