@@ -111,6 +111,26 @@ STRUCTURES = {
 def test_masks_tell_lesions_from_organs_and_vessels(kind):
     is_lesion, draw = STRUCTURES[kind]
     rng = np.random.default_rng(0)
-    assert (
-        is_lesion_by_masks([LesionEvidence.of(draw(rng), ONE_MM) for _ in range(16)]) == is_lesion
-    )
+    cases = [LesionEvidence.of(draw(rng), ONE_MM) for _ in range(16)]
+    assert is_lesion_by_masks(cases, is_in_every_case=False) == is_lesion
+
+
+def fragmented(rng, center):
+    return [(near(rng, center), 6), (near(rng, np.add(center, (0, 12, 0))), 2)]
+
+
+IN_EVERY_CASE = {
+    "with a fragment": (False, lambda rng: fragmented(rng, MIDDLE)),
+    "pair": (False, lambda rng: fragmented(rng, (20, 24, 10)) + fragmented(rng, (20, 24, 38))),
+    "on either side": (True, lambda rng: fragmented(rng, (20, 24, rng.choice([10, 38])))),
+    "scattered": (True, lambda rng: [(rng.uniform(5, 35, 3), 2) for _ in range(40)]),
+}
+
+
+@pytest.mark.parametrize("kind", IN_EVERY_CASE)
+def test_what_every_case_has_at_the_same_place_is_no_lesion(kind):
+    is_lesion, draw = IN_EVERY_CASE[kind]
+    rng = np.random.default_rng(0)
+    cases = [LesionEvidence.of(balls(*draw(rng)), ONE_MM) for _ in range(16)]
+    assert is_lesion_by_masks(cases, is_in_every_case=True) == is_lesion
+    assert is_lesion_by_masks(cases, is_in_every_case=False)

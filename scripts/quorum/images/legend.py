@@ -23,6 +23,9 @@ UNNAMED_STRUCTURE = "roi"
 # median's.
 MAX_RESIZE_RATIO = 3
 
+# ASSUME: this many structures make an atlas, in which no single one counts for much (choice).
+MIN_ATLAS_STRUCTURES = 20
+
 HU = "HU"
 EIGHT_BIT = "8-bit"
 """The unit of photographs: 0 is black, and 255 white."""

@@ -30,6 +30,8 @@ MAX_LESION_ELONGATION = 10
 # quartiles of its diameter differ by less than this factor (choice).
 _MIN_POSITION_SPREAD = 0.08
 _MIN_DIAMETER_RATIO = 1.6
+# ASSUME: a structure keeps its place if that varies by less than this share of the image (choice).
+_MAX_SAME_PLACE_SPREAD = 0.06
 # ASSUME: fewer components don't show how their position and size vary (choice).
 _MIN_COMPONENTS_TO_TELL = 5
 # ASSUME: what is three voxels wide is no speck, however small the voxels are, as in mice (choice).
@@ -100,17 +102,22 @@ class LesionEvidence(NamedTuple):
     """The centre of each component that isn't a speck, as a share of the image: (n, 3)."""
     diameters_mm: FloatArray
     """Their `equivalent_diameter_mm`: (n,)."""
+    center: FloatArray
+    """The centre of the whole mask, likewise: (3,)."""
     elongation: float
     is_2d: bool
 
     @classmethod
-    def of(cls, mask: Mask, spacing_mm: Spacing) -> Self:
-        """Measure a mask."""
+    def of(cls, mask: Mask, spacing_mm: Spacing, frame: Sequence[slice] = ()) -> Self:
+        """Measure a mask that isn't empty. With a `frame`, positions are shares of that box."""
+        start_vox = np.array([side.start for side in frame]) if frame else 0
+        size_vox = [side.stop - side.start for side in frame] if frame else mask.shape
         lesions = find_lesions(mask, spacing_mm).masks
         centers_vox = np.reshape([lesion.center_vox for lesion in lesions], (-1, 3))
         return cls(
-            positions=centers_vox / mask.shape,
+            positions=(centers_vox - start_vox) / size_vox,
             diameters_mm=np.array([equivalent_diameter_mm(each, spacing_mm) for each in lesions]),
+            center=(mask.center_vox - start_vox) / size_vox,
             elongation=measure_elongation(mask.inside, np.asarray(spacing_mm)),
             is_2d=mask.shape[0] == 1,
         )
@@ -284,13 +291,16 @@ def is_lesion_by_name(name: str) -> bool | None:
     return False if nouns and all(map(_ANATOMY_WORDS.fullmatch, nouns)) else None
 
 
-def is_lesion_by_masks(cases: Sequence[LesionEvidence]) -> bool:
+def is_lesion_by_masks(cases: Sequence[LesionEvidence], *, is_in_every_case: bool) -> bool:
     """Return whether a structure's masks show lesions, rather than an organ or vessels.
 
     Lesions aren't elongated, and either can be anywhere in the image or differ much in size.
+    What every case has at the same place is anatomy, even if it has detached fragments.
     """
     cases = [case for case in cases if len(case.positions)]
     if sum(len(case.positions) for case in cases) < _MIN_COMPONENTS_TO_TELL:
+        return False
+    if is_in_every_case and _keeps_its_place(cases):
         return False
     # Vessels are elongated in nearly every case, and lesions only where they are confluent.
     if np.percentile([case.elongation for case in cases], 25) > MAX_LESION_ELONGATION:
@@ -342,3 +352,13 @@ def _count_faces(mask: BoolArray, axis: int) -> int:
     lines = mask.swapaxes(axis, 0)
     num_runs = np.count_nonzero(lines) - np.count_nonzero(lines[1:] & lines[:-1])
     return 2 * int(num_runs)
+
+
+def _keeps_its_place(cases: Sequence[LesionEvidence]) -> bool:
+    centers = np.array([case.center for case in cases])
+    # Many scattered lesions have a stable centre too, but only a pair's halves lie along one axis.
+    positions = np.concatenate([case.positions for case in cases])
+    volumes = np.concatenate([case.diameters_mm**3 for case in cases])
+    spreads = np.sqrt(np.cov(positions.T, aweights=volumes, bias=True).diagonal())
+    is_scattered = np.count_nonzero(spreads >= _MAX_SAME_PLACE_SPREAD) > 1
+    return bool(centers.std(axis=0).max() < _MAX_SAME_PLACE_SPREAD and not is_scattered)
