@@ -17,6 +17,7 @@ from quorum.core.provenance import step
 from quorum.core.tables import read_tables, write_table
 from quorum.data.samples.description import read_description
 from quorum.data.samples.round_trip import (
+    lost_anatomy_warnings,
     lost_lesion_warnings,
     lost_object_warnings,
     poor_rows,
@@ -36,6 +37,8 @@ def require_samples(
 ) -> None:
     """Stop the run if every case was excluded, or resampling loses too much of your own data.
 
+    A structure that the planner's own voxel size loses only gives a warning, unless it is a lesion.
+
     Args:
         description: The JSON file of list_samples.
         samples: The tables `samples` of all shards. A single one may well be empty.
@@ -52,12 +55,17 @@ def require_samples(
         raise no_samples_error(dropped_table)
     data_set = read_description(description)
     masks = read_tables(structure_agreement, "structure_agreement")
-    warnings = lost_lesion_warnings(masks, data_set.legend.lesions) + lost_object_warnings(masks)
-    for warning in warnings:
+    lesions = data_set.legend.lesions
+    accepted = {}
+    if data_set.needed_spacings_mm is not None:
+        accepted = lost_anatomy_warnings(masks, lesions, data_set.needed_spacings_mm)
+    warnings = lost_lesion_warnings(masks, lesions) + lost_object_warnings(masks)
+    for warning in [*warnings, *accepted.values()]:
         LOG.warning("warning: %s", warning)
     if data_set.source.refuses_losses:
-        require_no_losses(sample_table, masks)
-        for mask in poor_rows(masks).itertuples():
+        require_no_losses(sample_table, masks, accepted)
+        worst = poor_rows(masks[~masks["structure"].isin(accepted)]).drop_duplicates("structure")
+        for mask in worst.itertuples():
             message = "warning: after resampling, %s in %s has a Dice of %.2f with its file"
             LOG.warning(message, mask.structure, mask.sample_id, mask.round_trip_dice)
     write_table(dropped_table, out_dropped, "dropped_samples")

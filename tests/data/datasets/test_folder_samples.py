@@ -15,6 +15,7 @@ from labelled_folders import (
     box,
     ct,
     declare,
+    describe,
     photo,
     save,
     save_pairs,
@@ -29,6 +30,7 @@ from quorum.core.tables import read_table
 from quorum.data.samples.checks import check_duplicates, summarize_content
 from quorum.data.samples.round_trip import require_no_losses
 from quorum.images.label_map import LabelMap
+from quorum.learning.planning.resolution import Resolution
 from quorum.learning.tasks.segmentation.whole_images import validation_dice
 from quorum.learning.training.batches import fixed_spec
 from quorum.learning.training.store import load_store
@@ -77,7 +79,9 @@ def test_the_round_trip_notices_masks_that_are_stored_mirrored(data, monkeypatch
         return replace(sample, masks=LabelMap(sample.masks.values[..., ::-1], sample.masks.table))
 
     monkeypatch.setattr("quorum.data.samples.whole_images.to_grid", mirrored)
-    with pytest.raises(InputError, match="vanishes"):
+    with pytest.raises(
+        InputError, match=r"with their files in 2 of 2 cases, such as c0 with 0\.00"
+    ):
         make(data)
 
 
@@ -94,6 +98,39 @@ def test_a_structure_that_is_lost_in_many_cases_stops_the_run(data, regions, mes
     with pytest.raises(InputError, match=message):
         make(data, spacing_mm=(2, 2, 2))
     make(data, spacing_mm=(2, 2, 2), allows_losses=True)
+
+
+def test_the_planners_own_spacing_may_lose_anatomy_but_no_lesion(data, monkeypatch, caplog):
+    coarse = Resolution((2, 2, 2), "for a test")
+    monkeypatch.setattr(
+        "quorum.learning.planning.resolution.choose_resolution", lambda *_, **__: coarse
+    )
+    declare(data, {"a": 1, "b": 2, "c": 3, "speck": 4})
+    blocks = sum(label * box(*np.s_[2:6, 4:20, 8 * label : 8 * label + 8]) for label in (1, 2, 3))
+    save_pairs(data, [np.uint8(blocks + 4 * SPECK)] * 2)
+    make(data, lesions=[])
+    (warning,) = (message for message in caplog.messages if "after resampling" in message)
+    assert "speck vanishes in 2 of 2 cases" in warning
+    assert warning.endswith("make_samples.spacing_mm to [1, 1, 1]")
+    with pytest.raises(InputError, match="speck vanishes"):
+        make(data, lesions=["speck"])
+
+
+@pytest.mark.parametrize(
+    ("name", "is_in_last_case", "is_lesion"),
+    [("horn", True, False), ("horn", False, True), ("cyst", True, True)],
+)
+def test_a_fragmented_part_of_an_atlas_is_no_lesion_in_any_field_of_view(
+    data, name, is_in_last_case, is_lesion
+):
+    declare(data, {f"part{label}": label for label in range(1, 21)} | {name: 21})
+    atlas = np.zeros(SHAPE, np.uint8)
+    atlas[1:7, :4, :20] = range(1, 21)
+    atlas[1:7, 6:12, :6] = atlas[2:4, 6:9, 8:10] = 21
+    masks = [np.roll(atlas, 3 * shift, axis=1) for shift in range(6)]
+    masks[-1][masks[-1] == 21] = 21 * is_in_last_case
+    save_pairs(data, masks)
+    assert describe(data).legend.lesions == ((name,) if is_lesion else ())
 
 
 @pytest.mark.parametrize(("unit", "peak"), [("HU", 2.4), ("relative", 80)])

@@ -16,10 +16,15 @@ from quorum.images.legend import Legend
 from quorum.images.sample_grid import nominal_geometry, shape_on_grid
 from quorum.jobs.call import SnakemakeCall
 from quorum.learning.planning.costs import count_cost, expected_voxels
-from quorum.learning.planning.fingerprint import extract_fingerprint, measure_structures
+from quorum.learning.planning.fingerprint import (
+    LesionFingerprint,
+    extract_fingerprint,
+    measure_structures,
+)
 from quorum.learning.planning.resolution import choose_resolution, plan_resolution
 
 CHEST = ImageSize((400, 512, 512), (0.8, 0.7, 0.7))
+HEAD = ImageSize((200, 200, 200), (1, 1, 1))
 
 
 def cube_of(side_mm):
@@ -94,6 +99,33 @@ def test_one_thin_structure_among_many_only_has_to_survive():
     among_many = choose_resolution([CHEST], [*organs, *cube_of(4)], budget=1)
     assert among_many.spacing_mm == (2, 2, 2)
     assert max(alone.spacing_mm) < 1.6
+
+
+def atlas(thicknesses_mm):
+    """Return structures that lie along the diagonal of a head, and together span 160 mm."""
+    (cube,) = cube_of(32)
+    offsets = np.linspace(-0.32, 0.32, len(thicknesses_mm))
+    return [
+        cube.replace(name=f"part{number}", thickness_mm=[thickness_mm] * 3, offset=[offset] * 3)
+        for number, (thickness_mm, offset) in enumerate(zip(thicknesses_mm, offsets, strict=True))
+    ]
+
+
+def test_an_atlas_is_coarsened_until_a_crop_spans_half_of_it():
+    structures = atlas([1.5] + [5] * 99)
+    first, larger = (choose_resolution([HEAD], structures, budget) for budget in (1, 6))
+    assert first.spacing_mm == pytest.approx([80 / (32 * 48 * 48) ** (1 / 3)] * 3, abs=1e-3)
+    assert "100 structures apart, of which 1 are" in first.reason
+    assert 1 < larger.spacing_mm[0] < first.spacing_mm[0]
+    assert choose_resolution([HEAD], structures, budget=1000).spacing_mm == HEAD.spacing_mm
+    assert choose_resolution([HEAD], atlas([1.5] + [5] * 14), 1).spacing_mm == HEAD.spacing_mm
+
+
+def test_at_most_a_tenth_of_an_atlas_gets_too_thin_and_no_lesion():
+    assert choose_resolution([HEAD], atlas([3] * 15 + [5] * 85), 1).spacing_mm == (1.5, 1.5, 1.5)
+    small = LesionFingerprint(num_per_case=3, small_diameter_mm=3)
+    structures = [*atlas([5] * 100), cube_of(10)[0].replace(lesions=small)]
+    assert choose_resolution([HEAD], structures, 1).spacing_mm == (1.2, 1.2, 1.2)
 
 
 def test_thick_slices_stay_as_they_are():

@@ -1,7 +1,7 @@
 """What all samples of a data set have in common: `description.json` of the rule list_samples."""
 
 import json
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Annotated
@@ -26,6 +26,11 @@ class DataSetDescription(Settings):
     """The samples' voxel size along z, y and x [mm]."""
     spacing_reason: str
     """How the voxel size was chosen."""
+    needed_spacings_mm: dict[str, float] | None = None
+    """The voxel size that each structure needs for which the planner's is too coarse [mm].
+
+    None unless the planner chose the voxel size from the masks.
+    """
     shape_vox: Shape | None = None
     """The size of the cubes that are cut from a folder, along z, y and x."""
     structures: tuple[str, ...]
@@ -43,6 +48,7 @@ def describe_data_set(
     spacing_mm: Sequence[float],
     spacing_reason: str,
     common_size_px: tuple[int, int] | None = None,
+    needed_spacings_mm: Mapping[str, float] | None = None,
 ) -> DataSetDescription:
     """Ask a data set for its structures and fields. It may read some of its files for that."""
     spacing_z, spacing_y, spacing_x = spacing_mm
@@ -50,6 +56,7 @@ def describe_data_set(
         source=source,
         spacing_mm=(spacing_z, spacing_y, spacing_x),
         spacing_reason=spacing_reason,
+        needed_spacings_mm=needed_spacings_mm,
         structures=source.structure_names(),
         legend=replace(source.legend(), common_size_px=common_size_px),
         fields=source.sample_fields(),

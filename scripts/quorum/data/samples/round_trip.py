@@ -2,7 +2,7 @@
 
 import math
 from collections import Counter
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import combinations
 
@@ -174,12 +174,15 @@ def lost_object_warnings(masks: pd.DataFrame) -> list[str]:
     return warnings
 
 
-def require_no_losses(samples: pd.DataFrame, masks: pd.DataFrame) -> None:
+def require_no_losses(
+    samples: pd.DataFrame, masks: pd.DataFrame, accepted: Collection[str] = ()
+) -> None:
     """Check that no channel or structure is lost in many samples, and that few samples are poor.
 
     Args:
         samples: Table `samples`.
         masks: Table `structure_agreement`.
+        accepted: The structures that may be lost.
 
     Raises:
         InputError: If many are.
@@ -199,18 +202,13 @@ def require_no_losses(samples: pd.DataFrame, masks: pd.DataFrame) -> None:
                 "voxels that are small enough for the objects",
                 f"set a smaller make_samples.spacing_mm, {_ALLOW}",
             )
-    for structure, rows in masks.dropna(subset="round_trip_dice").groupby("structure"):
-        losses = {"vanishes": rows[rows["round_trip_dice"] < _MIN_DICE]}
-        losses |= {f"merges with {other}": part for other, part in rows.groupby("merged_with")}
-        losses["is mostly lost"] = rows[rows["round_trip_dice"] < _MIN_KEPT_DICE]
-        for loss, lost in losses.items():
-            if _are_many(len(lost), len(rows)):
-                raise InputError(
-                    f"after resampling, the structure {structure} {loss} in "
-                    f"{_describe_cases(lost, rows)}",
-                    "voxels that are small enough for every structure",
-                    f"set a smaller make_samples.spacing_mm, {_ALLOW}",
-                )
+    for structure, loss in _lost_structures(masks).items():
+        if structure not in accepted:
+            raise InputError(
+                loss,
+                "voxels that are small enough for every structure",
+                f"set a smaller make_samples.spacing_mm, {_ALLOW}",
+            )
     measured = masks.dropna(subset="round_trip_dice")
     cases = measured.groupby("sample_id")["round_trip_dice"].mean().reset_index()
     poor = poor_rows(cases)
@@ -221,6 +219,24 @@ def require_no_losses(samples: pd.DataFrame, masks: pd.DataFrame) -> None:
             "voxels that are small enough for every case",
             f"set a smaller make_samples.spacing_mm, {_ALLOW}",
         )
+
+
+def lost_anatomy_warnings(
+    masks: pd.DataFrame, lesions: Collection[str], needed_spacings_mm: Mapping[str, float]
+) -> dict[str, str]:
+    """Return a sentence for each structure that the planner's spacing loses, except for lesions.
+
+    Args:
+        masks: Table `structure_agreement`.
+        lesions: The structures that are lesions.
+        needed_spacings_mm: As in `DataSetDescription`.
+    """
+    warnings = {}
+    for structure, loss in _lost_structures(masks[~masks["structure"].isin(lesions)]).items():
+        step_mm = needed_spacings_mm.get(structure)
+        spacing = f"[{step_mm:g}, {step_mm:g}, {step_mm:g}]" if step_mm else "that of its files"
+        warnings[structure] = f"{loss}; to keep it, set make_samples.spacing_mm to {spacing}"
+    return warnings
 
 
 def lost_lesion_warnings(masks: pd.DataFrame, lesions: Collection[str]) -> list[str]:
@@ -246,6 +262,21 @@ def poor_rows(table: pd.DataFrame) -> pd.DataFrame:
     """Return a table's rows with a poor `round_trip_dice`, the worst first."""
     poor = table[table["round_trip_dice"] < _MIN_GOOD_DICE]
     return poor.sort_values("round_trip_dice", kind="stable")
+
+
+def _lost_structures(masks: pd.DataFrame) -> dict[str, str]:
+    """Return how each structure is lost that vanishes, merges or is mostly lost in many cases."""
+    sentences: dict[str, str] = {}
+    for structure, rows in masks.dropna(subset="round_trip_dice").groupby("structure"):
+        losses = {"vanishes": rows[rows["round_trip_dice"] < _MIN_DICE]}
+        losses |= {f"merges with {other}": part for other, part in rows.groupby("merged_with")}
+        losses["is mostly lost"] = rows[rows["round_trip_dice"] < _MIN_KEPT_DICE]
+        for loss, lost in losses.items():
+            if _are_many(len(lost), len(rows)):
+                cases = _describe_cases(lost, rows)
+                sentence = f"after resampling, the structure {structure} {loss} in {cases}"
+                sentences.setdefault(str(structure), sentence)
+    return sentences
 
 
 def _compare(

@@ -17,7 +17,7 @@ from quorum.data.samples.sample import ImageSize, ListedSample
 from quorum.data.samples.source import SourceConfig
 from quorum.data.splits.split import never_trained_parts
 from quorum.images.label_map import LabelMap
-from quorum.images.legend import MAX_RESIZE_RATIO
+from quorum.images.legend import MAX_RESIZE_RATIO, MIN_ATLAS_STRUCTURES
 from quorum.images.orientation import THICK_SLICES_RATIO, are_slices_thick, find_orientation
 from quorum.learning.networks.blocks.settings import DINOV2_PATCH_PX
 from quorum.learning.planning.costs import affordable_crop_voxels, affordable_voxels, probed_voxels
@@ -39,10 +39,16 @@ _MIN_LESION_DIAMETER_VOX = 2.5
 # leaves the typical structure thinner than this.
 _CONTEXT_IN_SLICES = 2
 _MIN_THICKNESS_FOR_CONTEXT_VOX = 8
+# ASSUME: an atlas' structures differ mostly in their place, so a crop should span this share of
+# their region along each axis. For that, this share of them may get too thin (choice).
+_ATLAS_CONTEXT_SHARE = 0.5
+_MAX_THIN_SHARE = 0.1
 # ASSUME: for thin structures, images may have this many times the voxels that the budget affords.
 _MAX_VOLUME_EXCESS = 8
 _MAX_2D_EXCESS = 64
 _NEARLY_ALL_PERCENT = 95
+# A spacing that is hardly finer than the chosen one is no advice.
+_SIMILAR_SPACING_RATIO = 0.9
 # At their own resolution, images are slow to read; this many give a structure's thickness.
 _NUM_READ_CASES = 12
 _SPACING_DECIMALS = 4
@@ -56,6 +62,8 @@ class Resolution(NamedTuple):
     reason: str
     common_size_px: tuple[int, int] | None = None
     """As in `Legend`."""
+    needed_spacings_mm: Mapping[str, float] | None = None
+    """As in `DataSetDescription`."""
 
 
 def plan_resolution(
@@ -89,9 +97,10 @@ def plan_resolution(
     legend = source.legend()
     names = source.structure_names()
     structures = measure_structures(masks, names, legend.lesions, legend.object_kind)
-    return choose_resolution(
+    chosen = choose_resolution(
         training_sizes, structures or None, budget, has_linear_probe=has_linear_probe
     )
+    return chosen._replace(needed_spacings_mm=_needed_spacings(structures, training_sizes, chosen))
 
 
 def choose_resolution(
@@ -105,6 +114,7 @@ def choose_resolution(
 
     It starts from nnU-Net's choice, the median. Large images are then coarsened until the budget
     affords them and a crop holds an organ, but only while the structures stay a few voxels thick.
+    An atlas may be coarsened further, at the cost of its thinnest structures, but not of lesions.
 
     Args:
         sizes: The size and spacing of each training image. Raster images have a spacing of 1.
@@ -113,6 +123,20 @@ def choose_resolution(
         budget: As in `TrainingConfig`; None to keep the resolution of segmented images.
         has_linear_probe: Whether an experiment is a linear probe, which affords finer images.
     """
+    chosen = _fit_to_budget(sizes, structures, budget, has_linear_probe=has_linear_probe)
+    is_2d = all(size.shape_vox[0] == 1 for size in sizes)
+    if not structures or is_2d or budget is None or budget >= GPU_BUDGET:
+        return chosen
+    return _with_atlas_context(chosen, sizes, structures, budget)
+
+
+def _fit_to_budget(
+    sizes: Sequence[ImageSize],
+    structures: Sequence[StructureFingerprint] | None,
+    budget: float | None,
+    *,
+    has_linear_probe: bool,
+) -> Resolution:
     shapes_vox = np.array([size.shape_vox for size in sizes])
     spacings_mm = np.array([size.spacing_mm for size in sizes])
     finest_mm = np.median(spacings_mm, axis=0)
@@ -167,6 +191,58 @@ def choose_resolution(
     if are_raster_images and _have_similar_sizes(shapes_vox):
         return _common_size(extent_mm, affordable_mm)
     return Resolution(_rounded(affordable_mm), f"{why_coarse}; {originals}")
+
+
+def _with_atlas_context(
+    chosen: Resolution,
+    sizes: Sequence[ImageSize],
+    structures: Sequence[StructureFingerprint],
+    budget: float,
+) -> Resolution:
+    """Coarsen the volumes of an atlas until a crop shows where it is. Other data sets stay."""
+    anatomy = [structure for structure in structures if not structure.lesions]
+    if len(anatomy) < MIN_ATLAS_STRUCTURES:
+        return chosen
+    image_mm = np.median([np.multiply(*size) for size in sizes], axis=0)
+    centers_mm = np.array([structure.offset for structure in anatomy]) * image_mm
+    radii_mm = np.array([structure.extent_mm for structure in anatomy]) / 2
+    region_mm = (centers_mm + radii_mm).max(axis=0) - (centers_mm - radii_mm).min(axis=0)
+    is_by_slice = are_slices_thick(np.array(chosen.spacing_mm))
+    wanted_mm = _ATLAS_CONTEXT_SHARE * (region_mm[1:] if is_by_slice else region_mm)
+    crop_voxels = affordable_crop_voxels(budget, is_2d=is_by_slice)
+    context_mm = (wanted_mm.prod() / crop_voxels) ** (1 / len(wanted_mm))
+
+    allowed_mm = np.array([_allowed_spacing(structure) for structure in anatomy])
+    limits_mm = [_allowed_spacing(structure) for structure in structures if structure.lesions]
+    step_mm = min(context_mm, np.quantile(allowed_mm, _MAX_THIN_SHARE, method="lower"), *limits_mm)
+    if step_mm <= min(chosen.spacing_mm):
+        return chosen
+    reason = (
+        f"coarsened so that a crop shows enough to tell {len(anatomy)} structures apart, of which "
+        f"{np.sum(allowed_mm < step_mm)} are then less than {_MIN_THICKNESS_VOX} voxels thick; "
+        f"the images have {_spacing_range(np.array([size.spacing_mm for size in sizes]))}"
+    )
+    return Resolution(_rounded(np.maximum(chosen.spacing_mm, step_mm)), reason)
+
+
+def _allowed_spacing(structure: StructureFingerprint) -> float:
+    """Return the largest spacing [mm] at which a structure, and its small lesions, survive."""
+    lesion_mm = structure.lesions.small_diameter_mm if structure.lesions else math.inf
+    thickness_mm = min(structure.thickness_mm)
+    return min(thickness_mm / _MIN_THICKNESS_VOX, lesion_mm / _MIN_LESION_DIAMETER_VOX)
+
+
+def _needed_spacings(
+    structures: Sequence[StructureFingerprint], sizes: Sequence[ImageSize], chosen: Resolution
+) -> dict[str, float]:
+    """Return the spacing [mm] that each structure would need for which `chosen` is too coarse."""
+    finest_mm = min(min(size.spacing_mm) for size in sizes)
+    needed_mm = {each.name: max(_allowed_spacing(each), finest_mm) for each in structures}
+    return {
+        name: float(f"{step_mm:.2g}")
+        for name, step_mm in needed_mm.items()
+        if step_mm < _SIMILAR_SPACING_RATIO * min(chosen.spacing_mm)
+    }
 
 
 def _coarsest_spacing(thicknesses_mm: Sequence[float]) -> float:
