@@ -5,6 +5,7 @@ Sets without a published split hold out fold 2 of nnU-Net's; the planner was dev
 
 import argparse
 import json
+import re
 import shutil
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
@@ -28,6 +29,8 @@ BTCV_ORGANS = (
     "spleen right_kidney left_kidney gallbladder oesophagus liver stomach aorta vena_cava "
     "portal_vein pancreas right_adrenal left_adrenal"
 )
+BRAINS_TRAINING_SCANS = (1000, 1001, 1002, *range(1006, 1016), 1017, 1036)
+BRAINS_UNSCORED_LABELS = (0, 15, 42, 43, 63, 64, 65, 66, 74, 126, 127)
 
 
 def main() -> None:
@@ -35,6 +38,7 @@ def main() -> None:
     layouts = {
         "acdc": _acdc,
         "bccd": _bccd,
+        "brains": _brains,
         "breast": _breast,
         "btcv": _btcv,
         "busi": _busi,
@@ -85,6 +89,26 @@ def _btcv(sources: Path, out: Path) -> None:
         is_held_out = number in TRANSUNET_TEST_CASES
         _write_volumes(out, f"ct{number:02}", [image], mask, is_held_out=is_held_out)
     _write_dataset_json(out, ["CT"], BTCV_ORGANS.split())
+
+
+def _brains(sources: Path, out: Path) -> None:
+    """Keep the challenge's split and its 134 structures, and number them from 1."""
+    root = sources / "miccai2012_brain"
+    table = pd.read_csv(_find(root, "*Label-Information.csv")[0], index_col="Label Number")
+    paths = _find(root, "extdata/*_glm.nii.gz")
+    values = np.setdiff1d(nibabel.load(paths[0]).dataobj, BRAINS_UNSCORED_LABELS).astype(int)
+    numbers = np.zeros(256, np.uint8)
+    numbers[values] = range(1, len(values) + 1)
+    for path in paths:
+        scan = int(path.name.removesuffix("_glm.nii.gz"))
+        stripped = nibabel.load(path.with_name(f"{scan}_SS.nii.gz"))
+        image = nibabel.Nifti1Image(np.asarray(stripped.dataobj, np.int16), stripped.affine)
+        labels = np.asarray(nibabel.load(path).dataobj, np.uint8)
+        mask = nibabel.Nifti1Image(numbers[labels], stripped.affine)
+        is_held_out = scan not in BRAINS_TRAINING_SCANS
+        _write_volumes(out, f"mr{scan}", [image], mask, is_held_out=is_held_out)
+    names = table.loc[values, "Label Name"].str.strip().str.lower()
+    _write_dataset_json(out, ["T1"], [re.sub(r"\W+", "_", name) for name in names])
 
 
 def _lgg(sources: Path, out: Path) -> None:

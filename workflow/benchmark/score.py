@@ -30,6 +30,14 @@ Rows: TypeAlias = Iterator[dict[str, object]]
 MIN_BOX_IOU = 0.5
 MAX_BOXES = 100  # per image and class, as in COCO
 MIN_LESION_OVERLAP = 0.1
+FIRST_SCANS = {
+    "mr1023": "mr1003",
+    "mr1024": "mr1004",
+    "mr1025": "mr1005",
+    "mr1038": "mr1018",
+    "mr1039": "mr1019",
+}
+"""Five of the held-out brains were scanned twice."""
 
 
 def main() -> None:
@@ -42,8 +50,9 @@ def main() -> None:
     record = json.loads(options.record.read_text())
     scorer = SCORERS[record["measure"]]
     scores = pd.DataFrame(scorer(options.held_out, options.record.parent / "predictions"))
-    # Only ACDC says which images share a patient: those of diastole and systole.
-    scores.insert(1, "patient", [re.sub("_E[DS]$", "", case) for case in scores["case"]])
+    # ACDC's images of diastole and systole share a patient too.
+    patients = [FIRST_SCANS.get(case, re.sub("_E[DS]$", "", case)) for case in scores["case"]]
+    scores.insert(1, "patient", patients)
     scores.to_csv(options.out_scores, index=False, float_format="%.6g")
 
 
@@ -54,6 +63,8 @@ def score_masks(held_out: Path, predictions: Path) -> Rows:
             truth, predicted = truth.clip(max=1), predicted.clip(max=1)
         for label in range(1, max(truth.max(), predicted.max(), 1) + 1):
             reference, mask = truth == label, predicted == label
+            for box in ndimage.find_objects(np.uint8(reference | mask)):  # for speed
+                reference, mask = reference[box], mask[box]
             total = reference.sum() + mask.sum()
             is_found = _are_covered(reference, mask)
             yield {

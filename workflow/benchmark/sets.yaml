@@ -24,6 +24,14 @@ btcv:
   readme_task: Segmentation
   sources:
     btcv: the folder data of https://github.com/QYAOYang/VLAlignSeg-, a reduced copy of https://www.synapse.org/Synapse:syn3193805
+brains:
+  title: MICCAI 2012, 134 structures of the brain in MR
+  measure: Dice
+  seeds: {1: [0]}
+  config: []
+  published: BrainSegNet 0.74
+  sources:
+    miccai2012_brain: the folder inst of https://github.com/muschellij2/malf.templates, a skull-stripped copy of http://masiweb.vuse.vanderbilt.edu/workshop2012
 lgg:
   title: LGG, gliomas in MR, at two unseen hospitals
   measure: Dice
