@@ -72,7 +72,7 @@ def test_dicom_series_with_segmentations_get_a_report_without_their_ids(project,
     assert len(read_table(results / "check_samples/samples.csv", "samples")) == 8
     assert_report_hides_paths_and_ids(results, private_folder=tmp_path)
     # One series lacks a slice.
-    assert "left uncovered" in (results / "write_report/data.html").read_text()
+    assert "were interpolated" in (results / "write_report/data.html").read_text()
 
 
 @pytest.mark.slow

@@ -5,7 +5,6 @@ from dataclasses import dataclass
 from typing import Self
 
 import numpy as np
-import scipy  # Loads its parts on first use.
 
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.images.geometry import joint_box, tight_box
@@ -112,6 +111,9 @@ class Mask:
 
         An axis of length 1, such as z in a 2D image, has no border.
         """
+        # The Snakefile imports this module, and may have no SciPy.
+        from scipy import ndimage
+
         if not self.num_voxels:
             return False
         box = [
@@ -121,7 +123,7 @@ class Mask:
         has_data = Mask(self.shape, tuple(slice(0, n) for n in self.shape), coverage).within(box)
         if has_data.all():
             return False
-        return bool((scipy.ndimage.binary_dilation(self.within(box)) & ~has_data).any())
+        return bool((ndimage.binary_dilation(self.within(box)) & ~has_data).any())
 
     def dice(self, other: "Mask") -> float:
         """Return the Dice coefficient with another mask; 0 if both are empty."""

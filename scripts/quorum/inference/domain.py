@@ -5,7 +5,6 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple, Self, SupportsFloat, TypeAlias
 
 import numpy as np
-import scipy  # Loads its parts on first use.
 from pydantic import Field, NonNegativeFloat, PositiveFloat
 
 from quorum.core.arrays import Array, BoolArray
@@ -213,14 +212,17 @@ def _max_outliers(num_images: int) -> int:
 
 def _plausible_sizes(sizes: Array, num_organs: int) -> Array:
     """Return the lowest and the highest size (2,) that aren't far from some sizes (case,)."""
+    # The Snakefile imports this module, and may have no SciPy.
+    from scipy import special
+
     logs = np.log(sizes)
     level = 1 - _IMPLAUSIBLE_SHARE / (2 * num_organs)
     half_width = np.inf
     if len(logs) > 1:
-        quantile = scipy.special.stdtrit(len(logs) - 1, level)
+        quantile = special.stdtrit(len(logs) - 1, level)
         half_width = quantile * logs.std(ddof=1) * np.sqrt(1 + 1 / len(logs))
     ends = np.array([logs.min(), logs.max()])
-    min_margin = scipy.special.ndtri(level) * _LOG_SIZE_ERROR
+    min_margin = special.ndtri(level) * _LOG_SIZE_ERROR
     margins = np.clip(half_width - abs(ends - logs.mean()), min_margin, np.log(_MAX_SIZE_RATIO))
     limits: Array = np.exp(ends + margins * [-1, 1])
     return limits
