@@ -7,6 +7,7 @@ from script_files import script_files
 
 from quorum.core import code_digest as code
 from quorum.core.errors import InputError
+from quorum.core.extensions import EXTENSIONS_VARIABLE, find_script
 from quorum.data.samples.source import DATASETS
 
 SCRIPT = """\
@@ -110,6 +111,7 @@ FULL_HELPER = """\
 from math import floor as to_int
 from quorum import __version__
 from quorum.core.errors import InputError
+from quorum.core.extensions import EXTENSIONS_VARIABLE, find_script
 from quorum.data.samples.source import DATASETS
 from quorum.core.logs import LOG
 TABLE = {}
@@ -197,6 +199,7 @@ def test_an_import_for_type_checkers_is_not_followed(project):
 RETURN_ONE = "def add(number):\n    return 1\n"
 IMPORTS_OF_MESSAGES = """\
 from quorum.core.errors import InputError
+from quorum.core.extensions import EXTENSIONS_VARIABLE, find_script
 from quorum.data.samples.source import DATASETS
 from quorum.core.logs import LOG, progress
 """
@@ -294,7 +297,19 @@ def test_no_bundled_step_depends_on_the_whole_package(root, monkeypatch):
     """It would if it imported by a computed name, and every upgrade would then repeat it."""
     forget_files()
     monkeypatch.setattr(code, "_whole_package", pytest.fail)
-    code.code_digest(*script_files(root).values())
+    scripts = script_files(root)
+    assert "train_model" in scripts
+    code.code_digest(*scripts.values())
+
+
+def test_a_rule_never_gets_the_digest_of_another_script_of_its_name(tmp_path, monkeypatch):
+    (tmp_path / "scripts").mkdir()
+    (tmp_path / "scripts/learn_gates.py").touch()
+    monkeypatch.setenv(EXTENSIONS_VARIABLE, str(tmp_path))
+    with pytest.raises(InputError, match="2 scripts are named learn_gates"):
+        find_script("learn_gates")
+    with pytest.raises(InputError, match="0 scripts are named absent"):
+        find_script("absent")
 
 
 @pytest.mark.parametrize(

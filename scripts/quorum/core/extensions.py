@@ -72,15 +72,16 @@ def find_script(rule: str) -> Path:
     """Return a rule's script, such as scripts/train/train_model.py, or one of an extension.
 
     Raises:
-        InputError: If there is none of this name.
+        InputError: If there is none of this name, or several.
     """
-    for script in [*SCRIPTS.glob(f"*/{rule}.py"), *extension_files(f"scripts/{rule}.py")]:
-        return script
-    raise InputError(
-        f"there is no script {rule}.py",
-        "one in a stage's folder in scripts, or in an extension's folder scripts",
-        "name the script like its rule",
-    )
+    scripts = [*SCRIPTS.glob(f"*/{rule}.py"), *extension_files(f"scripts/{rule}.py")]
+    if len(scripts) != 1:
+        raise InputError(
+            f"{len(scripts)} scripts are named {rule}.py",
+            "one, in a stage's folder in scripts or in an extension's folder scripts",
+            "give the script and its rule the same name, which no other script has",
+        )
+    return scripts[0]
 
 
 def user_folders() -> list[Path]:
