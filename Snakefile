@@ -13,7 +13,9 @@
 #
 # A stage's rules are in workflow/rules/<stage>.smk, and a rule's code in scripts/<stage>/<rule>.py.
 # The top of workflow/rules/common.smk explains the params that all rules have.
-# By default, simulate_images replaces the download; for real CTs, add `--configfile config/studies/lidc.yaml`.
+#
+# By default, the rule simulate_images makes the scans. To download the real ones, add
+# `--configfile config/studies/lidc.yaml`.
 # Other images, such as your own, go through the same rules from make_samples on.
 import sys
 from pathlib import Path
