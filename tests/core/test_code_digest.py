@@ -111,7 +111,6 @@ FULL_HELPER = """\
 from math import floor as to_int
 from quorum import __version__
 from quorum.core.errors import InputError
-from quorum.core.extensions import EXTENSIONS_VARIABLE, find_script
 from quorum.data.samples.source import DATASETS
 from quorum.core.logs import LOG
 TABLE = {}
@@ -199,7 +198,6 @@ def test_an_import_for_type_checkers_is_not_followed(project):
 RETURN_ONE = "def add(number):\n    return 1\n"
 IMPORTS_OF_MESSAGES = """\
 from quorum.core.errors import InputError
-from quorum.core.extensions import EXTENSIONS_VARIABLE, find_script
 from quorum.data.samples.source import DATASETS
 from quorum.core.logs import LOG, progress
 """
