@@ -305,6 +305,22 @@ def test_a_structures_size_and_box_are_known_without_its_array(tmp_path):
     assert stored.columns["structure_box"].tolist() == [[[0] * 6, [1, 2, 0, 3, 5, 4]]]
 
 
+def test_a_structure_that_resampling_has_lost_is_not_absent(tmp_path):
+    def sample(labels, step_mm):
+        masks = LabelMap.from_readers(labels == np.arange(1, 4)[:, None, None, None])
+        geometry = Geometry.regular(labels.shape, [step_mm] * 3)
+        image = np.zeros((1, *labels.shape), np.int16)
+        return Sample("a", "a", image, masks=masks, num_readers=1, geometry=geometry)
+
+    labels = np.ones((4, 4, 4), int)
+    labels[1, 1, 1] = 2
+    structures = ["kept", "lost", "absent"]
+    with ShardWriter(tmp_path / "a.h5", spacing_mm=(2, 2, 2), structures=structures) as writer:
+        writer.add(sample(labels[::2, ::2, ::2], 2), native=sample(labels, 1))
+
+    assert open_shards(tmp_path / "a.h5").is_absent.tolist() == [[False, False, True]]
+
+
 def test_a_label_beyond_its_table_is_refused(tmp_path):
     path = write_label_maps(tmp_path / "a.h5", [np.ones((2, 2, 2), int)], 1)
     with h5py.File(path, "r+") as shard:

@@ -112,5 +112,6 @@ def structure_fields(num_structures: int) -> tuple[SampleField, ...]:
         SampleField(
             "structure_box", "int32", (num_structures, 6), "voxel", "their box; zeros if empty"
         ),
+        SampleField("is_lost", "bool", (num_structures,), "", "resampling left none of its voxels"),
         SampleField("is_sparse", "bool", (), "", "its masks are scribbles, or on every few slices"),
     )

@@ -148,7 +148,7 @@ class ShardWriter:
             write_native_masks(group, native, self._structures)
         values = {
             **self._column_values(sample),
-            **self._mask_values(masks),
+            **self._mask_values(masks, native),
             "coverage_box": coverage_box,
             "sha256": _sha256([*arrays.values(), masks.table]),
         }
@@ -200,14 +200,20 @@ class ShardWriter:
             arrays[name] = array
         return arrays
 
-    def _mask_values(self, masks: LabelMap) -> dict[str, ArrayLike]:
+    def _mask_values(self, masks: LabelMap, native: Sample | None) -> dict[str, ArrayLike]:
         """Return the columns that describe a sample's stored masks."""
         if not self._structures:
             return {"label_table": masks.table}
         sizes_vox = masks.counts @ (masks.table > 0)
         boxes = np.array([_corners(masks.box(number)) for number in range(masks.num_structures)])
         boxes[sizes_vox == 0] = 0
-        return {"label_table": masks.table, "structure_vox": sizes_vox, "structure_box": boxes}
+        drawn = native.masks if native and native.masks else masks
+        return {
+            "label_table": masks.table,
+            "structure_vox": sizes_vox,
+            "structure_box": boxes,
+            "is_lost": (sizes_vox == 0) & (drawn.counts @ (drawn.table > 0) > 0),
+        }
 
     def _column_values(self, sample: Sample) -> dict[str, ArrayLike]:
         labels = dict(sample.labels)

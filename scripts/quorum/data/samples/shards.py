@@ -49,7 +49,7 @@ if TYPE_CHECKING:
     import pandas as pd
 
 SCHEMA = "quorum-shard"
-SCHEMA_VERSION = 5
+SCHEMA_VERSION = 6
 
 NODULE = "nodule"
 """The structure of cubes whose legend names none."""
@@ -229,10 +229,11 @@ class SampleSet:
     def is_absent(self) -> BoolArray:
         """Whether readers looked for a structure in a whole image and found none: (n, structure).
 
-        An unlabelled structure isn't absent, and sparse masks may have missed one.
+        One that is unlabelled or was lost in resampling isn't absent. Sparse masks may miss one.
         """
         is_fully_labelled = (self.drawn_by != 0) & ~self.is_sparse[:, None]
-        is_absent: BoolArray = is_fully_labelled & (self.columns["structure_vox"] == 0)
+        is_drawn = (self.columns["structure_vox"] > 0) | self.columns["is_lost"]
+        is_absent: BoolArray = is_fully_labelled & ~is_drawn
         return is_absent
 
     @property
