@@ -1,5 +1,7 @@
 """Calibration of a segmenter's probabilities, and its variability beside the readers'."""
 
+import pandas as pd
+
 from quorum.pages import charts
 from quorum.pages.figures import Figure
 from quorum.results.report import SECTIONS
@@ -34,15 +36,16 @@ class Calibration(Section):
         )
         sample_means = distributions.groupby(["experiment", "sample_id"])[_MEASURES].mean()
         means = counts.join(sample_means.groupby("experiment").mean()).reset_index()
+        filled_bins = self.inputs.ordered("calibration").query("num_voxels > 0")
         return Content(
             gist="does a probability of 0.5 mean half of the readers?",
             tables=[self.table("calibration", means)],
-            figures=[self._draw_curves()],
+            # Without a curve, the chart's diagonal would pass for a perfect one.
+            figures=[] if filled_bins.empty else [self._draw_curves(filled_bins)],
             values={"band_mm": float(distributions["band_mm"].iloc[0])},
         )
 
-    def _draw_curves(self) -> Figure:
-        filled_bins = self.inputs.ordered("calibration").query("num_voxels > 0")
+    def _draw_curves(self, filled_bins: pd.DataFrame) -> Figure:
         curves = [
             charts.Line(
                 self.terms.title_of(experiment), bins["mean_probability"], bins["mean_share"]

@@ -9,6 +9,8 @@ from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section
 
 _LEVELS = {"bias": "bias", "limit_low": "lower limit", "limit_high": "upper limit"}
+# More would make the page slow. The limits are those of all masks.
+_MAX_DOTS = 5000
 
 
 @SECTIONS.register
@@ -20,7 +22,7 @@ class Volumes(Section):
     required_tables = ("bland_altman", "scores")
 
     def build(self) -> Content | None:
-        """Return the table of all models, and one dot per sample for the shown experiment."""
+        """Return the table of all models, and one dot per mask for the shown experiment."""
         rows = python_rows(self.inputs.ordered("bland_altman"))
         # The shown experiment's masks against the consensus have one row per scale: mm3, percent.
         shown = (self.inputs.shown_experiment, "model", "consensus")
@@ -43,7 +45,14 @@ class Volumes(Section):
         """Return the Bland-Altman plot of a row of `bland_altman`."""
         scores = untruncated(model_against(central_clicks(self.tables["scores"])))
         scores = scores[scores["experiment"] == row["experiment"]]
-        volumes = scores.groupby("sample_id")[["volume_mm3", "volume_error_mm3"]].mean()
+        masks = scores["sample_id"].astype(str)
+        if scores["structure"].nunique() > 1:
+            masks += ", " + scores["structure"].astype(str)
+        volumes = scores.groupby(masks)[["volume_mm3", "volume_error_mm3"]].mean()
+        scope = ""
+        if len(volumes) > _MAX_DOTS:
+            scope = f" ({_MAX_DOTS:,} random masks of {len(volumes):,})"
+            volumes = volumes.sample(_MAX_DOTS, random_state=0)
         errors = volumes["volume_error_mm3"]
         # An error is the model's volume minus that of the consensus, so this is the mean of both.
         means = volumes["volume_mm3"] - errors / 2
@@ -52,17 +61,18 @@ class Volumes(Section):
             errors = (100 * errors / means).where(means > 0, 0.0)
             unit = "%"
         points = [
-            charts.Point(means[sample_id], error, f"{sample_id}: {format_number(error, 1)}")
-            for sample_id, error in errors.items()
+            charts.Point(means[mask], error, f"{mask}: {format_number(error, 1)}")
+            for mask, error in errors.items()
         ]
         levels = {
             f"{label} {format_number(row[column], 1)}": row[column]
             for column, label in _LEVELS.items()
             if row[column] is not None
         }
+        model = self.terms.title_of(row["experiment"])
         return charts.scatter(
             f"bland-altman-{row['scale']}",
-            f"{self.terms.title_of(row['experiment'])}: volume against the consensus, {unit}",
+            f"{model}: volume against the consensus, {unit}{scope}",
             points,
             x_label=f"mean of both volumes, {self.terms.volume}",
             y_label=f"model − consensus, {unit}",
