@@ -8,7 +8,7 @@ from model_factory import make_images, make_photographs
 
 from quorum.config.evaluation import BootstrapConfig
 from quorum.core.paths import CONFIG
-from quorum.core.tables import read_table, read_tables
+from quorum.core.tables import make_table, read_table, read_tables
 from quorum.data.samples.grid import to_grid
 from quorum.data.samples.sample import Sample
 from quorum.data.samples.shards import open_shards
@@ -19,6 +19,9 @@ from quorum.results.prediction.prediction_files import (
     PredictionsWriter,
     open_predictions,
 )
+from quorum.results.report.inputs import ReportInputs
+from quorum.results.report.sections.measures import Measures
+from quorum.results.report.sections.volumes import Volumes
 from scripts.evaluate.compare_experiments import compare_experiments
 from scripts.evaluate.score_segmentations import score_segmentations
 
@@ -120,6 +123,17 @@ def test_each_structure_has_a_row_in_the_summary(images, tmp_path):
     # With two readers, each is compared with the other one: 12 of the liver's rows with all 16.
     assert values["reader_dice", "others", "liver"] == pytest.approx(2 * 12 / (16 + 12))
     assert (summary["num_samples"] <= 5).all(), "an image counts once, not once per structure"
+
+    tables = {name: read_table(tmp_path / f"{name}.csv", name) for name in outputs}
+    tables |= {name: read_tables(paths[name], name) for name in ("scores", "distributions")}
+    tables["sample_results"] = make_table([], "sample_results")
+    inputs = ReportInputs(tables=tables, samples=open_shards(images.shards))
+    by_structure = Measures(inputs).build().tables[0].rows
+    assert [(row["structure"], row["value"]) for row in by_structure] == [
+        ("tumour", 0),
+        ("liver", 1),
+    ]
+    assert "10 dots" in Volumes(inputs).build().figures[0].description, "two for each image"
 
 
 def test_of_large_images_only_masks_are_kept_with_the_same_scores(images, scored, tmp_path):

@@ -25,6 +25,15 @@ bland-altman:
     num_samples:
     num_patients:
 
+by-structure:
+  caption: Scores of each structure, the lowest first
+  columns:
+    structure:
+    experiment: model
+    value low high: Dice (95 % CI)
+    hd95_mm: ['HD95, {length}', 2]
+    num_samples:
+
 by-group:
   caption: By subgroup
   columns:
@@ -161,7 +170,7 @@ failures:
   caption: Failures by model
   columns:
     experiment: model
-    num_samples: '{nodules} scored'
+    num_masks: masks scored
     num_failures: missed
     num_empty: no mask in some run
     num_behind: worse than the {reader}

@@ -164,7 +164,7 @@ def _count_failures(results: pd.DataFrame) -> pd.DataFrame:
     """Return per experiment how many masks failed, are empty, or are worse than a reader's."""
     # `difference` is the model's Dice minus a reader's; it is missing if no reader was left out.
     counts = results.groupby("experiment", sort=False).agg(
-        num_samples=("sample_id", "size"),
+        num_masks=("sample_id", "size"),
         num_failures=("is_failure", "sum"),
         num_empty=("is_empty", "sum"),
         num_behind=("difference", lambda differences: (differences < 0).sum()),
