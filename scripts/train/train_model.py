@@ -65,7 +65,6 @@ from quorum.learning.training.strategy import strategy_of
 from quorum.learning.training.task import AnyTask
 from quorum.learning.training.transfer import with_start_file
 from quorum.results.export.results_folder import run_name
-from quorum.results.prediction.confidence_choice import with_min_confidences
 from quorum.results.prediction.postprocessing_choice import with_chosen_postprocessing
 
 _DIGESTS = TypeAdapter(dict[str, str])
@@ -187,8 +186,9 @@ def train_model(
         if result is None:
             LOG.info("nothing to write")
             return
+        model = with_chosen_postprocessing(result.model, data.samples, data.parts)
         write_run(
-            _with_postprocessing(result, data),
+            replace(result, model=model),
             data,
             experiment=planned,
             duration_s=time.monotonic() - started_s,
@@ -257,11 +257,6 @@ def _train_network(
     if strategy := strategy_of(task.settings):
         return strategy.train(task, data, hardware, folders)
     return train(task, data, hardware, folders)
-
-
-def _with_postprocessing(result: TrainingResult, data: TrainingData) -> TrainingResult:
-    model = with_chosen_postprocessing(result.model, data.samples, data.parts)
-    return replace(result, model=with_min_confidences(model, data.samples, data.parts))
 
 
 def _fit_baseline(run: RunSpec, data: TrainingData) -> TrainingResult:

@@ -1,5 +1,7 @@
 """Post-processing is chosen by what predictions gain, and never on the scored cases."""
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
 import torch
@@ -12,6 +14,7 @@ from quorum.data.samples.shards import open_shards
 from quorum.data.splits.split import RunSamples
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
+from quorum.images.legend import Legend, Structure
 from quorum.learning.tasks.segmentation.calibration import (
     WholeImageCalibration,
     named_by_most,
@@ -80,6 +83,23 @@ def test_components_are_removed_only_if_predictions_gain(
 
     assert calibration.largest_component == chosen
     assert "tumour" in calibration.summary().details["largest_component_gains"]
+
+
+def test_a_case_that_chose_the_confidences_is_not_predicted_again(tmp_path, monkeypatch):
+    network = SeesBrightness()
+    crops = []
+    network.register_forward_pre_hook(lambda _, inputs: crops.extend(inputs[0]))
+    monkeypatch.setattr(TrainedModel, "load_network", lambda *_: network)
+    model = tumour_model()
+    legend = Legend(structures=(Structure("tumour", is_lesion=True),))
+    model = replace(model, run=model.run.replace(legend=legend))
+    samples = write_samples(tmp_path / "shard.h5", [1, 2], is_spot_labelled=False)
+
+    calibration = with_chosen_postprocessing(model, samples, PARTS).calibration
+
+    assert len(crops) == len(PARTS.train)
+    assert calibration.largest_component == ("tumour",)
+    assert "tumour" in calibration.min_confidences
 
 
 def test_what_is_removed_from_a_sample_is_logged_with_its_size(tmp_path, monkeypatch, caplog):

@@ -3,8 +3,9 @@
 For instances and boxes, it is chosen together with the rule that keeps touching objects apart.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
+from typing import TypeAlias
 
 import numpy as np
 
@@ -17,6 +18,7 @@ from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import RunSamples
 from quorum.images.cores import have_contact, is_in_core
 from quorum.images.instances import PredictedObject
+from quorum.images.label_map import LabelMap
 from quorum.images.legend import ObjectKind
 from quorum.images.lesions import Lesions, find_lesions, is_covered, label_components
 from quorum.images.mask import Mask
@@ -44,8 +46,14 @@ _MAX_LOST_SHARE = 0.05
 _FAINTEST_PEAK = 0.5
 
 
+_Observer: TypeAlias = Callable[[int, LabelMap, LabelMap], None]
+
+
 def with_min_confidences(
-    model: TrainedModel, samples: SampleSet, parts: RunSamples
+    model: TrainedModel,
+    samples: SampleSet,
+    parts: RunSamples,
+    on_prediction: _Observer | None = None,
 ) -> TrainedModel:
     """Return a model with a threshold for its lesions, and for each organ that some cases lack.
 
@@ -58,6 +66,7 @@ def with_min_confidences(
             stays as it is.
         samples: All samples of the study.
         parts: Those of the model's run. The scored ones aren't read.
+        on_prediction: Gets the index, the predicted masks and the reference of each predicted case.
     """
     if not isinstance(model.calibration, WholeImageCalibration):
         return model
@@ -76,7 +85,7 @@ def with_min_confidences(
         evidence = by_rule[core_rule]
     else:
         is_judged = is_lesion | (may_be_absent & has_both_kinds(samples, _validation_first(parts)))
-        evidence = _gather(model, samples, parts, is_judged)
+        evidence = _gather(model, samples, parts, is_judged, on_prediction)
     for name, seen in evidence.items():
         of_hits, of_false = np.array(seen.of_hits), np.array(seen.of_false)
         is_counted = name in model.run.legend.lesions
@@ -168,7 +177,11 @@ def _validation_first(parts: RunSamples) -> list[int]:
 
 
 def _gather(
-    model: TrainedModel, samples: SampleSet, parts: RunSamples, is_judged: BoolArray
+    model: TrainedModel,
+    samples: SampleSet,
+    parts: RunSamples,
+    is_judged: BoolArray,
+    on_prediction: _Observer | None,
 ) -> dict[str, _Evidence]:
     """Predict the first cases with and without each structure that `is_judged` (structure,)."""
     if not is_judged.any():
@@ -187,6 +200,8 @@ def _gather(
         native = samples.native_masks(cases[row])
         predicted = segmenter.segment(cases[row], native)
         references = native.consensus_map(run.consensus)
+        if on_prediction:
+            on_prediction(cases[row], predicted.masks, references)
         spacing_mm = native.geometry.spacing_mm
         for number in np.flatnonzero(is_present[row] | is_absent[row]).tolist():
             name = run.structures[number]
