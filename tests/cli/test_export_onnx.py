@@ -91,9 +91,13 @@ def test_a_graph_that_has_frozen_a_value_is_refused(tmp_path, monkeypatch):
     assert not list(tmp_path.iterdir())
 
 
-def test_a_model_for_whole_images_becomes_one_file(segmenter, tmp_path):
-    run = segmenter.run.replace(structures=("spleen",))
-    path = save(segmenter, tmp_path, run=run, calibration=WholeImageCalibration(thresholds=(0.4,)))
+@pytest.mark.parametrize("has_coarse_head", [False, True])
+def test_a_model_for_whole_images_becomes_one_file(segmenter, tmp_path, has_coarse_head):
+    network = {"name": "compact_unet", "channels": [4, 8], "has_coarse_head": has_coarse_head}
+    run = segmenter.run.with_settings(network=network).replace(structures=("spleen",))
+    weights = create_task(run).build_network(seed=0).state_dict()
+    calibration = WholeImageCalibration(thresholds=(0.4,))
+    path = save(segmenter, tmp_path, run=run, weights=weights, calibration=calibration)
     export_onnx(models=[path], out_folder=tmp_path)
     assert len(list(tmp_path.glob("*.onnx"))) == 1
     with pytest.raises(InputError, match="holds no network for nodules"):

@@ -27,7 +27,7 @@ btcv:
 brains:
   title: MICCAI 2012, 134 structures of the brain in MR
   measure: Dice
-  seeds: {1: [0]}
+  seeds: {1: [0], 6: [0]}
   config: []
   published: BrainSegNet 0.74
   sources:

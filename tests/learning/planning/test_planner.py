@@ -128,6 +128,23 @@ def test_a_3d_network_gets_mild_augmentation_but_many_steps_from_few_labels():
     assert few.max_steps > many.max_steps
 
 
+def test_an_atlas_gets_a_coarse_head_unless_a_lesion_is_too_small_for_it():
+    def planned(num_organs, lesion_mm=None):
+        structures = [structure(f"part{number}") for number in range(num_organs)]
+        if lesion_mm:
+            lesions = LesionFingerprint(num_per_case=1, small_diameter_mm=lesion_mm)
+            structures.append(structure("tumour").replace(lesions=lesions))
+        return plan(data((96, 96, 96), (2, 2, 2), structures)).settings
+
+    few, many = planned(13), planned(134)
+    assert (few.network.has_coarse_head, many.network.has_coarse_head) == (False, True)
+    assert many.max_steps == pytest.approx(few.max_steps, rel=0.1)
+    assert planned(134, lesion_mm=30).network.has_coarse_head
+    with_small_lesions = planned(134, lesion_mm=6)
+    assert not with_small_lesions.network.has_coarse_head
+    assert with_small_lesions.max_steps < few.max_steps / 4, "its steps take several times as long"
+
+
 def test_a_small_budget_gives_dinov2s_segmenter_nine_blocks_and_muon_at_adamws_rate():
     small, large = (plan(IMAGES_2D, budget=budget).settings for budget in (1, 20))
     classifier = plan(IMAGES_2D, **CLASSES).settings

@@ -16,7 +16,9 @@ from quorum.data.samples.shards import open_shards
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend
+from quorum.learning.networks.blocks.tensors import resize_to
 from quorum.learning.planning.fingerprint import extract_fingerprint
+from quorum.learning.tasks.segmentation.point_sampling import SampledPoints
 from quorum.learning.tasks.segmentation.whole_images import validation_starts
 from quorum.learning.training.experiments import complete_experiment
 from quorum.learning.training.fit import open_stores, train
@@ -94,6 +96,32 @@ def test_a_mirrored_pair_is_learned_with_the_planned_augmentation(tmp_path):
             / (predicted.sum((1, 2, 3)) + truth.sum((1, 2, 3)))
         )
         assert dice.min() > 0.85
+
+
+@pytest.mark.parametrize("shape_vox", [(8, 12, 4), (1, 12, 8), (4, 12, 4)])
+def test_a_coarse_heads_loss_sees_the_logits_that_it_predicts_with(shape_vox):
+    logits = torch.randn(2, 3, min(shape_vox[0], 4), 6, 2)
+    points = SampledPoints(logits.shape[2:], shape_vox)
+    predicted = resize_to(logits, shape_vox)
+    torch.testing.assert_close(points.interpolate(logits), points.select(predicted))
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("activation", ["softmax", "sigmoid"])
+def test_a_coarse_head_learns_masks_that_are_not_shifted(tmp_path, activation):
+    samples = discs(tmp_path, columns=(11.5, 35.5))
+    network = {"name": "compact_unet", "channels": [8, 16, 16], "has_coarse_head": True}
+    changes = {"network": network, "activation": activation, "flip_axes": [], "batch_size": 4}
+    task, data = planned_run(samples, max_steps=300, speed={"precision": "fp32"}, **changes)
+    segmenter = WholeImageSegmenter([train(task, data).model], samples)
+
+    shifts_px = []
+    for index in HELD_OUT:
+        predicted = segmenter.segment(index).masks.masks()
+        for mask, reference in zip(predicted, samples.label_map(index).masks(), strict=True):
+            assert mask.dice(reference) > 0.85
+            shifts_px.append(np.subtract(mask.center_vox, reference.center_vox))
+    assert np.abs(np.mean(shifts_px, axis=0)).max() < 0.2
 
 
 @pytest.mark.parametrize("num_readers", [2, 6])

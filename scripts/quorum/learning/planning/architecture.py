@@ -26,6 +26,7 @@ from quorum.config.types import Shape
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
 from quorum.core.yaml_files import Block
+from quorum.images.legend import MIN_ATLAS_STRUCTURES
 from quorum.images.orientation import are_slices_thick
 from quorum.learning.networks.blocks.settings import (
     DINOV2_NUM_BLOCKS,
@@ -42,6 +43,7 @@ from quorum.learning.planning.costs import (
 from quorum.learning.planning.draft import Draft
 from quorum.learning.planning.fingerprint import Fingerprint
 from quorum.learning.planning.linear_probe import plan_linear_probe
+from quorum.learning.planning.resolution import MIN_LESION_DIAMETER_VOX
 from quorum.learning.planning.topology import (
     MIN_SIDE_VOX,
     Levels,
@@ -459,7 +461,22 @@ def _choose_compact_unet(draft: Draft, strides: list[Shape], *, is_2d: bool) -> 
     grown = np.array(widths[:num_levels]) * draft.budget**GROWTH_EXPONENT
     channels = _CHANNEL_MULTIPLE * np.rint(grown / _CHANNEL_MULTIPLE).clip(min=1).astype(int)
     network = {"name": "compact_unet", "channels": channels, "strides": strides[:num_levels]}
+    if _suits_coarse_head(draft, block_vox=strides[0]):
+        network["has_coarse_head"] = True
+        reason += f"; with {data.num_structures} structures, it gives one logit per block of voxels"
     draft.choose({"network": network}, reason)
+
+
+def _suits_coarse_head(draft: Draft, block_vox: Shape) -> bool:
+    """Return whether an atlas' logits would take most of a step, and no lesion needs them all."""
+    data = draft.data
+    block_mm = geometric_mean(
+        np.multiply(block_vox, data.spacing_mm)[np.greater(data.median_vox, 1)]
+    )
+    lesions_mm = [each.lesions.small_diameter_mm for each in data.structures if each.lesions]
+    keeps_lesions = min(lesions_mm, default=math.inf) >= MIN_LESION_DIAMETER_VOX * block_mm
+    is_atlas = data.num_structures >= MIN_ATLAS_STRUCTURES and not data.object_kind
+    return is_atlas and keeps_lesions and math.prod(block_vox) > 1
 
 
 def _dividing_strides(strides: list[Shape], sides_vox: ArrayLike) -> list[Shape]:

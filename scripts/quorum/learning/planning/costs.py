@@ -35,8 +35,10 @@ _MAX_2D_SIDE_PX = 518
 _WORK_PER_ACTIVATION = 200
 _WORK_PER_CROP_VALUE = 3000
 _WORK_PER_WEIGHT = 400
-# ASSUME: a softmax has one label per voxel, so each of its further outputs costs only this.
+# ASSUME: a softmax has one label per voxel, so each of its further outputs costs only this, as
+# long as a crop's fit into the processor's cache (measured with 13, 50 and 134 structures).
 _WORK_PER_CLASS_VALUE = 400
+_MAX_CACHED_VALUES = 2_000_000
 _WORK_PER_STEP = 1e9
 # In mixed precision, each activation is stored in 16 bits.
 _BYTES_PER_ACTIVATION = 2
@@ -109,11 +111,12 @@ class NetworkCost(NamedTuple):
     def work(self, batch_size: int) -> float:
         """Return the mean work of a step [operations], including what moves through memory."""
         num_labels = self.num_output_values / self.outputs_per_label
+        num_cheap = min(self.num_output_values - num_labels, _MAX_CACHED_VALUES)
         in_network = self.num_operations + _WORK_PER_ACTIVATION * self.num_activations
         per_crop = (
             self.resized_share * in_network
-            + _WORK_PER_CROP_VALUE * (self.num_input_values + num_labels)
-            + _WORK_PER_CLASS_VALUE * (self.num_output_values - num_labels)
+            + _WORK_PER_CROP_VALUE * (self.num_input_values + self.num_output_values - num_cheap)
+            + _WORK_PER_CLASS_VALUE * num_cheap
         )
         return batch_size * per_crop + _WORK_PER_WEIGHT * self.num_trained_weights + _WORK_PER_STEP
 

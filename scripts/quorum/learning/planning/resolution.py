@@ -34,7 +34,7 @@ _THICK_SLICES_PERCENTILE = 10
 _MIN_TYPICAL_THICKNESS_VOX = 5
 _MIN_THICKNESS_VOX = 2
 # ASSUME: a lesion with this diameter survives resampling, wherever it lies between the voxels.
-_MIN_LESION_DIAMETER_VOX = 2.5
+MIN_LESION_DIAMETER_VOX = 2.5
 # ASSUME: a crop should hold an organ, and within a slice as much again around it, unless that
 # leaves the typical structure thinner than this.
 _CONTEXT_IN_SLICES = 2
@@ -172,7 +172,7 @@ def _fit_to_budget(
         for structure in structures
         if structure.lesions
     }
-    lesion_limit_mm = min(small_lesions_mm.values(), default=math.inf) / _MIN_LESION_DIAMETER_VOX
+    lesion_limit_mm = min(small_lesions_mm.values(), default=math.inf) / MIN_LESION_DIAMETER_VOX
     if min(limit_mm, lesion_limit_mm) < affordable_mm[is_coarsened].max():
         excess = _MAX_2D_EXCESS if is_2d else _MAX_VOLUME_EXCESS
         spacing_mm = np.maximum(
@@ -229,7 +229,7 @@ def _allowed_spacing(structure: StructureFingerprint) -> float:
     """Return the largest spacing [mm] at which a structure, and its small lesions, survive."""
     lesion_mm = structure.lesions.small_diameter_mm if structure.lesions else math.inf
     thickness_mm = min(structure.thickness_mm)
-    return min(thickness_mm / _MIN_THICKNESS_VOX, lesion_mm / _MIN_LESION_DIAMETER_VOX)
+    return min(thickness_mm / _MIN_THICKNESS_VOX, lesion_mm / MIN_LESION_DIAMETER_VOX)
 
 
 def _needed_spacings(

@@ -56,6 +56,11 @@ class CompactUNetConfig(FeatureSourceConfig):
 
     Empty for 2 throughout. With 1 as the first, the first level has the full resolution.
     """
+    has_coarse_head: bool = False
+    """Whether it gives one logit per block of voxels, and interpolates them to predict.
+
+    With a hundred structures, that makes a training step several times quicker.
+    """
 
     @property
     @override
@@ -70,7 +75,10 @@ class CompactUNetConfig(FeatureSourceConfig):
     def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
         from quorum.learning.networks.compact_unet.model import CompactUNet
 
-        return CompactUNet(self.channels, num_inputs, num_outputs, self._axis_strides())
+        strides = self._axis_strides()
+        return CompactUNet(
+            self.channels, num_inputs, num_outputs, strides, has_coarse_head=self.has_coarse_head
+        )
 
     @override
     def make_backbone(self, num_inputs: int) -> "Backbone":

@@ -11,6 +11,7 @@ from torch.nn import functional
 from typing_extensions import override
 
 from quorum.learning.networks.blocks.convolution import Backbone, Layers, Levels, upward_pairs
+from quorum.learning.networks.blocks.tensors import resize_to
 
 AxisStrides: TypeAlias = tuple[int, ...]
 """A stride for each axis: (z, y, x), or (y, x) in 2D."""
@@ -24,6 +25,7 @@ class CompactUNet(nn.Module):
         num_inputs: Channels of the image.
         num_outputs: Channels of the logits.
         strides: Those that lead to each level; by default 2 along three axes.
+        has_coarse_head: Whether the voxels of a block share one logit.
     """
 
     def __init__(
@@ -32,26 +34,32 @@ class CompactUNet(nn.Module):
         num_inputs: int,
         num_outputs: int,
         strides: Sequence[AxisStrides] | None = None,
+        *,
+        has_coarse_head: bool = False,
     ) -> None:
         super().__init__()
+        self.has_coarse_head = has_coarse_head
         self.strides = strides or [(2, 2, 2)] * len(channels)
         layers = Layers(len(self.strides[0]))
         pointwise = _Pointwise if layers.dimensions == 3 else partial(nn.Conv2d, kernel_size=1)
         voxels_per_block = math.prod(self.strides[0])
         steps = upward_pairs(channels)
         head_width = 2 * channels[0]
+        logits_per_block = 1 if has_coarse_head else voxels_per_block
         self.features = _Encoder(channels, num_inputs, self.strides)
         self.narrow = nn.ModuleList(pointwise(coarse, fine) for coarse, fine in steps)
         self.up = nn.ModuleList(layers.conv_block(fine, fine, norm="batch") for _, fine in steps)
-        # The head gets the sum of the input (`detail`) and the decoder's result (`wide`). It gives
-        # a logit for each voxel of a block.
+        # The head gets the sum of the input (`detail`) and the decoder's result (`wide`).
         self.detail = pointwise(voxels_per_block * num_inputs, head_width)
         self.wide = pointwise(channels[0], head_width)
-        self.head = pointwise(head_width, voxels_per_block * num_outputs)
+        self.head = pointwise(head_width, logits_per_block * num_outputs)
 
     @override
     def forward(self, image: Tensor) -> Tensor:
-        """Return logits (batch, output, z, y, x) for images (batch, channel, z, y, x)."""
+        """Return logits (batch, output, z, y, x) for images (batch, channel, z, y, x).
+
+        Those of a coarse head stay on the blocks' grid in training, and are otherwise interpolated.
+        """
         block, *strides = self.strides
         blocks = space_to_channels(image, block)
         features, *skips = reversed(self.features(blocks))
@@ -61,7 +69,10 @@ class CompactUNet(nn.Module):
             features = up(skip + functional.interpolate(narrow(features), scale_factor=factors))
         # Both terms are views. Adding in place would make the backward pass copy them repeatedly.
         features = (self.wide(features) + self.detail(blocks)).relu_()
-        return channels_to_space(self.head(features), block)
+        logits: Tensor = self.head(features)
+        if not self.has_coarse_head:
+            return channels_to_space(logits, block)
+        return logits if self.training else resize_to(logits, image.shape[2:])
 
 
 def space_to_channels(image: Tensor, block: AxisStrides = (2, 2, 2)) -> Tensor:

@@ -59,13 +59,15 @@ def categorical_loss(
     outputs: Tensor | Sequence[Tensor],
     labels: ClassLabels,
     progress: float,
+    voxels_per_label: int = 1,
 ) -> BatchLoss:
     """Return `supervised_loss` for structures that exclude each other; see `SoftmaxOutput`."""
     levels = []
     for logits in output_levels(outputs):
         classes = _downsample(labels.classes, logits)
         shares = _downsample(labels.shares, logits)
-        output = SoftmaxOutput(logits, labels._replace(classes=classes, shares=shares), progress)
+        level_labels = labels._replace(classes=classes, shares=shares)
+        output = SoftmaxOutput(logits, level_labels, progress, voxels_per_label)
         levels.append({name: loss.weight * _term(loss, output) for name, loss in losses.items()})
     return _combine(levels)
 

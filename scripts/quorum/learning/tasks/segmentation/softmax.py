@@ -70,9 +70,13 @@ class SoftmaxOutput:
         logits: float32 (batch, structure * head, z, y, x). Each head has its own softmax.
         labels: On the same grid.
         progress: The share of the training that is done, from 0 to 1.
+        voxels_per_label: How many voxels each of the labels stands for.
     """
 
-    def __init__(self, logits: Tensor, labels: ClassLabels, progress: float) -> None:
+    def __init__(
+        self, logits: Tensor, labels: ClassLabels, progress: float, voxels_per_label: int = 1
+    ) -> None:
+        self.voxels_per_label = voxels_per_label
         self.labels = labels
         self.progress = progress
         self._logits = logits

@@ -29,6 +29,7 @@ from quorum.learning.tasks.segmentation.loss import (
     output_levels,
     supervised_loss,
 )
+from quorum.learning.tasks.segmentation.point_sampling import SampledPoints
 from quorum.learning.tasks.segmentation.softmax import ClassLabels, SoftmaxOutput
 from quorum.learning.tasks.segmentation.targets import make_targets, num_heads
 from quorum.learning.tasks.segmentation.training_dice import TrainingDice
@@ -78,6 +79,10 @@ class SegmentationBatch(NamedTuple):
         target = self.target * self.counted
         return torch.stack([predicted * target, predicted + target]).sum((1, 3, 4, 5))
 
+    def at(self, points: SampledPoints) -> "SegmentationBatch":
+        """Return the batch with only the targets of some voxels."""
+        return self._replace(target=points.select(self.target), counted=points.select(self.counted))
+
     def by_sample(self) -> list["SegmentationBatch"]:
         """Return a batch for each crop."""
         return list(map(SegmentationBatch, *(tensor.split(1) for tensor in self)))
@@ -88,12 +93,14 @@ class CategoricalBatch(NamedTuple):
 
     inputs: Tensor
     labels: ClassLabels
+    voxels_per_label: int = 1
+    """More than one if the labels are those of `SampledPoints`."""
 
     def loss(
         self, losses: Mapping[str, LossTerm], outputs: Sequence[Tensor], progress: float
     ) -> BatchLoss:
         """Return the `categorical_loss` of a network's `output_levels`."""
-        return categorical_loss(losses, outputs, self.labels, progress)
+        return categorical_loss(losses, outputs, self.labels, progress, self.voxels_per_label)
 
     def dice_counts(self, logits: Tensor) -> Tensor:
         """Return the voxels that masks and labels share, and those of both: (2, structure)."""
@@ -103,6 +110,12 @@ class CategoricalBatch(NamedTuple):
         shared = output.sum_by_class(shares * (predicted == classes))
         total = output.sum_by_class(shares).scatter_add(1, predicted.flatten(1), shares.flatten(1))
         return torch.stack([shared, total]).sum(1)[:, 1:]
+
+    def at(self, points: SampledPoints) -> "CategoricalBatch":
+        """Return the batch with only the labels of some voxels."""
+        classes, shares, is_labelled = self.labels
+        labels = ClassLabels(points.select(classes), points.select(shares), is_labelled)
+        return CategoricalBatch(self.inputs, labels, points.voxels_per_block)
 
     def by_sample(self) -> list["CategoricalBatch"]:
         """Return a batch for each crop."""
@@ -212,6 +225,10 @@ class SegmentationTask(Task[AnySegmentationBatch, CalibrationT]):
             step = trainer.step
             progress = step / self.settings.max_steps
             outputs = self._predict_resized(trainer.predict, batch.inputs, progress)
+            if outputs[0].shape[2:] != batch.inputs.shape[2:]:
+                points = SampledPoints(outputs[0].shape[2:], batch.inputs.shape[2:])
+                outputs[0] = points.interpolate(outputs[0])
+                batch = batch.at(points)
             if self._training_dice.is_due(step):
                 self._training_dice.add(step, batch.dice_counts(outputs[0].detach()))
             return _log_terms(trainer, batch.loss(trainer.losses, outputs, progress))

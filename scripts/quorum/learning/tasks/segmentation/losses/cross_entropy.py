@@ -44,5 +44,5 @@ class CrossEntropyLoss(Loss):
         log_likelihoods = (output.likelihoods + _MIN_LIKELIHOOD).log()
         losses = -output.sum_by_class(shares * log_likelihoods).sum(0)
         exponent = self.balancing_exponent * max(1 - output.progress / self.balanced_share, 0)
-        weights = (sizes_vox + _ADDED_VOXELS).pow(-exponent)
+        weights = (sizes_vox * output.voxels_per_label + _ADDED_VOXELS).pow(-exponent)
         return losses.dot(weights) / sizes_vox.dot(weights).clamp(min=1e-6)
