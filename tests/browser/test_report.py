@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 from browsers import BrowserLog, chromium
-from needs import quick_only
+from needs import slow_except
 from playwright.sync_api import Browser, Page
 from report_inputs import make_digits, make_inputs
 
@@ -70,7 +70,7 @@ def wait_for_cards(page: Page, count: int) -> None:
     page.wait_for_function(f"document.querySelectorAll('#gallery-cards .card').length === {count}")
 
 
-@pytest.mark.parametrize("name", quick_only(PAGE_NAMES, PAGE_NAMES[0]))
+@pytest.mark.parametrize("name", slow_except(PAGE_NAMES, PAGE_NAMES[0]))
 def test_every_page_opens_on_both_screens_in_both_themes(browser, report, name):
     for viewport in (DESKTOP, PHONE):
         for scheme in ("light", "dark"):

@@ -13,7 +13,7 @@ import faulty_proxy as faults
 import pytest
 from dicom_factory import write_series
 from download_inputs import RemoteShard
-from needs import quick_only
+from needs import slow_except
 from s3_server import client, s3_server
 
 NUM_SERIES = 2
@@ -136,7 +136,7 @@ PERMANENT = {
 
 
 @pytest.mark.parametrize(
-    "name", quick_only(TEMPORARY, "reset in the middle of a file", "body with one byte changed")
+    "name", slow_except(TEMPORARY, "reset in the middle of a file", "body with one byte changed")
 )
 def test_after_a_temporary_fault_the_files_equal_those_of_a_run_without_faults(
     network, tmp_path, caplog, name
@@ -166,7 +166,7 @@ def logged_reasons(log: str) -> str:
     return "; ".join(reasons) or "nothing"
 
 
-@pytest.mark.parametrize("name", quick_only(PERMANENT, "404"))
+@pytest.mark.parametrize("name", slow_except(PERMANENT, "404"))
 @pytest.mark.slow
 def test_a_permanent_fault_is_a_one_line_error_and_a_later_run_completes_the_files(
     network, tmp_path, name

@@ -46,11 +46,11 @@ class RealData:
         return (self / name).parent
 
 
-def quick_only(values: Iterable[object], *quick: object) -> list[object]:
-    """Return values for `pytest.mark.parametrize`, all marked as slow except those in `quick`."""
+def slow_except(values: Iterable[object], *others: object) -> list[object]:
+    """Return values for `pytest.mark.parametrize`, all marked as slow except the `others`."""
     parameters = []
     for value in values:
         arguments = value if isinstance(value, tuple) else (value,)
-        marks = [] if value in quick else [pytest.mark.slow]
+        marks = [] if value in others else [pytest.mark.slow]
         parameters.append(pytest.param(*arguments, marks=marks))
     return parameters

@@ -123,8 +123,10 @@ def test_a_network_that_calls_view_keeps_the_default_memory_layout():
 
 
 def test_stated_conventions_and_small_logits_raise_no_question():
-    plan({"network": net(habit="sigmoid") | {"outputs": "logits"}})
-    plan({"network": named("published_habits.SmallLogits")})
+    stated = plan({"network": net(habit="sigmoid") | {"outputs": "logits"}})
+    small = plan({"network": named("published_habits.SmallLogits")})
+    assert stated.network.outputs == "logits"
+    assert small.network.outputs != "probabilities"
 
 
 @pytest.mark.parametrize("num_structures", [1, 3])

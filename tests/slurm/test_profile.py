@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 import pytest
-from needs import quick_only
+from needs import slow_except
 from slurm_runs import PROFILE, fresh_project, submit
 from workflow_copy import ROOT, quorum, snakemake
 
@@ -110,7 +110,7 @@ REQUESTS = [
 ]
 
 
-@pytest.mark.parametrize(Request._fields, quick_only(REQUESTS, REQUESTS[0]))
+@pytest.mark.parametrize(Request._fields, slow_except(REQUESTS, REQUESTS[0]))
 def test_training_sees_the_gpus_that_its_job_asks_for(
     project, asked, flags, demands_gpu, uses_srun
 ):

@@ -4,7 +4,7 @@ import json
 
 import pytest
 from forked_snakemake import fork_snakemake
-from needs import quick_only
+from needs import slow_except
 from workflow_copy import environment_of, snakemake
 
 CASES = [
@@ -21,7 +21,7 @@ CASES = [
 ]
 
 
-@pytest.mark.parametrize(("setting", "phrases"), quick_only(CASES, *CASES[::3]))
+@pytest.mark.parametrize(("setting", "phrases"), slow_except(CASES, *CASES[::3]))
 def test_a_bad_setting_is_a_one_line_error_that_says_what_was_expected(project, setting, phrases):
     result = fork_snakemake(project, ["--cores", "1", "--config", setting], environment_of({}))
     assert result.returncode != 0

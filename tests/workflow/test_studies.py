@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 import yaml
-from needs import quick_only
+from needs import slow_except
 from rule_steps import assert_steps_accept_their_flags
 from steps_in_process import planned_commands
 from workflow_copy import (
@@ -67,7 +67,7 @@ SELF_CONTAINED = [
 ]
 
 
-@pytest.mark.parametrize("name", quick_only(SELF_CONTAINED, "nlst501"))
+@pytest.mark.parametrize("name", slow_except(SELF_CONTAINED, "nlst501"))
 def test_a_study_that_gets_its_own_data_plans_beside_the_default_run(name):
     dry_run = shared_dry_run(name)
     assert "write_report" in planned_jobs(dry_run)
@@ -84,13 +84,13 @@ def test_a_study_of_provided_files_plans_its_report(project, name):
     assert_steps_accept_their_flags(planned_commands(dry_run))
 
 
-@pytest.mark.parametrize("name", quick_only(["skin", "readers"], "skin"))
+@pytest.mark.parametrize("name", slow_except(["skin", "readers"], "skin"))
 def test_a_study_without_its_files_says_where_to_get_them(project, name):
     result = snakemake(project, "-n", "--configfile", study_file(project, name))
     assert re.search("^error: .*data/.* at https://", result.stdout, re.M), result.stdout
 
 
-@pytest.mark.parametrize("name", quick_only(list(EARLIER_STUDIES), "few_nodules"))
+@pytest.mark.parametrize("name", slow_except(list(EARLIER_STUDIES), "few_nodules"))
 def test_a_study_names_the_one_to_run_first_and_plans_once_that_has_run(project, name):
     refused = quorum(project, "train", "--study", name)
     assert refused.returncode != 0

@@ -8,7 +8,7 @@ import pytest
 import torch
 import yaml
 from loss_values import total_loss
-from needs import quick_only
+from needs import slow_except
 from network_factory import (
     BUNDLED_NETWORKS,
     build,
@@ -87,7 +87,7 @@ def assert_only_declared_parameters_lack_a_gradient(name, network):
 
 
 @pytest.mark.parametrize(
-    ("name", "crop_vox"), quick_only(IN_2D + IN_3D, (QUICK, VOLUME), *IN_2D), ids=str
+    ("name", "crop_vox"), slow_except(IN_2D + IN_3D, (QUICK, VOLUME), *IN_2D), ids=str
 )
 def test_logits_have_the_size_of_the_input_and_every_parameter_a_gradient(name, crop_vox):
     """With one channel in 3D; in 2D for colour images and two classes."""

@@ -7,7 +7,7 @@ import pytest
 import torch
 import yaml
 from model_factory import make_cohort
-from needs import quick_only, require
+from needs import require, slow_except
 from network_factory import names_of_kind, network_for_crop, small_crop
 
 from quorum.learning.networks.blocks.convolution import Layers
@@ -50,7 +50,7 @@ def gradients(network, image, direction, *, in_bf16):
 
 
 @pytest.mark.parametrize("is_channels_last", [True, False])
-@pytest.mark.parametrize("name", quick_only(SEGMENTERS, QUICK))
+@pytest.mark.parametrize("name", slow_except(SEGMENTERS, QUICK))
 def test_gradients_in_bf16_are_those_of_fp32_but_for_rounding(name, is_channels_last):
     """With crops so small that kernels are longer than the deepest levels."""
     if name != QUICK and not has_fast_bf16("cpu"):

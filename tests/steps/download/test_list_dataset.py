@@ -2,7 +2,7 @@
 
 import pandas as pd
 import pytest
-from needs import ROOT, quick_only
+from needs import ROOT, slow_except
 from pinned_index import series_of
 
 from quorum.core.errors import InputError
@@ -37,7 +37,7 @@ def test_every_entry_names_the_release_that_the_environment_pins():
     assert [*releases] == pinned
 
 
-@pytest.mark.parametrize("name", quick_only(DOWNLOADABLE, "rider_lung_ct"))
+@pytest.mark.parametrize("name", slow_except(DOWNLOADABLE, "rider_lung_ct"))
 def test_an_entrys_size_licence_and_doi_match_the_pinned_index(name):
     entry = DOWNLOADABLE[name]
     series = series_of(name)
