@@ -7,7 +7,7 @@ what_was_read: The report. It gives no score, so there is none to reproduce.
 methods:
   cohort: The 897 groups of exactly four annotations in pylidc.
   split: >-
-    The benchmark's folds by patient. Each model trains on three, is chosen on one, and is scored on fold 0.
+    The frozen split's folds by patient. Each model trains on three, is chosen on one, and is scored on fold 0.
     The test set stays locked.
   preprocessing: >-
     Cubes of 80 x 80 x 40 voxels of 1 mm, cropped to 64 x 64 x 32 with random shifts of up to 8, 8 and 4
