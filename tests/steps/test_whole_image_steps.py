@@ -133,7 +133,7 @@ def test_each_structure_has_a_row_in_the_summary(images, tmp_path):
         ("tumour", 0),
         ("liver", 1),
     ]
-    assert "10 dots" in Volumes(inputs).build().figures[0].description, "two for each image"
+    assert "9 dots" in Volumes(inputs).build().figures[0].description, "none for the absent tumour"
 
 
 def test_of_large_images_only_masks_are_kept_with_the_same_scores(images, scored, tmp_path):

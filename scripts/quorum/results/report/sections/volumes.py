@@ -1,6 +1,6 @@
 """Agreement of volumes: bias and limits of agreement (Bland and Altman 1986)."""
 
-from quorum.agreement.summarizing import model_against
+from quorum.agreement.summarizing import model_against, separate_absent_structures
 from quorum.pages import charts
 from quorum.pages.figures import Figure
 from quorum.pages.formatting import Record, format_number, python_rows
@@ -43,12 +43,13 @@ class Volumes(Section):
 
     def _draw(self, row: Record) -> Figure:
         """Return the Bland-Altman plot of a row of `bland_altman`."""
-        scores = untruncated(model_against(central_clicks(self.tables["scores"])))
+        scores = separate_absent_structures(self.tables["scores"])
+        scores = untruncated(model_against(central_clicks(scores)))
         scores = scores[scores["experiment"] == row["experiment"]]
         masks = scores["sample_id"].astype(str)
         if scores["structure"].nunique() > 1:
             masks += ", " + scores["structure"].astype(str)
-        volumes = scores.groupby(masks)[["volume_mm3", "volume_error_mm3"]].mean()
+        volumes = scores.groupby(masks)[["volume_mm3", "volume_error_mm3"]].mean().dropna()
         scope = ""
         if len(volumes) > _MAX_DOTS:
             scope = f" ({_MAX_DOTS:,} random masks of {len(volumes):,})"
