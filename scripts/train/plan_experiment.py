@@ -21,7 +21,9 @@ from quorum.core.errors import InputError
 from quorum.core.files import write_text
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
+from quorum.learning.networks.compact_unet import CompactUNetConfig
 from quorum.learning.networks.dinov2_probe import Dinov2ProbeConfig
+from quorum.learning.planning.architecture import lesions_too_small_for
 from quorum.learning.planning.augmentation import choose_window
 from quorum.learning.planning.draft import Draft
 from quorum.learning.planning.fingerprint import Fingerprint
@@ -84,6 +86,8 @@ def plan_experiment(
     if samples and is_classifier and "crop_vox" in experiment.settings.auto:
         _warn_of_central_crop(complete, samples)
     network = complete.settings.network
+    if samples and isinstance(network, CompactUNetConfig) and network.has_coarse_head:
+        _warn_of_small_lesions(complete, lesions_too_small_for(network.block_vox, samples))
     if isinstance(network, Dinov2ProbeConfig):
         _warn_of_slabs(complete, network.slices_per_slab)
     elif samples and samples.mixes_planes and complete.settings.train_crop_vox[0] > 1:
@@ -144,6 +148,17 @@ def _check_window(experiment: Experiment, data: Fingerprint) -> None:
         f"use this data set's own window: {with_planned}. Or, to keep the other one anyway, "
         f"{experiment.how_to_set(intensity_window=window)}",
     )
+
+
+def _warn_of_small_lesions(experiment: Experiment, structures: list[str]) -> None:
+    """Warn of a coarse head that the planner wouldn't choose, such as an inherited one."""
+    if structures:
+        LOG.warning(
+            "warning: %s gives one logit per block of voxels, which may lose the small lesions of "
+            "%s; to prevent that, set train_model.network.has_coarse_head to false",
+            experiment.name,
+            ", ".join(structures),
+        )
 
 
 def _warn_of_slabs(experiment: Experiment, slices_per_slab: int) -> None:

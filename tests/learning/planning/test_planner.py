@@ -129,16 +129,17 @@ def test_a_3d_network_gets_mild_augmentation_but_many_steps_from_few_labels():
 
 
 def test_an_atlas_gets_a_coarse_head_unless_a_lesion_is_too_small_for_it():
-    def planned(num_organs, lesion_mm=None):
+    def planned(num_organs, lesion_mm=None, **changes):
         structures = [structure(f"part{number}") for number in range(num_organs)]
         if lesion_mm:
             lesions = LesionFingerprint(num_per_case=1, small_diameter_mm=lesion_mm)
             structures.append(structure("tumour").replace(lesions=lesions))
-        return plan(data((96, 96, 96), (2, 2, 2), structures)).settings
+        return plan(data((96, 96, 96), (2, 2, 2), structures, **changes)).settings
 
     few, many = planned(13), planned(134)
     assert (few.network.has_coarse_head, many.network.has_coarse_head) == (False, True)
     assert many.max_steps == pytest.approx(few.max_steps, rel=0.1)
+    assert planned(134, has_exclusive_labels=False).max_steps < few.max_steps / 2
     assert planned(134, lesion_mm=30).network.has_coarse_head
     with_small_lesions = planned(134, lesion_mm=6)
     assert not with_small_lesions.network.has_coarse_head

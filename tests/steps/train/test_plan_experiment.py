@@ -58,6 +58,23 @@ def test_a_classifier_that_sees_only_the_centre_of_outliers_says_so(tmp_path, ca
     assert ("25 % of the largest images" in caplog.text) == warns
 
 
+@pytest.mark.parametrize(("diameter_mm", "warns"), [(3, True), (30, False)])
+def test_a_coarse_head_that_may_lose_lesions_is_pointed_out(tmp_path, caplog, diameter_mm, warns):
+    sizes = dict.fromkeys(("extent_mm", "thickness_mm", "offset", "offset_spread"), (3, 3, 3))
+    lesions = {"num_per_case": 1, "small_diameter_mm": diameter_mm}
+    tumour = {"name": "tumour", "num_cases": 9, "share_in_one_piece": 1, "lesions": lesions}
+    fingerprint = fingerprint_of((64, 64, 64), structures=[tumour | sizes])
+    (tmp_path / "data.json").write_text(fingerprint.model_dump_json())
+    network = {"name": "compact_unet", "has_coarse_head": True}
+    settings = TrainingConfig.parse({"budget": 1, "network": network}, "a test")
+    plan_experiment(
+        experiment=Experiment(name="unet", consensus="majority", settings=settings),
+        fingerprint=tmp_path / "data.json",
+        out_experiment=tmp_path / "unet.yaml",
+    )
+    assert ("may lose the small lesions of tumour" in caplog.text) == warns
+
+
 def test_settings_given_as_auto_are_chosen_from_the_fingerprint(tmp_path):
     write_fingerprint(tmp_path / "fingerprint.yaml", [1, 64, 48])
     settings = TINY | {"crop_vox": "auto", "intensity_window": "auto"}

@@ -158,6 +158,17 @@ def has_only_small_lesions(draft: Draft) -> bool:
     return draft.settings.task.predicts_masks and data.has_several_lesions and all(are_small)
 
 
+def lesions_too_small_for(block_vox: Shape, data: Fingerprint) -> list[str]:
+    """Return the structures whose small lesions one logit per block (z, y, x) might lose."""
+    sides_mm = np.multiply(block_vox, data.spacing_mm)[1 if data.is_2d else 0 :]
+    min_diameter_mm = MIN_LESION_DIAMETER_VOX * geometric_mean(sides_mm)
+    return [
+        each.name
+        for each in data.structures
+        if each.lesions and each.lesions.small_diameter_mm < min_diameter_mm
+    ]
+
+
 def _require_known_laterality(data: Fingerprint) -> None:
     if data.mixes_planes and data.left_right_pair and "z" in data.left_right_axes:
         first, second = data.left_right_pair
@@ -461,22 +472,16 @@ def _choose_compact_unet(draft: Draft, strides: list[Shape], *, is_2d: bool) -> 
     grown = np.array(widths[:num_levels]) * draft.budget**GROWTH_EXPONENT
     channels = _CHANNEL_MULTIPLE * np.rint(grown / _CHANNEL_MULTIPLE).clip(min=1).astype(int)
     network = {"name": "compact_unet", "channels": channels, "strides": strides[:num_levels]}
-    if _suits_coarse_head(draft, block_vox=strides[0]):
+    if _suits_coarse_head(data, block_vox=strides[0]):
         network["has_coarse_head"] = True
         reason += f"; with {data.num_structures} structures, it gives one logit per block of voxels"
     draft.choose({"network": network}, reason)
 
 
-def _suits_coarse_head(draft: Draft, block_vox: Shape) -> bool:
+def _suits_coarse_head(data: Fingerprint, block_vox: Shape) -> bool:
     """Return whether an atlas' logits would take most of a step, and no lesion needs them all."""
-    data = draft.data
-    block_mm = geometric_mean(
-        np.multiply(block_vox, data.spacing_mm)[np.greater(data.median_vox, 1)]
-    )
-    lesions_mm = [each.lesions.small_diameter_mm for each in data.structures if each.lesions]
-    keeps_lesions = min(lesions_mm, default=math.inf) >= MIN_LESION_DIAMETER_VOX * block_mm
     is_atlas = data.num_structures >= MIN_ATLAS_STRUCTURES and not data.object_kind
-    return is_atlas and keeps_lesions and math.prod(block_vox) > 1
+    return is_atlas and math.prod(block_vox) > 1 and not lesions_too_small_for(block_vox, data)
 
 
 def _dividing_strides(strides: list[Shape], sides_vox: ArrayLike) -> list[Shape]:

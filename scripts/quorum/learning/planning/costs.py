@@ -19,6 +19,8 @@ FLOAT32_MEMORY_FACTOR = 2
 """A step in float32 takes up to this many times the planned memory, which assumes 16 bits."""
 MEMORY_MARGIN = 0.2
 """The share that is added to a batch's counted memory, since no real GPU has confirmed it."""
+MAX_CACHED_VALUES = 2_000_000
+"""On a CPU, a softmax's outputs are only cheap up to this many per crop."""
 
 # ASSUME: with a budget of 1, a laptop affords crops, volumes and 2D images of these sizes.
 _CROP_VOXELS = 32 * 48 * 48
@@ -35,10 +37,10 @@ _MAX_2D_SIDE_PX = 518
 _WORK_PER_ACTIVATION = 200
 _WORK_PER_CROP_VALUE = 3000
 _WORK_PER_WEIGHT = 400
-# ASSUME: a softmax has one label per voxel, so each of its further outputs costs only this, as
-# long as a crop's fit into the processor's cache (measured with 13, 50 and 134 structures).
+# ASSUME: a softmax has one label per voxel, so each of its further outputs costs only this.
 _WORK_PER_CLASS_VALUE = 400
-_MAX_CACHED_VALUES = 2_000_000
+# ASSUME: a target and its mask of counted voxels cost this, even if the loss never sees them.
+_WORK_PER_SKIPPED_TARGET = 800
 _WORK_PER_STEP = 1e9
 # In mixed precision, each activation is stored in 16 bits.
 _BYTES_PER_ACTIVATION = 2
@@ -107,16 +109,21 @@ class NetworkCost(NamedTuple):
     """See `loss_bytes`."""
     resized_share: float = 1.0
     """The share of a crop's voxels that progressive resizing leaves, as the mean over all steps."""
+    num_skipped_targets: int = 0
+    """With sigmoids and a coarse head: those of the voxels that the loss doesn't sample."""
+    max_cached_values: float = math.inf
+    """How many of a softmax's outputs fit into the processor's cache."""
 
     def work(self, batch_size: int) -> float:
         """Return the mean work of a step [operations], including what moves through memory."""
         num_labels = self.num_output_values / self.outputs_per_label
-        num_cheap = min(self.num_output_values - num_labels, _MAX_CACHED_VALUES)
+        num_cheap = min(self.num_output_values - num_labels, self.max_cached_values)
         in_network = self.num_operations + _WORK_PER_ACTIVATION * self.num_activations
         per_crop = (
             self.resized_share * in_network
             + _WORK_PER_CROP_VALUE * (self.num_input_values + self.num_output_values - num_cheap)
             + _WORK_PER_CLASS_VALUE * num_cheap
+            + _WORK_PER_SKIPPED_TARGET * self.num_skipped_targets
         )
         return batch_size * per_crop + _WORK_PER_WEIGHT * self.num_trained_weights + _WORK_PER_STEP
 

@@ -10,10 +10,17 @@ from pydantic import JsonValue
 from quorum.config.experiment import Choice
 from quorum.config.network import NetworkConfig
 from quorum.config.sweeps import nest_dotted_keys
-from quorum.config.training import AUTO_KEYS, FULL_BUDGET, TrainingConfig
+from quorum.config.training import AUTO_KEYS, FULL_BUDGET, GPU_BUDGET, TrainingConfig
 from quorum.config.types import Shape
 from quorum.learning.networks import count_inputs
-from quorum.learning.planning.costs import WORK_PER_BUDGET, NetworkCost, count_cost, loss_bytes
+from quorum.learning.networks.compact_unet import CompactUNetConfig
+from quorum.learning.planning.costs import (
+    MAX_CACHED_VALUES,
+    WORK_PER_BUDGET,
+    NetworkCost,
+    count_cost,
+    loss_bytes,
+)
 from quorum.learning.planning.fingerprint import Fingerprint
 
 
@@ -84,10 +91,14 @@ class Draft:
         num_inputs = count_inputs(self.settings.inputs, self.data.num_channels)
         num_outputs = self.data.num_labels if self.settings.task.predicts_masks else 1
         cost = count_cost(network, self.settings.task.input_vox(crop_vox), num_inputs, num_outputs)
-        return cost._replace(
-            outputs_per_label=num_outputs if self.settings.activation == "softmax" else 1,
-            bytes_per_output_value=loss_bytes(self.settings),
-        )
+        cost = cost._replace(bytes_per_output_value=loss_bytes(self.settings))
+        if self.settings.activation == "softmax":
+            max_cached_values = MAX_CACHED_VALUES if self.budget < GPU_BUDGET else math.inf
+            return cost._replace(outputs_per_label=num_outputs, max_cached_values=max_cached_values)
+        if isinstance(network, CompactUNetConfig) and network.has_coarse_head:
+            num_targets = num_outputs * math.prod(crop_vox)
+            return cost._replace(num_skipped_targets=num_targets - cost.num_output_values)
+        return cost
 
 
 def _plain(value: object) -> JsonValue:

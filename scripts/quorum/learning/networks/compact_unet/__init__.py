@@ -59,8 +59,14 @@ class CompactUNetConfig(FeatureSourceConfig):
     has_coarse_head: bool = False
     """Whether it gives one logit per block of voxels, and interpolates them to predict.
 
-    With a hundred structures, that makes a training step several times quicker.
+    With a hundred structures, that makes a training step several times quicker. The loss then sees
+    one voxel of each block, so the sizes and distances of its settings count blocks.
     """
+
+    @property
+    def block_vox(self) -> Shape:
+        """The voxels (z, y, x) that enter as channels."""
+        return multiply_strides(self._strides()[:1])
 
     @property
     @override
