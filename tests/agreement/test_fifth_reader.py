@@ -16,7 +16,7 @@ from quorum.agreement.fifth_reader.endpoints import CaseVotes, Criteria, ScoredC
 from quorum.agreement.fifth_reader.judging import judge
 from quorum.agreement.fifth_reader.power import STUDY_SIZES, estimate_power
 from quorum.agreement.fifth_reader.safeguards import for_structure
-from quorum.agreement.fifth_reader.wording import Statement
+from quorum.agreement.fifth_reader.wording import Statement, summarize_verdicts
 from quorum.agreement.measures import HD95
 from quorum.agreement.page.contours import draw_panels
 from quorum.agreement.staple import estimate_staple
@@ -555,3 +555,12 @@ def test_a_column_of_the_cases_gives_subgroups(tmp_path):
     )
     assert means["scanner: old"] < means["scanner: new"]
     assert "scanner: old" in set(result.sensitivity["analysis"])
+
+
+def test_the_verdicts_on_many_structures_are_counted_and_only_a_few_are_named():
+    verdicts = ["not_inferior"] * 100 + ["inconclusive"] * 32 + ["inferior"] * 2
+    rows = [{"structure": f"s{k}", "verdict": verdict} for k, verdict in enumerate(verdicts)]
+    summary = summarize_verdicts("It", rows)
+    assert summary.startswith("It passes on 100 of 134 structures.")
+    assert "Inferior: s132, s133." in summary
+    assert "Inconclusive: 32 structures." in summary

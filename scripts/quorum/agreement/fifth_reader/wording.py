@@ -8,6 +8,7 @@ from typing import NamedTuple
 from markupsafe import Markup
 
 from quorum.agreement.fifth_reader.endpoints import QUESTIONS, combine
+from quorum.core.many_structures import name_structures
 from quorum.pages.formatting import NO_BREAK_SPACE, Record, capitalize, format_count, format_number
 from quorum.pages.templating import render_fragment
 
@@ -116,7 +117,7 @@ def summarize_verdicts(model: str, rows: Sequence[Record]) -> str:
     if num_passed == len(verdicts):
         return f"{model} is not inferior to these readers on any of the {num_passed} structures."
     labels = {"inferior": "Inferior", "inconclusive": "Inconclusive", "none": "No verdict"}
-    rest = [f"{labels[code]}: {', '.join(group)}." for code, group in names.items() if group]
+    rest = [f"{labels[code]}: {name_structures(group)}." for code, group in names.items() if group]
     return " ".join([f"{model} passes on {num_passed} of {len(verdicts)} structures.", *rest])
 
 

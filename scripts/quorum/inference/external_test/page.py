@@ -176,8 +176,11 @@ class ExternalTestPage(ReviewPage):
         lines += describe_pooling(self._lesions)
         by_structure = self._lesions.by_structure()
         lines += [describe_scores(scores, name) for name, scores in by_structure.items()]
-        for structure, verdict in self._verdicts.items():
-            lines += ["", f"Fifth-reader test of {structure}:", *verdict.lines()]
+        if len(self._verdicts) > MAX_LISTED:
+            lines += ["", f"The page and {_VERDICT_FILE} have each structure's fifth-reader test."]
+        else:
+            for structure, verdict in self._verdicts.items():
+                lines += ["", f"Fifth-reader test of {structure}:", *verdict.lines()]
         if self.thresholds is not None:
             lines += ["", *self._threshold_lines(self.thresholds), _FLATTERS]
         return lines

@@ -7,12 +7,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
-from quorum.agreement.fifth_reader.wording import Statement
+from quorum.agreement.fifth_reader.wording import Statement, summarize_verdicts
 from quorum.agreement.summarizing import run_means
 from quorum.config.training import TrainingConfig
 from quorum.core.data_kinds import DataLabel, label_of
 from quorum.core.errors import InputError
-from quorum.core.many_structures import name_structures
+from quorum.core.many_structures import MAX_LISTED, name_structures
 from quorum.data.samples.shards import NODULE
 from quorum.data.splits.split import TEST_PART
 from quorum.learning.training.records import RunRecord, load_record
@@ -374,7 +374,10 @@ class StudyFacts:
             return ""
         terms = self.inputs.terms
         part = terms.code_label("part", rows[0]["part"])
-        statements = Statement.by_structure(terms.title_of(self.main_name), rows)
+        model = terms.title_of(self.main_name)
+        statements = Statement.by_structure(model, rows)
+        if len(statements) > MAX_LISTED:
+            return f"Fifth-reader test ({part}): {summarize_verdicts(model, rows)}"
         text = " ".join(
             f"Fifth-reader test ({', '.join(filter(None, [structure, part]))}): "
             f"{statement.paragraph()}"
