@@ -21,7 +21,6 @@ from quorum.core.errors import InputError
 from quorum.core.files import write_text
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
-from quorum.learning.networks.compact_unet import CompactUNetConfig
 from quorum.learning.networks.dinov2_probe import Dinov2ProbeConfig
 from quorum.learning.planning.architecture import lesions_too_small_for
 from quorum.learning.planning.augmentation import choose_window
@@ -86,8 +85,8 @@ def plan_experiment(
     if samples and is_classifier and "crop_vox" in experiment.settings.auto:
         _warn_of_central_crop(complete, samples)
     network = complete.settings.network
-    if samples and isinstance(network, CompactUNetConfig) and network.has_coarse_head:
-        _warn_of_small_lesions(complete, lesions_too_small_for(network.block_vox, samples))
+    if samples and math.prod(network.voxels_per_logit) > 1:
+        _warn_of_small_lesions(complete, lesions_too_small_for(network.voxels_per_logit, samples))
     if isinstance(network, Dinov2ProbeConfig):
         _warn_of_slabs(complete, network.slices_per_slab)
     elif samples and samples.mixes_planes and complete.settings.train_crop_vox[0] > 1:

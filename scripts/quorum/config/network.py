@@ -112,6 +112,11 @@ class NetworkConfig(Settings):
         """The number of masks that `SamplesMasks.sample` returns; 0 for none."""
         return 0
 
+    @property
+    def voxels_per_logit(self) -> Shape:
+        """The block of voxels (z, y, x) for which a segmenter gives one logit in training."""
+        return (1, 1, 1)
+
     def resized_crop(self, crop_vox: Shape, progress: float) -> Shape:
         """Return the size (z, y, x) at which it sees a training crop; by default, the crop's own.
 

@@ -13,7 +13,6 @@ from quorum.config.sweeps import nest_dotted_keys
 from quorum.config.training import AUTO_KEYS, FULL_BUDGET, GPU_BUDGET, TrainingConfig
 from quorum.config.types import Shape
 from quorum.learning.networks import count_inputs
-from quorum.learning.networks.compact_unet import CompactUNetConfig
 from quorum.learning.planning.costs import (
     MAX_CACHED_VALUES,
     WORK_PER_BUDGET,
@@ -95,7 +94,7 @@ class Draft:
         if self.settings.activation == "softmax":
             max_cached_values = MAX_CACHED_VALUES if self.budget < GPU_BUDGET else math.inf
             return cost._replace(outputs_per_label=num_outputs, max_cached_values=max_cached_values)
-        if isinstance(network, CompactUNetConfig) and network.has_coarse_head:
+        if math.prod(network.voxels_per_logit) > 1:
             num_targets = num_outputs * math.prod(crop_vox)
             return cost._replace(num_skipped_targets=num_targets - cost.num_output_values)
         return cost

@@ -64,9 +64,9 @@ class CompactUNetConfig(FeatureSourceConfig):
     """
 
     @property
-    def block_vox(self) -> Shape:
-        """The voxels (z, y, x) that enter as channels."""
-        return multiply_strides(self._strides()[:1])
+    @override
+    def voxels_per_logit(self) -> Shape:
+        return multiply_strides(self._strides()[:1]) if self.has_coarse_head else (1, 1, 1)
 
     @property
     @override
