@@ -126,7 +126,7 @@ def test_stated_conventions_and_small_logits_raise_no_question():
     stated = plan({"network": net(habit="sigmoid") | {"outputs": "logits"}})
     small = plan({"network": named("published_habits.SmallLogits")})
     assert stated.network.outputs == "logits"
-    assert small.network.outputs != "probabilities"
+    assert small.network.outputs is None
 
 
 @pytest.mark.parametrize("num_structures", [1, 3])

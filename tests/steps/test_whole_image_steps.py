@@ -1,5 +1,7 @@
 """Whole images through the steps: segmented everywhere by structure, and scored like nodules."""
 
+from dataclasses import replace
+
 import h5py
 import numpy as np
 import pandas as pd
@@ -20,6 +22,7 @@ from quorum.results.prediction.prediction_files import (
     open_predictions,
 )
 from quorum.results.report.inputs import ReportInputs
+from quorum.results.report.sections.calibration import Calibration
 from quorum.results.report.sections.measures import Measures
 from quorum.results.report.sections.volumes import Volumes
 from scripts.evaluate.compare_experiments import compare_experiments
@@ -134,6 +137,8 @@ def test_each_structure_has_a_row_in_the_summary(images, tmp_path):
         ("liver", 1),
     ]
     assert "9 dots" in Volumes(inputs).build().figures[0].description, "none for the absent tumour"
+    without_bins = tables | {"calibration": tables["calibration"].assign(num_voxels=0)}
+    assert not Calibration(replace(inputs, tables=without_bins)).build().figures
 
 
 def test_of_large_images_only_masks_are_kept_with_the_same_scores(images, scored, tmp_path):

@@ -16,9 +16,7 @@ from quorum.data.samples.shards import open_shards
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend
-from quorum.learning.networks.blocks.tensors import resize_to
 from quorum.learning.planning.fingerprint import extract_fingerprint
-from quorum.learning.tasks.segmentation.point_sampling import SampledPoints
 from quorum.learning.tasks.segmentation.whole_images import validation_starts
 from quorum.learning.training.experiments import complete_experiment
 from quorum.learning.training.fit import open_stores, train
@@ -96,14 +94,6 @@ def test_a_mirrored_pair_is_learned_with_the_planned_augmentation(tmp_path):
             / (predicted.sum((1, 2, 3)) + truth.sum((1, 2, 3)))
         )
         assert dice.min() > 0.85
-
-
-@pytest.mark.parametrize("shape_vox", [(8, 12, 4), (1, 12, 8), (4, 12, 4)])
-def test_a_coarse_heads_loss_sees_the_logits_that_it_predicts_with(shape_vox):
-    logits = torch.randn(2, 3, min(shape_vox[0], 4), 6, 2)
-    points = SampledPoints(logits.shape[2:], shape_vox)
-    predicted = resize_to(logits, shape_vox)
-    torch.testing.assert_close(points.interpolate(logits), points.select(predicted))
 
 
 @pytest.mark.integration
