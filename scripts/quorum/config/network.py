@@ -26,7 +26,7 @@ NetworkKind: TypeAlias = Literal["segmenter", "classifier", "encoder", "detector
 """What a network returns for inputs of the shape (batch, channel, z, y, x).
 
 - `segmenter`: logits (batch, num_outputs, z, y, x). With deep supervision it returns a list of
-  them in training, the final ones first.
+  them in training, the final ones first. In training they may be coarser; see `voxels_per_logit`.
 - `classifier`: logits (batch, num_outputs).
 - `encoder`: a code and reconstructed pixels; see `quorum.learning.networks.SelfSupervised`.
 - `detector`: a map of logits that a nodule is centred there.

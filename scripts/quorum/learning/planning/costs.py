@@ -19,6 +19,7 @@ FLOAT32_MEMORY_FACTOR = 2
 """A step in float32 takes up to this many times the planned memory, which assumes 16 bits."""
 MEMORY_MARGIN = 0.2
 """The share that is added to a batch's counted memory, since no real GPU has confirmed it."""
+# ASSUME: this limit fits the times of steps with 13, 50 and 134 structures (choice).
 MAX_CACHED_VALUES = 2_000_000
 """On a CPU, a softmax's outputs are only cheap up to this many per crop."""
 

@@ -30,10 +30,10 @@ _MIN_CASES = 5
 def with_chosen_postprocessing(
     model: TrainedModel, samples: SampleSet, parts: RunSamples
 ) -> TrainedModel:
-    """Return a model `with_min_confidences`, that keeps only the largest components if it gains.
+    """Return a model with its confidence thresholds, and its choice of largest components.
 
-    The structures of `try_largest_component` are tried. A case that was predicted to choose the
-    confidences serves for this too, so that none is predicted twice.
+    A structure of `try_largest_component` keeps only its largest component if that raises its Dice.
+    This is measured on the predictions of `with_min_confidences`, and on further cases if needed.
 
     Args:
         model: A network that has just been trained.
