@@ -22,7 +22,7 @@ guesses:
     file system lists them.
 deviations:
   - >-
-    The training has 9,000 steps of four crops of 256 x 256 pixels, an eighth of the paper's pixels. Its
+    The training has 3,600 steps of four crops of 256 x 256 pixels, a twentieth of the paper's pixels. Its
     learning rate falls to 0 along a cosine.
   - >-
     We keep the last weights, and score that one model on both sets. The paper's two figures may be from two

@@ -1,4 +1,4 @@
-# The study nuclei with a short training, for one and a half hours of a CPU with bf16.
+# The study nuclei with a short training, for about 40 minutes of a CPU with bf16.
 #   snakemake --cores 2 reproduce_papers --config 'papers=[wang2021_short]'
 pathvars:
   results: results/studies/nuclei_short

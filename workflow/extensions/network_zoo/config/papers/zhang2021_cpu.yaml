@@ -26,7 +26,7 @@ guesses:
   metric: It is PraNet's. That TransFuse used it too is recalled from the paper.
 deviations:
   - >-
-    The images have 256 x 256 pixels and one scale, which takes a sixth of the operations. To make up for that,
+    The training has 16 epochs at one scale of 224 x 224 pixels, a fifteenth of the operations. To make up for that,
     they get Quorum's augmentation, the learning rate falls from 0.0002 to 0, and each prediction is averaged with
     that of a flipped image.
   - We enlarge the probabilities to the mask's size, whereas PraNet enlarges the logits.

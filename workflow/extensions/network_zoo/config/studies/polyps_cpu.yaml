@@ -1,4 +1,4 @@
-# The study `polyps` with smaller images, for about five hours of a CPU with bf16. Get the training and the
+# The study `polyps` with smaller images, for about two hours of a CPU with bf16. Get the training and the
 # test data at https://github.com/DengPingFan/PraNet, and unpack them into data/polyps, as TrainDataset
 # and TestDataset. This trains both models, and scores them on the test sets:
 #   snakemake --cores 2 reproduce_papers --config 'papers=[zhang2021_cpu]'
@@ -8,7 +8,7 @@ pathvars:
 source:
   kind: pranet
   root: data/polyps
-  side_px: 256
+  side_px: 224
 
 make_samples:
   shape_vox: null
