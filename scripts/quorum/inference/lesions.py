@@ -80,6 +80,9 @@ class TileLesionCollector:
         Dropped voxels go to the next most probable structure, so a false tumour leaves no hole in
         the liver. They may enlarge another structure's lesion, but never become a new one. Of
         nested regions, a kept inner lesion also keeps the outer one.
+
+        If every training case had a lesion, the threshold was never tested on a healthy case. It
+        then can't empty a mask: the most confident lesion is always kept.
         """
         model = self._model
         selection = LesionDecisions([], {}, defaultdict(list), defaultdict(list))
@@ -95,8 +98,10 @@ class TileLesionCollector:
             masks, specks = find_lesions(predicted, spacing_mm, model.min_lesion)
             selection.num_specks[number] = len(specks)
             (selection.added if name in model.keeps_specks else selection.removed)[number] += specks
-            for mask, confidence in zip(masks, self._confidences(number, masks), strict=True):
-                is_unsure = model.is_unsure(number, confidence)
+            confidences = self._confidences(number, masks)
+            for mask, confidence in zip(masks, confidences, strict=True):
+                is_spared = name in model.never_absent and confidence == max(confidences)
+                is_unsure = model.is_unsure(number, confidence) and not is_spared
                 is_dropped = is_unsure and not any(map(mask.num_shared, kept_inside))
                 selection.objects.append(PredictedObject(mask, name, confidence, is_dropped))
                 (selection.removed if is_dropped else selection.added)[number].append(mask)
