@@ -161,14 +161,21 @@ def _log_issues(issues: list[Row]) -> None:
     exclusion_reasons = []
     for result in issues:
         if result["decision"] != "accepted":
-            LOG.warning("%(decision)s %(series_uid)s of %(patient_id)s: %(reason)s", result)
+            LOG.warning(
+                "the series %(series_uid)s of %(patient_id)s has a problem, and is marked as "
+                "%(decision)s: %(reason)s",
+                result,
+            )
         if result["decision"] == "excluded":
             reason_without_detail = str(result["reason"]).partition(":")[0]
             exclusion_reasons.append(reason_without_detail)
     num_used = len(issues) - len(exclusion_reasons)
     log_counts("check_images", came_in=len(issues), dropped=exclusion_reasons, went_out=num_used)
     if issues and not num_used:
-        LOG.warning("check_images: all series of this shard were excluded; see the reasons above")
+        LOG.warning(
+            "check_images: all series of this shard (one batch of the scans) were excluded, so "
+            "none of them is used for training; the lines above give the reason for each"
+        )
 
 
 if __name__ == "__main__":

@@ -88,7 +88,8 @@ def download_images(
         if snakemake is not None and not snakemake.is_running():
             # Snakemake would delete a dead run's outputs, and download them again.
             raise InputError(
-                "the Snakemake run that started this download has stopped",
+                "this download has finished, but the Snakemake run that started it has stopped in "
+                "the meantime",
                 "that run to be still going, so that it can record the download as finished",
                 "run the same command again; the series downloaded so far are verified and kept "
                 f"in {partial}",
@@ -108,11 +109,12 @@ def _wanted_series(assignment: Path, index: pd.DataFrame) -> list[RemoteSeries]:
         wanted_uids.update(sample.series_uids, sample.mask_uids)
     if unknown := sorted(wanted_uids - set(index["series_uid"])):
         raise InputError(
-            f"{len(unknown)} series of {assignment} are not in the index of public images, such "
-            f"as {unknown[0]}",
-            "only series that the rule list_series found in that index",
-            "run list_series and plan_shards again, with the release of the index that is "
-            "installed now",
+            f"{len(unknown)} series to download, such as {unknown[0]}, are not in the index of "
+            "public images (the Imaging Data Commons), which may have been updated since "
+            f"{assignment} listed them",
+            "only series that the installed index has",
+            "add --forcerun list_series plan_shards to your training command, which lists the "
+            "series again",
         )
     return remote_series(index[index["series_uid"].isin(wanted_uids)].sort_values("series_uid"))
 

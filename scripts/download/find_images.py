@@ -66,9 +66,11 @@ def find_images(
         wanted = "image of an annotated series" if series else "image"
         content = ", ".join(f"{count} {reason}" for reason, count in reasons.items())
         raise InputError(
-            f"{root} contains no {wanted} ({content or 'no file'})",
-            "DICOM files; for LIDC-IDRI, also LUNA16's .mhd volumes, or source.volumes",
-            "correct source.root, or download the collection first",
+            f"{root} contains no {wanted} (what Quorum found instead: {content or 'no file'})",
+            "DICOM files; for LIDC-IDRI, also LUNA16's .mhd volumes, or volumes that are listed in "
+            "the CSV file source.volumes",
+            "set source.root in your config file to the folder with the images, or download them "
+            "first",
         )
     write_table(files.sort_values(["series_uid", "path"]), out_files, "files")
     write_table([file._asdict() for file in sorted(unused)], out_unused, "unused_files")
@@ -79,9 +81,11 @@ def _index_files(root: Path, series: Path | None, volumes: str | None, threads: 
     if series is None:
         if volumes:
             raise InputError(
-                "--volumes is given without --series",
-                "a table of the annotated series that the volumes belong to",
-                "pass the table of list_series as --series",
+                "find_images.py was given --volumes without --series",
+                "both flags, because the volumes are matched with a table of the annotated CT "
+                "series",
+                "add --series with the path of series.csv, from the folder list_series in your "
+                "results",
             )
         return read_index(root, threads=threads)
     annotated = read_table(series, "series")

@@ -48,9 +48,11 @@ def summarize_series(
     duplicate_uids = table.loc[table["series_uid"].duplicated(), "series_uid"]
     if len(duplicate_uids):
         raise InputError(
-            f"the series {duplicate_uids.iloc[0]} is in two shards",
-            "each series in exactly one shard (a group of series that is processed together)",
-            "remove the folders plan_shards and check_images from the results, and run again",
+            f"Quorum's intermediate files are inconsistent: the series {duplicate_uids.iloc[0]} is "
+            "in two shards (batches of scans that are processed together)",
+            "each series in exactly one shard",
+            "delete the folders plan_shards and check_images from your results folder, and run the "
+            "same command again",
         )
     for decision, count in table.groupby("decision").size().items():
         LOG.info("%s: %d series", decision, count)

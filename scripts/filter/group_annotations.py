@@ -79,9 +79,10 @@ def group_annotations(
         grouping, decisions = group_by_reader(tables, reviewed)
         if sessions is None or points is None:
             raise InputError(
-                "--method by_reader was given without --sessions and --points",
-                "the tables of reading sessions and of points that the rule read_xml writes",
-                "pass both flags",
+                "group_annotations.py was given --method by_reader without --sessions and --points",
+                "both flags, because this method needs the tables of the radiologists' reading "
+                "sessions and of the points that they marked",
+                "pass these two tables, which read_xml.py writes, as --sessions and --points",
             )
         nodules = add_readers(
             describe_nodules(grouping),

@@ -146,11 +146,12 @@ def _require_unique_ids(listed: Sequence[ListedSample], source: SourceConfig) ->
     duplicated = [sample_id for sample_id, count in counts.items() if count > 1]
     if not listed or num_without_id or duplicated:
         raise InputError(
-            f"the data set {source.kind} lists {len(listed)} samples, {num_without_id} of them "
-            f"without an id, {len(duplicated)} duplicated {duplicated[:_MAX_NAMED]}",
+            f"the data set {source.kind} has no samples (images or lesions), or their IDs are "
+            f"wrong: it lists {len(listed)} samples, {num_without_id} of them without an id, and "
+            f"{len(duplicated)} duplicated ids {duplicated[:_MAX_NAMED]}",
             "at least one sample, each with a unique id and a patient id",
-            "check the settings under `source`; if the data set is your own plugin, correct the "
-            "samples that it lists",
+            "check the settings under `source` in your config file; if you wrote this data set's "
+            "Python class, correct what its method list_samples returns",
         )
 
 

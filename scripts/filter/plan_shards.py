@@ -99,9 +99,10 @@ def _require_shard_files(paths: list[Path], num_shards: int) -> None:
     expected = [shard_name(number) for number in range(num_shards)]
     if [path.stem for path in paths] != expected:
         raise InputError(
-            f"--out-shards names {' '.join(path.name for path in paths)}",
+            "plan_shards.py writes one file for each batch of scans (shard), but --out-shards "
+            f"names {' '.join(path.name for path in paths)}",
             f"{num_shards} files named {expected[0]} to {expected[-1]}, in that order",
-            "correct --out-shards or --num-shards",
+            "pass these names to --out-shards, or change the number of batches with --num-shards",
         )
 
 

@@ -60,9 +60,10 @@ def select_nodules(
     """
     if config.held_out_in and not splits:
         raise InputError(
-            "select_nodules.held_out_in is set without --splits",
-            "the split of the study that held_out_in names",
-            "pass that study's splits.csv as --splits",
+            "the setting select_nodules.held_out_in selects the patients that another run held "
+            "out, but select_nodules.py was started without --splits",
+            "the file that says which patients that run held out",
+            "pass its split_patients/splits.csv as --splits",
         )
     all_nodules = read_table(nodules, "nodules")
     series_table = read_table(series, "series")
@@ -82,10 +83,11 @@ def select_nodules(
     if cohort.nodules.empty:
         fatal = next(row for row in cohort.attrition if row.num_out == 0)
         raise InputError(
-            f"no nodule is left after the criterion {fatal.criterion!r} ({fatal.num_in} before it)",
-            "at least one nodule",
-            "loosen the criteria under select_nodules in the configuration, or check which files "
-            "source.root contains",
+            f"no nodule is left after the criterion {fatal.criterion!r}, which removed the last "
+            f"{fatal.num_in}",
+            "at least one nodule that meets all selection criteria",
+            "loosen the criteria under `select_nodules` in your config file; if you use your own "
+            "copy of the scans, check that the folder source.root contains them",
         )
     write_table(pd.DataFrame(cohort.attrition), out_attrition, "attrition")
     write_table(cohort.nodules.reset_index(drop=True), out_nodules, "nodules")

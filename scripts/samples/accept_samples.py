@@ -39,8 +39,9 @@ def accept_samples(*, checks: Path, out_accepted: Path) -> None:
             names += f" and {len(failed) - _MAX_NAMED} more"
         raise InputError(
             f"{len(failed)} of {len(table)} data checks failed: {names}",
-            "every check to pass",
-            f"look up the failed checks in {checks}, correct what made them fail, and run again",
+            "the preprocessed images and masks to pass every check before training starts",
+            f"open {checks}, which gives the measured value, the limit and details for each check; "
+            "then correct the data or settings concerned, and run the same command again",
         )
     write_table(table, out_accepted, "checks")
     LOG.info("all %d checks passed", len(table))

@@ -152,7 +152,11 @@ def _list_downloaded(indexed: Sequence[ListedSample], source: SourceConfig) -> l
     for sample in source.list_shard():
         downloaded[listed_id(sample.sample_id, indexed_ids)].append(sample)
 
-    not_there = DropReason("no image", "the downloaded files have no such sample")
+    not_there = DropReason(
+        "no image",
+        "the public index lists this case, but the files that were downloaded for it contain no "
+        "matching image",
+    )
     samples = []
     for sample in indexed:
         samples += downloaded[sample.sample_id] or [replace(sample, dropped=not_there)]

@@ -66,7 +66,11 @@ def require_samples(
         require_no_losses(sample_table, masks, accepted)
         worst = poor_rows(masks[~masks["structure"].isin(accepted)]).drop_duplicates("structure")
         for mask in worst.itertuples():
-            message = "warning: after resampling, %s in %s has a Dice of %.2f with its file"
+            message = (
+                "warning: resampling to the voxel size for training distorts a mask: %s in %s has "
+                "a Dice of %.2f with its original file. A smaller make_samples.spacing_mm "
+                "preserves it better"
+            )
             LOG.warning(message, mask.structure, mask.sample_id, mask.round_trip_dice)
     write_table(dropped_table, out_dropped, "dropped_samples")
 

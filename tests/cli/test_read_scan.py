@@ -355,7 +355,7 @@ def test_a_truncated_archive_is_refused(tmp_path):
     [
         ({"point_lps_mm": [(900, 0, 0)]}, "outside the scan"),
         ({"point_lps_mm": [(np.nan, 0, 0)]}, "outside the scan"),
-        ({}, "no region was given"),
+        ({}, "you gave no region"),
         ({"box_lps_mm": [(1, 0, 0, 0, 1, 1)]}, "is empty"),
     ],
 )
@@ -679,7 +679,7 @@ def test_if_a_picture_fails_the_report_is_still_written(read, chest, out, monkey
     )
     read(chest, point_lps_mm=[NODULE_LPS_MM])
     assert "for that finding alone" in report_in(out)
-    assert "the picture of finding 1 can't be made" in caplog.text
+    assert "no picture of finding 1" in caplog.text
 
 
 def test_a_lesion_of_40_mm_is_called_a_mass_and_gets_no_brock_risk(read, chest, out, monkeypatch):

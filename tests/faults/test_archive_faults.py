@@ -93,7 +93,7 @@ def test_a_wrong_md5_of_any_one_file_fails_the_download(server, shard, file_inde
     name = list(files)[file_index]
     with_wrong_md5 = make_zip(files, hashes={name: "0" * 32})
     server.spoil(lambda body, uid: with_wrong_md5, times=ALWAYS)
-    with pytest.raises(InputError, match=f"{name} has a different MD5"):
+    with pytest.raises(InputError, match=f"{name} is damaged: it has a different MD5"):
         run_download(shard, attempts=1)
 
 
@@ -128,11 +128,11 @@ def test_a_series_that_the_archive_lacks_is_an_error(server, shard):
 
 def test_a_series_with_fewer_images_than_in_the_index_is_an_error(server, shard):
     server.series[UID].popitem()
-    with pytest.raises(InputError, match="lists 2 images of the series, but the index 3"):
+    with pytest.raises(InputError, match=r"lists 2 images of the series, but the index .* 3"):
         run_download(shard, attempts=1)
 
 
 def test_a_series_of_another_size_than_in_the_index_is_an_error(shard):
     shard.rows[0]["num_bytes"] += 1
-    with pytest.raises(InputError, match=r"lists \d+ bytes, but the index"):
+    with pytest.raises(InputError, match=r"lists \d+ bytes .*, but the index"):
         run_download(shard, attempts=1)

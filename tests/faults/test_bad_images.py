@@ -240,7 +240,7 @@ def test_a_shard_whose_series_are_all_bad_still_has_both_tables(tmp_path):
     }
     process = run_script("check_images", flags)
     assert process.returncode == 0
-    assert "all series of this shard were excluded" in process.stderr
+    assert "all series of this shard" in process.stderr
     assert (folder / "again.csv").is_file()
     assert (folder / "again.parquet").is_file()
 

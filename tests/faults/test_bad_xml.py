@@ -70,19 +70,19 @@ def test_xml_that_is_nested_too_deeply_is_refused(tmp_path):
 
 def test_a_file_that_is_too_large_is_refused(tmp_path, monkeypatch):
     monkeypatch.setattr("quorum.data.datasets.lidc.xml_files.MAX_FILE_BYTES", 1000)
-    assert_refused(tmp_path, {"1.xml": GOOD}, "becomes too large")
+    assert_refused(tmp_path, {"1.xml": GOOD}, "is too large to be")
 
 
 def test_a_zip_bomb_is_refused(tmp_path, monkeypatch):
     monkeypatch.setattr("quorum.data.datasets.lidc.xml_files.MAX_FILE_BYTES", 1 << 16)
     archive = write_zip(tmp_path / "a.zip", {"1.xml": b" " * (1 << 20)})
     assert archive.stat().st_size < 1 << 12
-    assert_refused(tmp_path, archive, "becomes too large")
+    assert_refused(tmp_path, archive, "is too large to be")
 
 
 def test_too_many_files_are_refused(tmp_path, monkeypatch):
     monkeypatch.setattr("quorum.data.datasets.lidc.xml_files.MAX_FILES", 2)
-    assert_refused(tmp_path, {f"{k}.xml": GOOD for k in range(3)}, "becomes too large")
+    assert_refused(tmp_path, {f"{k}.xml": GOOD for k in range(3)}, "is too large to be")
 
 
 @pytest.mark.parametrize(
@@ -134,7 +134,7 @@ def test_a_file_that_is_no_archive_or_is_missing_is_refused(tmp_path):
 
 def test_two_files_with_different_readings_of_one_series_are_refused(tmp_path):
     files = {"1.xml": GOOD, "2.xml": message([session()], uid="1.9.9")}
-    assert_refused(tmp_path, files, "different readings of the series")
+    assert_refused(tmp_path, files, "different readings")
 
 
 @pytest.mark.parametrize(

@@ -125,7 +125,7 @@ PERMANENT = {
     "403": (faults.status("403 Forbidden", "AccessDenied"), False, "AccessDenied"),
     "404": (faults.status("404 Not Found", "NoSuchKey"), False, "NoSuchKey"),
     "one byte always changed": (faults.change(invert_middle_byte), False, "different MD5"),
-    "listing always a page": (faults.html, True, "no listing of"),
+    "listing always a page": (faults.html, True, "can't be listed"),
     "listing always lacks an object": (faults.change(drop_object), True, "lists 3 files"),
     "listing always names an escaping key": (
         faults.change(escaping_key),

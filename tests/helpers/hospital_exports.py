@@ -704,7 +704,7 @@ def lps_taken_for_ras(folder):
     return save(nifti(affine=_LPS_TO_RAS @ true_affine()), folder)
 
 
-@read("no lungs have this shape", is_geometry_true=False)
+@read("the lungs have an implausible shape", is_geometry_true=False)
 def slice_spacing_lost(folder):
     """The affine says that slices are 2 mm apart, though they are 5 mm apart."""
     affine = true_affine()

@@ -129,7 +129,7 @@ def test_boxes_that_are_hidden_or_vanish_are_counted(tmp_path):
     make_single_shard(tmp_path, kind="folder", root=tmp_path / "data", spacing_mm=(1, 2, 2))
     masks = read_table(shard_outputs(tmp_path)["out_structure_agreement"], "structure_agreement")
     (warning,) = lost_object_warnings(masks)
-    assert "2 merged or hidden and 2 vanished, of 8 objects" in warning
+    assert "of 8 objects, 2 merged with or were hidden by others, and 2 vanished" in warning
     assert masks.filter(regex="dice|volume").isna().all(axis=None)
 
 

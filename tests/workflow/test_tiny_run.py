@@ -223,7 +223,7 @@ def test_unreadable_starting_weights_are_reported_by_the_training(tiny_copy):
     flags = (model, "--config", "train_model={start_from: {weights: start.pt}}")
     result = tiny(tiny_copy, *flags)
     assert result.returncode != 0
-    assert "to fix it, correct start_from.weights" in failed_logs(tiny_copy)
+    assert "train_model.start_from.weights" in failed_logs(tiny_copy)
 
 
 @pytest.mark.integration

@@ -157,7 +157,8 @@ def find_lungs(image_hu: Image, spacing_mm: Sequence[float], coverage: Mask | No
             "no lungs were found in the scan (the largest region that looks like lung has only "
             f"{largest_mm3 / 1000.0:.0f} ml)",
             "a CT scan of the chest in HU",
-            "choose another series, or give a nodule's position with --point-lps-mm",
+            "choose a chest CT (if the folder has several series, with --series-uid), or give a "
+            "nodule's position with --point-lps-mm X Y Z",
         )
     lungs = _without_bowel(_select_lungs(labels, sizes, open_air), image_hu, spacing_mm)
     areas = lungs.sum(axis=(1, 2))

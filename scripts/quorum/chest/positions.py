@@ -47,10 +47,10 @@ def sample_positions(
     ends_mm = slices.groupby("series_uid")["z_mm"].agg(["min", "max"])
     if missing := sorted(set(series_uids) - set(ends_mm.index)):
         raise InputError(
-            f"the table of slices has no rows for the series {missing[0]} (series without rows: "
-            f"{len(missing)})",
-            "a slices.parquet that was made for the same cohort",
-            "recreate the table with the rule list_series",
+            "Quorum's table of slice positions (slices.parquet) has no rows for the series "
+            f"{missing[0]} (series without rows: {len(missing)})",
+            "a table that covers the series of all selected nodules",
+            "add --forcerun list_series to your training command, which writes that table again",
         )
     bottom_mm, top_mm = ends_mm.loc[list(series_uids)].to_numpy().T
     half_height_mm = np.maximum((top_mm - bottom_mm) / 2, spacing_mm)

@@ -122,7 +122,10 @@ def _unpack_version(
 ) -> UnpackedArchive:
     """Unpack an archive. Its time of modification is only there to be part of the cache's key."""
     archive = UnpackedArchive(path, outer)
-    fix = "download it again, or unpack it yourself and name the folder"
+    fix = (
+        "download the archive again; or unpack it yourself, and give Quorum the unpacked folder "
+        "instead"
+    )
     with reading(path, "a complete zip or tar archive without a password", fix, ARCHIVE_ERRORS):
         if _is_gzipped_file(path.name.lower()):
             _unpack_gzip(path, archive)

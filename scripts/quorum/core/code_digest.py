@@ -165,9 +165,10 @@ def _describe(definition: _Definition) -> tuple[str, set[_Definition]]:
 def _definitions(module: Module) -> set[_Definition]:
     if _source_file(module) is None:
         raise InputError(
-            f"the code of {module} can't be found",
-            "a script's file, or a module of Quorum or of an extension",
-            "correct the name of the script or module",
+            f"Quorum looked for the Python file of the script or module {module}, but it can't be "
+            "found",
+            "the path of an existing script, or the name of a module of Quorum or of an extension",
+            "correct that name in the Snakemake rule or the Python code that refers to it",
         )
     return {_Definition(module, name) for name in _summarize(module).digests}
 
@@ -305,7 +306,11 @@ def _parse(source: bytes, path: Path) -> ast.Module:
     except (SyntaxError, ValueError) as error:
         line = getattr(error, "lineno", None) or 1
         what = f"{path} is not valid Python (line {line}: {error})"
-        raise InputError(what, "valid Python", "correct that line") from error
+        raise InputError(
+            what,
+            "a Python file without syntax errors",
+            "open the file in an editor, and correct that line",
+        ) from error
 
 
 @functools.cache

@@ -109,7 +109,10 @@ def json_flag(parse: Callable[[object], object]) -> object:
 
     def from_flag(values: list[str]) -> object:
         with reading(
-            f"the flag's value {values[0]!r}", "a value in JSON", "correct its quotes and brackets"
+            f"the flag's value {values[0]!r}",
+            'a value in JSON, such as {"seed": 1}',
+            "correct its quotes and brackets, and put the whole value in single quotes for the "
+            "shell",
         ):
             content = json.loads(values[0])
         return parse(content)
@@ -144,7 +147,11 @@ def as_command() -> Iterator[None]:
     except InputError as error:
         _exit(EXIT_INPUT_ERROR, f"error: {error}")
     except Preempted:
-        _exit(EXIT_PREEMPTED, "ended by SIGTERM; run again to resume")
+        _exit(
+            EXIT_PREEMPTED,
+            "the job was ended by SIGTERM, for example at a cluster's time limit; run the same "
+            "command again to resume",
+        )
     except KeyboardInterrupt:
         _exit(EXIT_INTERRUPTED, "interrupted; run again to continue")
     except BrokenPipeError:

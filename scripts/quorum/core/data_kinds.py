@@ -77,7 +77,8 @@ def check_model_suits(model: str, trained_on: str, data_kind: str, fix: str) -> 
     """
     if label_of(trained_on).is_simulated != label_of(data_kind).is_simulated:
         raise InputError(
-            f"{model} was trained on {trained_on} data, but these are {data_kind} data",
+            f"{model} was trained on {trained_on} data, but the images that it should be applied "
+            f"to are {data_kind} data",
             "a model and images that are both simulated (phantoms), or both real",
             fix,
         )

@@ -77,10 +77,12 @@ def find_script(rule: str) -> Path:
     scripts = [*SCRIPTS.glob(f"*/{rule}.py"), *extension_files(f"scripts/{rule}.py")]
     if len(scripts) != 1:
         raise InputError(
+            f"Quorum looked for the script of the Snakemake rule {rule}, and found that "
             f"{len(scripts)} scripts are named {rule}.py",
             "exactly one script of this name, in a subfolder of scripts/ or in an extension's "
             "scripts/",
-            "give the script and its rule the same name, which no other script has",
+            "name the script file after its rule; if another script has that name already, rename "
+            "both your rule and your script",
         )
     return scripts[0]
 
@@ -94,8 +96,8 @@ def user_folders() -> list[Path]:
             raise InputError(
                 f"the environment variable {EXTENSIONS_VARIABLE} names {folder}, which isn't a "
                 "folder",
-                "the folders of your extensions",
-                f"correct or unset {EXTENSIONS_VARIABLE}",
+                "a list of the folders that contain your own extensions of Quorum",
+                f"correct that path in {EXTENSIONS_VARIABLE}, or run `unset {EXTENSIONS_VARIABLE}`",
             )
     return folders
 

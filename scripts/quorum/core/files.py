@@ -160,7 +160,7 @@ def read_text(path: str | Path, max_mb: int, encoding: str = "utf-8") -> str:
     if not stat.S_ISREG(status.st_mode):
         raise ValueError("it is not a regular file")
     if status.st_size > max_mb << 20:
-        raise ValueError(f"it has more than {max_mb} MB")
+        raise ValueError(f"the file is larger than the limit of {max_mb} MB")
     with open(path, encoding=encoding) as stream:
         # Files in /proc have more content than their size says.
         return stream.read(status.st_size)
@@ -264,12 +264,17 @@ def raise_for_disk_error(error: Exception, path: str | Path) -> None:
     if error_number in (errno.EIO, errno.EFBIG, errno.ESTALE):
         raise DiskError(
             f"{path} can't be read or written ({os.strerror(error_number)})",
-            "a working disk with room for it",
-            "check the disk and your limits on it, and run again",
+            "a working disk with enough space for the file",
+            "check that the disk is connected and that you haven't reached a quota or a limit on "
+            "file sizes, and run the same command again",
         ) from error
     if error_number in (errno.ENAMETOOLONG, errno.ELOOP):
         what = f"{path} can't be used ({os.strerror(error_number)})"
-        raise InputError(what, "a valid path", "choose another path") from error
+        raise InputError(
+            what,
+            "a path that isn't too long, and has no circular links",
+            "choose a shorter path, or remove the circular link",
+        ) from error
     if isinstance(error, DiskError):
         raise error
 

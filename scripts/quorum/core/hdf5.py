@@ -25,16 +25,32 @@ def open_hdf5(path: str | Path, schema: str, version: int, *, made_by: str) -> h
     Raises:
         InputError: If it is damaged, or of another schema or version.
     """
-    expected = f"a complete HDF5 file of {schema} version {version}, made by {made_by}"
-    with reading(path, expected, "remove it and run again", OSError):
+    expected = (
+        f"a complete HDF5 file in the format {schema} version {version}, as Quorum's step "
+        f"{made_by} writes it"
+    )
+    with reading(
+        path,
+        expected,
+        "delete that file, and run the same command again, so that Quorum writes it anew",
+        OSError,
+    ):
         # Complete files never change, so they need no lock; some network file systems refuse one.
         file = h5py.File(path, "r", locking=False, rdcc_nbytes=_CHUNK_CACHE_BYTES)
     actual_schema = file.attrs.get("schema")
     actual_version = file.attrs.get("schema_version")
     if actual_schema != schema or actual_version != version:
         file.close()
-        what = f"{path} has the schema {actual_schema!r} version {actual_version}"
-        raise InputError(what, expected, f"recreate it with {made_by}")
+        what = (
+            f"{path} is another kind of file, or was written by another version of Quorum: it has "
+            f"the schema {actual_schema!r} version {actual_version}"
+        )
+        raise InputError(
+            what,
+            expected,
+            "check the path; if it is right, delete the file and run the same command again, so "
+            f"that {made_by} writes it anew",
+        )
     return file
 
 
@@ -46,9 +62,9 @@ def checked_dataset(group: h5py.Group, name: str) -> h5py.Dataset:
     """
     dataset = checked_member(group, name, h5py.Dataset)
     if dataset.is_virtual or dataset.external:
-        raise ValueError(f"{dataset.name} lies outside the file")
+        raise ValueError(f"the data of its array {dataset.name} lies outside the file")
     if math.prod(dataset.shape) * dataset.dtype.itemsize > _MAX_BYTES:
-        raise ValueError(f"{dataset.name} is too large")
+        raise ValueError(f"its array {dataset.name} is too large to load")
     return dataset
 
 

@@ -172,7 +172,10 @@ def _blocks(response: requests.Response, limit: int) -> Iterator[bytes]:
     for block in response.iter_content(_BLOCK_BYTES):
         num_bytes += len(block)
         if num_bytes > limit:
-            raise TransferError(f"{response.url} sends more than {limit} bytes")
+            raise TransferError(
+                f"{response.url} sends more than the {limit} bytes that Quorum accepts for this "
+                "file"
+            )
         yield block
 
 

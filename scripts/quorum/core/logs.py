@@ -97,7 +97,11 @@ def log_counts(
             LOG.info("%s: %d dropped: %s", label, count, reason)
     LOG.info("%s: %d out", label, went_out)
     if came_in != sum(counts.values()) + went_out:
-        raise RuntimeError(f"{label}: {came_in} in, {counts} dropped, {went_out} out don't add up")
+        raise RuntimeError(
+            f"a bug in the step {label}: its counts don't add up ({came_in} items came in, "
+            f"{counts} were dropped, and {went_out} went out); the code must report a reason for "
+            "each item that it drops"
+        )
 
 
 def _is_left_for_the_log(record: logging.LogRecord) -> bool:

@@ -43,7 +43,9 @@ def require_requested_device(session: onnxruntime.InferenceSession) -> None:
     """Raise an `InputError` if QUORUM_DEVICE is `cuda`, but a session has no GPU."""
     if os.environ.get("QUORUM_DEVICE") == "cuda" and _CUDA not in session.get_providers():
         raise InputError(
-            "QUORUM_DEVICE is cuda, but ONNX Runtime can't use a GPU",
+            "the environment variable QUORUM_DEVICE is cuda, but ONNX Runtime, the library that "
+            "runs the model, can't use a GPU",
             "a GPU, and the package onnxruntime-gpu in place of onnxruntime",
-            "install that package, or set QUORUM_DEVICE=cpu",
+            "run `pip uninstall onnxruntime` and then `pip install onnxruntime-gpu`; or use the "
+            "CPU, by setting QUORUM_DEVICE=cpu",
         )

@@ -111,11 +111,15 @@ class OutputFolder:
                 continue
             if name not in self.own_files:
                 raise _in_the_way_error(
-                    path, "would be replaced, but isn't listed as a file that Quorum wrote"
+                    path,
+                    "is in the output folder and would be replaced by a new output, but isn't "
+                    "listed as a file that Quorum wrote, so it may be yours",
                 )
             if not _has_digest(path, self.own_files[name]):
                 raise _in_the_way_error(
-                    path, "was edited after Quorum wrote it, and your changes would be lost"
+                    path,
+                    "was edited after Quorum wrote it, and your changes would be lost when this "
+                    "command writes it again",
                 )
 
     def check_staged(self) -> None:
@@ -216,9 +220,9 @@ def open_output(path: str | Path, *, kind: str | None = None) -> Iterator[Output
     folder = Path(path)
     _check_writable(folder)
     busy = InputError(
-        f"another command is writing to {folder}",
-        "one command at a time",
-        "run this one again when the other has ended, or give each its own folder",
+        f"another command is writing to {folder} at the moment",
+        "only one Quorum command at a time in an output folder",
+        "wait until the other command has ended and try again, or choose another output folder",
     )
     output = OutputFolder(folder, kind)
     with contextlib.ExitStack() as cleanup:
@@ -267,7 +271,11 @@ def check_output_folder(
         return
     if source and os.path.isdir(source) and source.samefile(path):
         what = f"{path} is the folder of both the inputs and the outputs"
-        raise InputError(what, "separate folders", "choose another --out-folder")
+        raise InputError(
+            what,
+            "separate folders, so that no input file is overwritten",
+            "pass another folder as --out-folder",
+        )
     with open_output(path, kind=kind) as output:
         if not adds:
             output.check_replaceable(output.own_files)
@@ -332,7 +340,8 @@ def check_rule_folders(results: Path) -> None:
             if name not in manifest or (may_be_edited and sha256_file(path) != manifest[name]):
                 raise _in_the_way_error(
                     path,
-                    "is new or edited, and would be lost, because Snakemake may delete its folder",
+                    "is new or edited, and would be lost, because Snakemake may delete and rewrite "
+                    "the results folder that it is in",
                 )
 
 
@@ -378,7 +387,9 @@ def _check_writable(folder: Path) -> None:
     existing = next(filter(os.path.lexists, (real, *real.parents)))
     if not existing.is_dir():
         raise InputError(
-            f"{existing} is a file, not a folder", "a folder for the outputs", "choose another path"
+            f"the outputs can't be saved, because {existing} is a file, not a folder",
+            "an output path that is a folder, or where one can be created",
+            "choose another output folder, or rename that file",
         )
     if not os.access(existing, os.W_OK | os.X_OK):
         raise InputError(
@@ -391,7 +402,8 @@ def _check_writable(folder: Path) -> None:
 def _check_subfolder(folder: Path) -> None:
     if folder.is_symlink() or folder.is_file():
         raise _in_the_way_error(
-            folder, "is a link or a file, but Quorum needs a folder of that name"
+            folder,
+            "is a link or a file, but Quorum needs to create a folder of that name for its outputs",
         )
     if folder.exists():
         _check_writable(folder)
@@ -435,14 +447,14 @@ def _remove_if_empty(folders: Iterable[Path]) -> None:
 def _other_kind_error(folder: Path) -> InputError:
     return InputError(
         f"{folder} holds another kind of output of Quorum, which this command would delete",
-        "a folder without outputs, or with an earlier output of this command",
-        "choose another folder",
+        "an empty output folder, or one that this same command wrote earlier",
+        "choose another output folder",
     )
 
 
 def _in_the_way_error(path: Path, problem: str) -> InputError:
     return InputError(
         f"{path} {problem}",
-        "only files that Quorum wrote, and that nobody has edited",
-        "move it out of the folder, or choose another folder",
+        "the output folder to hold only unedited files that Quorum wrote",
+        "move it out of that folder, or choose another output folder",
     )

@@ -39,17 +39,18 @@ class Pseudonyms:
             self._key = key_file.read_bytes()
         except PermissionError as error:
             raise InputError(
-                f"the key that turns patient IDs into pseudonyms, {key_file}, is private to "
-                "another user",
-                "one key for all who work in this folder",
+                f"you have no permission to read {key_file}, the key that turns patient IDs into "
+                "pseudonyms, because it is private to another user",
+                "a key file that everyone who works in this folder can read",
                 f"ask its owner to share it with your group: chmod g+r {key_file.absolute()}",
             ) from error
         if len(self._key) != _KEY_BYTES:
             raise InputError(
-                f"the key that turns patient IDs into pseudonyms, {key_file}, has "
+                f"{key_file}, the key that turns patient IDs into pseudonyms, is damaged: it has "
                 f"{len(self._key)} bytes",
                 f"a key of {_KEY_BYTES} bytes",
-                "restore the file from a backup, or remove it to get new pseudonyms",
+                "restore the file from a backup; or delete it, and Quorum creates a new key, which "
+                "gives all patients new pseudonyms",
             )
 
     def of(self, patient_id: str) -> str:

@@ -63,8 +63,9 @@ class Registry(Generic[Plugin]):
             raise UnknownPlugin(
                 f"the {self.noun} {name!r} is unknown",
                 suggest_name(name, list(self.all())),
-                f"correct the name, or add a file to the {self.subpackage} of an extension "
-                "that QUORUM_EXTENSIONS names",
+                f"correct the name; or, to add your own {self.noun}, put its Python file into the "
+                f"package {self.subpackage} of an extension, and list the extension's folder in "
+                "the environment variable QUORUM_EXTENSIONS",
             )
         return self._plugins[name]
 
@@ -96,10 +97,10 @@ class Registry(Generic[Plugin]):
                 dotted_name = f"{package}.{self.subpackage}.{module.name}"
                 if module.name in modules:
                     raise InputError(
-                        f"two plugins have the same name: both {modules[module.name]} and "
-                        f"{dotted_name} exist",
-                        f"one {self.noun} of each name",
-                        "rename the file of your own plugin",
+                        f"two plugins (Python files that add a {self.noun} to Quorum) have the "
+                        f"same name: both {modules[module.name]} and {dotted_name} exist",
+                        f"a different file name for each {self.noun}",
+                        "rename the one of the two files that is yours",
                     )
                 modules[module.name] = dotted_name
         return modules
@@ -127,9 +128,10 @@ class ConfigRegistry(Registry[Config]):
                 return block
         if not isinstance(block, Mapping) or not isinstance(block.get(self.key), str):
             raise InputError(
-                f"the {self.noun} is given as {block!r}",
-                f"a block of settings with the key {self.key}",
-                f"write {{{self.key}: ...}}",
+                f"the setting for the {self.noun} is {block!r}, which doesn't say in the required "
+                f"form which {self.noun} to use",
+                f"a YAML mapping with the key {self.key}",
+                f"write {{{self.key}: ...}}, with the name of the {self.noun} in place of the dots",
             )
         name = block[self.key]
         return self.get(name).parse(block, origin=f"the {self.noun} {name}")

@@ -79,7 +79,12 @@ class Settings(BaseModel):
             InputError: If the file is missing, isn't YAML, or has a wrong setting.
         """
         errors = (OSError, yaml.YAMLError)
-        with reading(path, "a YAML file", "name an existing file, in valid YAML", errors):
+        with reading(
+            path,
+            "a settings file in YAML",
+            "check that the path is right, and correct any YAML syntax error in the file",
+            errors,
+        ):
             content = load_yaml(path)
         return cls.parse(content, origin=str(path))
 
@@ -159,11 +164,13 @@ def explain_error(model: type[BaseModel], error: ValidationError, origin: str) -
     if problem["type"] == "missing" and str(problem["loc"][-1]) == keys[-1]:
         block = ".".join(keys[:-1]) or "the top level"
         return InputError(
-            f"{origin} lacks the key {keys[-1]!r} at {block}", meaning, "add that key"
+            f"{origin} lacks the key {keys[-1]!r} at {block}, which is a required setting",
+            meaning,
+            f"add `{keys[-1]}: ...` there, with your value in place of the dots",
         )
 
     return InputError(
-        f"{origin} has {problem['input']!r} at {key_path}",
+        f"{origin} has {problem['input']!r} at {key_path}, which isn't a valid value there",
         f"{meaning} ({reason})",
         f"correct the value ({_reference(owner)} lists every key with its values)",
     )

@@ -93,7 +93,11 @@ def load_schema(table: str) -> TableSchema:
     """
     paths = schema_paths()
     check_name(
-        table, sorted(paths), "table", f"correct the name, or add schemas/tables/{table}.yaml"
+        table,
+        sorted(paths),
+        "table",
+        "correct the table's name in your code; for a new table, describe its columns in "
+        f"schemas/tables/{table}.yaml of your extension",
     )
     file = _SchemaFile.read(paths[table])
     columns = [column for entry in file.columns for column in _expand_entry(entry, paths[table])]

@@ -17,7 +17,7 @@ import pandas as pd
 from quorum.core.errors import InputError, reading
 from quorum.core.files import atomic_file, write_text
 from quorum.core.provenance import current_provenance
-from quorum.core.table_schemas import Column, load_schema
+from quorum.core.table_schemas import Column, TableSchema, load_schema
 
 Row: TypeAlias = dict[str, object]
 """One row of a table that is being built, by column name. The table's schema declares the keys."""
@@ -86,9 +86,9 @@ def read_table(path: str | Path, table: str) -> pd.DataFrame:
     """
     path = Path(path)
     schema = load_schema(table)
-    expected = f"a table of workflow/schemas/tables/{table}.yaml"
+    expected = f"a table with the columns that workflow/schemas/tables/{table}.yaml describes"
     stored_as_text = [column.name for column in schema.columns if column.dtype in _STORED_AS_TEXT]
-    with reading(f"the table {path}", expected, f"make it again with the rule {schema.made_by}"):
+    with reading(f"the table {path}", expected, _remake_fix(schema)):
         if path.suffix == ".parquet":
             return check_table(_read_parquet(path), table, path.name)
         frame = _read_csv(path, dtype=dict.fromkeys(stored_as_text, _TEXT))
@@ -137,7 +137,11 @@ def read_foreign_csv(
         frame = _read_csv(path, dtype=str, sep=separator)
     if absent := [name for name in columns if name not in frame]:
         what = f"the table {path} lacks the columns {', '.join(absent)}"
-        raise InputError(what, expected, f"{get_again}, or rename its columns")
+        raise InputError(
+            what,
+            expected,
+            f"add these columns or correct their names in the file's first line; or {get_again}",
+        )
     return frame
 
 
@@ -148,7 +152,11 @@ def read_columns(path: str | Path, *names: str) -> pd.DataFrame:
         InputError: If it can't be read, or lacks one of them.
     """
     expected = f"a table with the columns {', '.join(names)}"
-    with reading(f"the table {path}", expected, "make it again with its rule"):
+    with reading(
+        f"the table {path}",
+        expected,
+        "delete that file, and repeat the Quorum command that wrote it",
+    ):
         return _read_csv(path, usecols=names)[list(names)]
 
 
@@ -218,13 +226,15 @@ def _check_columns(values: _Columns, table: str, origin: str) -> _Columns:
     expected_names = {column.name for column in columns}
     unknown = sorted(values.keys() - expected_names)
     absent = sorted(expected_names - values.keys())
-    fix = f"recreate it with the rule {schema.made_by}"
+    fix = _remake_fix(schema)
     if unknown or absent:
         what = (
-            f"the table {origin} has the wrong columns: it has unknown columns {unknown} and lacks "
-            f"{absent}"
+            f"the table {origin} has the wrong columns: it has the unknown columns {unknown}, and "
+            f"lacks the columns {absent}"
         )
-        raise InputError(what, f"the columns of workflow/schemas/tables/{table}.yaml", fix)
+        raise InputError(
+            what, f"exactly the columns that workflow/schemas/tables/{table}.yaml lists", fix
+        )
     return {
         column.name: _check_column(values[column.name], column, origin, fix) for column in columns
     }
@@ -243,7 +253,7 @@ def _check_column(values: pd.Series, column: Column, origin: str, fix: str) -> p
                 what, f"a value of the type {column.dtype} in every row", fix
             ) from error
     if not column.nullable and values.array.isna().any():
-        what = f"{location} lacks {int(values.isna().sum())} values"
+        what = f"{location} lacks {int(values.isna().sum())} values (their cells are empty)"
         raise InputError(what, "a value in every row", fix)
     return values
 
@@ -283,7 +293,9 @@ def _write_parquet(values: _Columns, path: Path, columns: list[Column]) -> None:
             "valid Unicode"
         )
         raise InputError(
-            what, "text in UTF-8", "rename the file whose name contains this text"
+            what,
+            "file and folder names in UTF-8",
+            "rename the file or folder whose name contains this text",
         ) from error
     metadata = {**(arrow_table.schema.metadata or {}), "quorum": json.dumps(_metadata(columns))}
     arrow_table = arrow_table.replace_schema_metadata(metadata)
@@ -342,6 +354,20 @@ def _split_lists(texts: pd.Series, column: Column, origin: str) -> pd.Series:
     """Undo `_join_list` for a column: return a list per row, with items of the column's type."""
     item_type = _ITEM_TYPES[column.dtype]
     location = f"column {column.name} of the table {origin}"
-    with reading(location, column.dtype, "recreate the table with its rule"):
+    with reading(
+        location,
+        f"values of the type {column.dtype}, separated by spaces",
+        "undo any edit of that table; or delete it, and repeat the Quorum command that wrote it",
+    ):
         lists = [list(map(item_type, text.split())) for text in texts.to_numpy(object, na_value="")]
     return pd.Series(lists, dtype=object, index=texts.index)
+
+
+def _remake_fix(schema: TableSchema) -> str:
+    """Return what to do about a table that is damaged, or doesn't fit its schema."""
+    if schema.made_by == "a person":
+        return "correct the table in a text editor"
+    return (
+        "undo any edit of that table; or delete it, and repeat the Quorum command that wrote it "
+        f"(in the step {schema.made_by})"
+    )

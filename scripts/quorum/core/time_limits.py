@@ -29,9 +29,11 @@ def matching_in_time(expression: str, num_names: int = 1) -> Iterator[None]:
 
     def give_up(signal_number: int, frame: FrameType | None) -> None:
         raise InputError(
-            f"the regular expression {expression} takes too long to match",
-            "a pattern without nested or overlapping repeats, which make patterns like (a+)+ slow",
-            "simplify it, in quorum.yaml or wherever it is set",
+            f"the regular expression {expression} from your settings takes too long to match",
+            "a regular expression without nested or overlapping repeats, such as (a+)+, which are "
+            "very slow",
+            "simplify the expression where you set it, for example in the file quorum.yaml of your "
+            "data folder",
         )
 
     previous_handler = signal.signal(signal.SIGVTALRM, give_up)

@@ -59,12 +59,12 @@ def import_class(class_path: str) -> object:
     """
     if class_path not in _allowed_classes():
         raise InputError(
-            f"the custom class {class_path} is needed, but importing it runs its code, which "
-            "Quorum only does if you allow it",
-            "a class that your own experiment or command names",
-            f"allow it if you trust its code: pass --class-path {class_path} to predict, evaluate "
-            "and export onnx, and for other commands set the environment variable "
-            f"{CLASSES_VARIABLE}={class_path}",
+            f"this model or its settings use the custom Python class {class_path}, which Quorum "
+            "won't import without your permission, because importing runs its code",
+            "your permission to import that class",
+            f"allow it if you trust its code: add --class-path {class_path} to `quorum predict`, "
+            "`quorum evaluate` or `quorum export onnx`; for other commands, set the environment "
+            f"variable {CLASSES_VARIABLE}={class_path}",
         )
     module, _, name = class_path.rpartition(".")
     finder = _LocalFinder(_find_modules([module], Path.cwd()))
@@ -75,8 +75,9 @@ def import_class(class_path: str) -> object:
     except (ImportError, AttributeError) as error:
         raise InputError(
             f"the class {class_path} can't be imported ({error})",
-            f"a class of a module that is installed, or is in {Path.cwd()}",
-            "correct class_path, or install what is missing",
+            "a name such as my_net.MyNet, where my_net is an installed package or a Python file in "
+            f"{Path.cwd()}",
+            "correct the setting class_path, or install the missing package with pip",
         ) from error
 
 

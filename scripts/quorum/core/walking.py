@@ -14,7 +14,9 @@ from quorum.core.logs import LOG
 from quorum.core.output_folders import MANIFEST_NAME
 
 UNREADABLE = "unreadable"
-ACCESS_ADVICE = "check the permissions, and the targets of links"
+ACCESS_ADVICE = (
+    "check that you have permission to read the files, and that links point to existing files"
+)
 
 _NO_PLAIN_FILE = "no plain file"
 _NO_PERMISSION = os.strerror(errno.EACCES)

@@ -116,7 +116,7 @@ def _check_extent(text: str) -> None:
             value = unfinished.pop()
         elif isinstance(event, yaml.ScalarEvent):
             if _HUGE_NUMBER.match(event.value.strip()):
-                raise yaml.YAMLError("a number is too long")
+                raise yaml.YAMLError("it contains a number with too many digits")
             value = _Extent(event.anchor, size=1 + len(event.value))
         elif isinstance(event, yaml.AliasEvent):
             if event.anchor not in anchored:
@@ -130,7 +130,9 @@ def _check_extent(text: str) -> None:
         parent.depth = max(parent.depth, value.depth + 1)
         _check_depth(parent.depth)
         if parent.size > _MAX_SIZE:
-            raise yaml.YAMLError(f"its aliases expand to more than {_MAX_SIZE:,} characters")
+            raise yaml.YAMLError(
+                f"its YAML aliases (*name) expand to more than {_MAX_SIZE:,} characters"
+            )
 
 
 def _check_depth(depth: int) -> None:

@@ -43,7 +43,9 @@ def in_order_of(channels: Sequence[Channel], values: Array, path: Path) -> Array
         if are_same_names(stated, names):
             order = [place_of[name.casefold()] for name in names]
             return values if order == sorted(order) else values[order]
-    difference = f"{path.name} has the channels {', '.join(stated)}, not {', '.join(expected)}"
+    difference = (
+        f"{path.name} has the channels {', '.join(stated)}, not {', '.join(expected)} as expected"
+    )
     if any(place_of.get(name.casefold(), place) != place for place, name in enumerate(expected)):
         raise Dropped("other channels", f"{difference}; rename or reorder them in the file")
     LOG.warning(

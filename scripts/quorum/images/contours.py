@@ -79,9 +79,12 @@ def contours_by_annotation(
         by_part[part].append(contour)
     if missing := sorted(parts - set(by_part)):
         raise InputError(
-            f"the contours table has no contour of the annotations {', '.join(missing[:5])}",
+            "Quorum's intermediate tables are inconsistent: the table of nodules lists the "
+            f"annotations {', '.join(missing[:5])}, but the table of contours has no contour of "
+            "them",
             "contours for every annotation that a nodule lists",
-            "recreate both tables with the rules read_annotations and group_annotations",
+            "add --forcerun read_annotations group_annotations to your training command, which "
+            "writes both tables again",
         )
 
     by_annotation: dict[str, list[SliceContour]] = {
@@ -131,9 +134,11 @@ def annotation_mask(contours: Sequence[SliceContour], slice_z_mm: ArrayLike, box
                 continue  # beyond the series' ends, so it is clipped
             # Drawn on the nearest slice, it would shift unnoticed.
             raise InputError(
-                f"a contour at z = {z_mm} mm lies {deviation_mm:.2f} mm from the nearest slice",
+                f"a reader's contour at z = {z_mm} mm lies {deviation_mm:.2f} mm from the nearest "
+                "slice of its CT series",
                 f"a slice within {MAX_Z_DEVIATION_MM} mm of every contour",
-                "check that the series is complete and is the one that was annotated",
+                "check that no DICOM file of the series is missing, and that it is the series on "
+                "which the contours were drawn",
             )
         mask[index - first_slice] |= plane
     return mask
@@ -187,10 +192,11 @@ def fill_contours(
     num_pixels = len(contours) * num_rows * num_columns
     if num_pixels > _MAX_PIXELS:
         raise InputError(
-            f"an annotation is too large: it has {len(contours)} contours across {num_rows} rows "
-            "of pixels",
-            "an annotation of the size of a nodule",
-            "correct or remove that annotation",
+            f"a reader's annotation is too large to be a nodule: it has {len(contours)} contours "
+            f"across {num_rows} rows of pixels, so its coordinates are probably damaged",
+            "contours of the size of a lung nodule",
+            "download the annotation files again; if you have edited them, correct or remove that "
+            "annotation",
         )
     edges = _edges_of(contours, row_range[0], column_range[0])
     edge, column = _crossed_columns(edges, num_columns)

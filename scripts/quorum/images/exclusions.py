@@ -5,12 +5,18 @@ import pandas as pd
 from quorum.core.errors import InputError
 from quorum.core.walking import ACCESS_ADVICE
 
-_SAME_GRID = "save each mask on the grid of its image"
-_NAME_STRUCTURES = "list the `structures` in the folder's quorum.yaml"
+_SAME_GRID = (
+    "save each mask on the grid of its image, with the same size, voxel spacing, origin and "
+    "orientation"
+)
+_NAME_STRUCTURES = (
+    "say which label is which structure, under `structures` in the quorum.yaml of your data folder"
+)
 REMEDY_BY_REASON = {
     "2D labels of a stack": (
-        "if the stack's planes are channels, name its axes, as ImageJ and `tifffile.imwrite(path, "
-        "array, metadata={'axes': 'CYX'})` do; if they are slices, label the volume in 3D"
+        "if the planes of the TIFF stack are channels, save it with named axes, for example with "
+        "ImageJ or `tifffile.imwrite(path, array, metadata={'axes': 'CYX'})`; if they are slices, "
+        "label the volume in 3D"
     ),
     "channels apart": "register each case's channels to each other",
     "coloured mask": "save the masks with one whole number per structure",
@@ -22,17 +28,30 @@ REMEDY_BY_REASON = {
     "missing channel": "give each case one file per channel",
     "missing file": "add the missing files, or correct their names",
     "no image": "add the images that the masks belong to",
-    "no mask": f"add masks or classes, find them with --images and --masks, or {_NAME_STRUCTURES}",
-    "not in source.root": "set source.root to a copy that has these series",
+    "no mask": (
+        "add masks or class labels; if they exist already, say where they are with --images and "
+        f"--masks, or {_NAME_STRUCTURES}"
+    ),
+    "not in source.root": (
+        "set source.root in your config file to a folder that contains these series"
+    ),
     "other frame of reference": (
         "register the series to each other or, if they are aligned already, add "
         "`series_are_registered: true` to the folder's quorum.yaml"
     ),
     "other position": _SAME_GRID,
-    "other size": f"{_SAME_GRID}, or scale the annotations and the size that they state",
-    "series excluded": "use complete series, or relax the limits in the block check_images",
+    "other size": (
+        f"{_SAME_GRID}; if an annotation file states an image size, scale its coordinates and that "
+        "size to the image"
+    ),
+    "series excluded": (
+        "use complete series, or relax the limits under `check_images` in your config file"
+    ),
     "time series": "save each time point as an image and a mask of its own",
-    "unclear mask": "save the masks without loss, with one whole number per structure",
+    "unclear mask": (
+        "save the masks in a lossless format, such as PNG or NIfTI, with one whole number per "
+        "structure"
+    ),
     "unknown labels": _NAME_STRUCTURES,
     "unreadable": f"{ACCESS_ADVICE}; copy damaged files again",
     "unusable file": "export the files again, as DICOM, NIfTI or PNG",
@@ -48,5 +67,8 @@ def no_samples_error(dropped: pd.DataFrame) -> InputError:
         f"0 of {len(dropped)} cases can be used; the commonest reason, in {len(cases)} of them, "
         f"is {reason!r} (for example, {example['sample_id']}: {example['detail']})",
         "at least one usable case",
-        REMEDY_BY_REASON.get(reason, "correct this in the files, or in the study's block `source`"),
+        REMEDY_BY_REASON.get(
+            reason,
+            "correct this in your files, or in the settings under `source` in your config file",
+        ),
     )

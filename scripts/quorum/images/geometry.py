@@ -73,9 +73,9 @@ class GridAxis:
         """
         if not spacing_mm > 0:
             raise InputError(
-                f"the voxel spacing is {spacing_mm} mm",
-                "a spacing above 0 mm",
-                "check the series' geometry",
+                f"an image's voxel spacing is {spacing_mm} mm, which is impossible",
+                "a spacing above 0 mm along every axis",
+                "correct the voxel spacing in the image's header, or export the image again",
             )
         centers = first_mm + spacing_mm * np.arange(length)
         return cls(centers, centers - spacing_mm / 2, centers + spacing_mm / 2, float(spacing_mm))
@@ -99,10 +99,11 @@ class GridAxis:
             spacing_mm = float(np.median(steps)) if len(steps) else float("nan")
         if not (steps > 0).all() or not spacing_mm > 0:
             raise InputError(
-                f"the slices have impossible positions: {centers[:5].tolist()} .. mm, with a "
-                f"spacing of {spacing_mm} mm",
+                "a series' slices have impossible positions: they start with "
+                f"{centers[:5].tolist()} mm, with a spacing of {spacing_mm} mm",
                 "ascending positions without duplicates, and a spacing above 0 mm",
-                "check the series with the rule check_images",
+                "remove duplicate slices from the series, or export it again with its original "
+                "slice positions",
             )
         halves = np.where(are_gaps(steps, spacing_mm), np.nan, steps / 2)
         below = np.append(np.nan, halves)
@@ -346,9 +347,10 @@ class Geometry:
         if self.axial_order() != (0, 1, 2):
             directions = [np.round(self.vector(axis), 3).tolist() for axis in range(3)]
             raise InputError(
-                f"the image isn't axial: its axes z, y and x run along {directions}",
-                "an axial series (slices along z, rows along y, columns along x)",
-                "reformat the series to axial slices",
+                "the image isn't axial: its slices, rows and columns follow the directions "
+                f"{directions} in patient coordinates (LPS)",
+                "an axial series",
+                "use the axial series of the examination, or reformat this one to axial slices",
             )
         cosines_zyx = self.direction.diagonal()[::-1]
         return _triple(bool(cosine < 0) for cosine in cosines_zyx)
@@ -384,9 +386,11 @@ class Geometry:
         deviation = np.abs(grid.direction - self.direction).max()
         if deviation > _MAX_DIRECTION_DEVIATION:
             raise InputError(
-                f"a grid isn't parallel to its series: their axes deviate by {deviation:.4f}",
-                "a grid parallel to the series",
-                "build it with quorum.images.geometry.cube_geometry from the same series",
+                "Geometry.positions_of was called with a grid of voxels that isn't parallel to the "
+                f"series: their direction matrices differ by {deviation:.4f}",
+                "a grid whose axes are parallel to those of the series",
+                "in your Python code, build the grid with quorum.images.geometry.cube_geometry "
+                "from the same series",
             )
         pairs = zip(grid.axes, self.along_axes_mm(grid.origin_lps_mm), strict=True)
         return _triple(axis.centers_mm + shift_mm for axis, shift_mm in pairs)
@@ -509,9 +513,10 @@ def require_geometry(array: Array, geometry: object) -> None:
     if not isinstance(geometry, Geometry) or geometry.shape != np.shape(array):
         actual = getattr(geometry, "shape", geometry)
         raise InputError(
-            f"an array of shape {np.shape(array)} doesn't match its geometry, {actual}",
+            f"a Python function of Quorum was given an array of shape {np.shape(array)} that "
+            f"doesn't match its geometry (voxel grid), which is {actual}",
             "a quorum.images.geometry.Geometry of the array's shape",
-            "pass the geometry that was read with it",
+            "pass the Geometry that was returned together with the array when you read the image",
         )
 
 

@@ -154,7 +154,7 @@ def _write_with_itk(
     image = as_itk(array, geometry)
     for key, value in fields.items():
         image.SetMetaData(key, value)
-    failure = OSError(errno.EIO, "it wasn't written completely", str(path))
+    failure = OSError(errno.EIO, "the image file wasn't written completely", str(path))
     try:
         sitk.WriteImage(image, str(path), useCompression=True)
         is_complete = sitk.Hash(sitk.ReadImage(str(path))) == sitk.Hash(image)

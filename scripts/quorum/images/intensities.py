@@ -46,10 +46,12 @@ def to_network_scale(image: Array, coverage: BoolArray, channels: Sequence[Chann
     if len(image) != len(channels):
         raise Dropped(
             "other channels",
-            f"its number of channels is {len(image)}, but should be {len(channels)}",
+            f"the image's number of channels is {len(image)}, but should be {len(channels)}",
         )
     if not coverage.any():
-        raise Dropped("empty image", "the image has no usable values")
+        raise Dropped(
+            "empty image", "the image has no usable values: every voxel is padding or missing"
+        )
     are_bytes = all(channel.unit == EIGHT_BIT for channel in channels)
     if are_bytes and image.dtype == np.uint8:
         return image

@@ -97,7 +97,7 @@ def checked_uid(text: object, origin: str) -> str:
         raise InputError(
             f"{origin} contains the UID {str(text)[:80]!r}, which isn't a valid DICOM UID",
             "digits and dots, at most 64 characters (DICOM PS3.5 section 9.1)",
-            "correct that table or file; nothing was written under that name",
+            "correct that UID there, or get a new copy of the file",
         )
     return str(text)
 
@@ -108,7 +108,8 @@ def checked_file_name(text: str, origin: str) -> str:
         raise InputError(
             f"{origin} contains the file name {text[:80]!r}, which isn't safe to use",
             "a plain name of letters, digits, dots, dashes and underscores",
-            "remove that file, or tell whoever provided it",
+            "remove or rename that file; if it comes from a download server, tell the server's "
+            "operator",
         )
     return text
 
@@ -129,14 +130,20 @@ def check_inflated_size(stream: BinaryIO) -> None:
             raise BadFile("truncated", "its deflated stream has no end")
         num_bytes += len(inflater.decompress(block, max_length=1 << 20))
         if num_bytes > _MAX_INFLATED_BYTES:
-            raise BadFile("size beyond bounds", f"inflates to over {_MAX_INFLATED_BYTES} bytes")
+            raise BadFile(
+                "size beyond bounds",
+                f"its compressed content inflates to over {_MAX_INFLATED_BYTES} bytes",
+            )
 
 
 def check_size(lengths: Sequence[int]) -> None:
     """Raise BadFile if axes of these lengths have more values than we read into memory."""
     if not 0 < math.prod(lengths) <= MAX_VALUES:
         claimed = " x ".join(str(length) for length in lengths)
-        raise BadFile("size beyond bounds", f"claims {claimed} values, at most {MAX_VALUES}")
+        raise BadFile(
+            "size beyond bounds",
+            f"its header claims {claimed} values, but Quorum reads at most {MAX_VALUES}",
+        )
 
 
 def check_bounds(header: Dataset) -> None:
@@ -147,7 +154,9 @@ def check_bounds(header: Dataset) -> None:
     if not rows or not columns:
         raise BadFile("no pixels", f"Rows is {rows} and Columns {columns}")
     if rows * columns > _MAX_SLICE_PIXELS or not 1 <= frames <= _MAX_FRAMES:
-        raise BadFile("size beyond bounds", f"claims {rows} x {columns} pixels, {frames} slices")
+        raise BadFile(
+            "size beyond bounds", f"its header claims {rows} x {columns} pixels, {frames} slices"
+        )
 
 
 def check_pixel_bytes(stream: BinaryIO, header: Dataset) -> None:

@@ -167,7 +167,7 @@ def unpack_masks(shape: tuple[int, ...], boxes: IntArray, voxels: BoolArray) -> 
     """
     starts, stops = boxes.astype(np.int64).transpose(2, 0, 1)
     if not ((starts >= 0) & (starts < stops) & (stops <= shape)).all():
-        raise ValueError("an object is empty, or lies outside its image")
+        raise ValueError("a stored object's mask is empty, or lies outside its image")
     slices = [tuple(map(slice, *box.T.tolist())) for box in boxes]
     if not voxels.size:
         return [Mask.filled(shape, box) for box in slices]

@@ -296,9 +296,15 @@ class ScanIndex:
         if result.decision == "excluded":
             raise Dropped("series excluded", str(result.reason))
         if sample_id in self._uncovered_samples:
-            raise Dropped("contours without image", "its contours lie outside the image data")
+            raise Dropped(
+                "contours without image",
+                "the readers' contours of this nodule lie outside the slices that were found for "
+                "its series",
+            )
         if series_uid not in self._slices:
-            raise Dropped("no images", "no file of its series was found")
+            raise Dropped(
+                "no images", "no image file was found for the series that this case belongs to"
+            )
         return [
             replace(scan, repairs=result.reason)
             for scan in scans_of(self._slices[series_uid], self.root)
@@ -363,7 +369,10 @@ def choose_scan(scans: Sequence[Scan], nodule: NoduleLocation) -> Scan:
     """
     shares = [_scanned_share(scan.raster, nodule) for scan in scans]
     if not any(shares):
-        detail = f"none of the series' {len(scans)} scans or cut-outs contains the nodule's centre"
+        detail = (
+            f"none of the {len(scans)} volumes (whole scans or crops) that were found for the "
+            "series contains the nodule's centre"
+        )
         raise Dropped("outside the images", detail)
     return scans[int(np.argmax(shares))]
 

@@ -29,10 +29,12 @@ def scan_around(slices: pd.DataFrame, cube: Geometry) -> Scan:
         if scan.geometry.contains(center_lps_mm):
             return scan
     raise InputError(
-        f"no image of the series {slices['series_uid'].iloc[0]} contains the nodule at "
+        "a nodule's mask can't be placed on its scan: no image of the series "
+        f"{slices['series_uid'].iloc[0]} contains the nodule at "
         f"{np.round(center_lps_mm, 1).tolist()} mm (LPS)",
-        "the table of slices from which the samples were made",
-        "use samples and a table of slices from the same run",
+        "the preprocessed images and the list of their scans' slices to come from the same run",
+        "use the folders make_samples and check_images of one results folder, and don't mix in "
+        "files from another",
     )
 
 

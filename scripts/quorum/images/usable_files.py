@@ -63,7 +63,10 @@ def require_same_grid(
     shifts = [reference.lps_to_index(geometry.index_to_lps(corner)) - corner for corner in corners]
     distance_vox = float(np.abs(shifts).max())
     if distance_vox > tolerance_vox:
-        detail = f"{path} is {round(distance_vox, 3)} voxels away from {reference_name}"
+        detail = (
+            f"{path} doesn't line up with {reference_name}: by their headers, it is "
+            f"{round(distance_vox, 3)} voxels away"
+        )
         raise Dropped("other position", detail)
 
 
@@ -74,7 +77,7 @@ def require_same_size(
     if shape != reference:
         size, reference_size = _format_size(shape), _format_size(reference)
         is_one_plane = shape[0] == 1 and shape[1:] in (reference[1:], reference[:2])
-        detail = f"{path} has {size} voxels, but {reference_name} {reference_size}"
+        detail = f"{path} has {size} voxels, but {reference_name} has {reference_size}"
         raise Dropped("2D labels of a stack" if is_one_plane else "other size", detail)
 
 

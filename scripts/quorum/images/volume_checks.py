@@ -198,11 +198,14 @@ def _why_off_slices(file: VolumeFile, geometry: Geometry, series_z_mm: FloatArra
     exceeds_series = len(expected_mm) < num_slices
     lacks_slices = not file.is_cut_out and num_slices < len(series_z_mm)
     if exceeds_series or lacks_slices:
-        return f"slices: {num_slices} from slice {lowest} on, but the series has {len(series_z_mm)}"
+        return (
+            f"slices: the volume has {num_slices} from slice {lowest} on, but the series has "
+            f"{len(series_z_mm)}"
+        )
     if np.max(np.abs(actual_mm - expected_mm)) > MAX_SLICE_OFFSET * geometry.spacing_mm[0]:
         return (
             f"slices: it spans z {actual_mm[0]:.2f} to {actual_mm[-1]:.2f} mm, but these slices of "
-            f"the series {expected_mm[0]:.2f} to {expected_mm[-1]:.2f} mm"
+            f"the series span {expected_mm[0]:.2f} to {expected_mm[-1]:.2f} mm"
         )
     return None
 

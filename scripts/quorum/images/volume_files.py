@@ -99,7 +99,7 @@ def read_volume_header(path: str | Path) -> Geometry:
         pixel_type = sitk.GetPixelIDValueAsString(reader.GetPixelID())
         raise BadFile("no HU", f"its voxels are {pixel_type}, as in a mask")
     if math.prod(geometry.shape) * _BYTES_PER_HU[reader.GetPixelID()] > _MAX_VOLUME_BYTES:
-        raise BadFile("size beyond bounds", f"claims {geometry.shape} voxels")
+        raise BadFile("size beyond bounds", f"its header claims {geometry.shape} voxels")
     warn_of_conflict(path, geometry)
     return geometry
 
@@ -117,7 +117,8 @@ def warn_of_conflict(name: str | Path, geometry: Geometry) -> None:
     """Log a warning if an image's header contradicts itself."""
     if conflict := geometry.conflict:
         LOG.warning(
-            "warning: the header of %s gives two geometries: the %s; check left and right",
+            "warning: the header of %s gives two geometries (positions and orientations) for the "
+            "image: the %s; check in a viewer that left and right aren't swapped",
             name,
             conflict,
         )
@@ -172,7 +173,7 @@ def read_volume_hu(
     checked_shape = (volume.num_slices, volume.num_rows, volume.num_columns)
     with reading(f"the voxels of {path}", "a complete volume file", FETCH_AGAIN, BadFile):
         if read_any_header(path).geometry.shape != checked_shape:
-            raise BadFile("changed", "it now has another size")
+            raise BadFile("changed", "it now has another size than when Quorum first checked it")
         voxels, _ = read_voxels(path, box)
     hu = voxels[0].astype(np.float32)
     # False for nan.

@@ -102,7 +102,8 @@ class GridMask:
         self.spacing_mm = np.array(spacing_mm, float)
         if mask.ndim != 3 or len(self.spacing_mm) != 3 or self.spacing_mm.min() <= 0:
             raise ValueError(
-                f"a mask of {mask.shape} with voxels of {self.spacing_mm} mm (z, y, x)"
+                "a 3D mask and three positive voxel sizes are needed, but the arguments are a mask "
+                f"of the shape {mask.shape} with voxels of {self.spacing_mm} mm (z, y, x)"
             )
         self.mask: BoolArray = np.asarray(mask, bool) if coverage is None else mask & coverage
         self.coverage = coverage

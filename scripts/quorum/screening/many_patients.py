@@ -53,7 +53,11 @@ def read_patients(path: Path, reader: ScanReader, out_folder: Path, *, whole_sca
             raise
         except Exception as error:
             reason = str(error) if isinstance(error, InputError) else repr(error)
-            LOG.warning("warning: %s wasn't read: %s", patient, reason)
+            LOG.warning(
+                "warning: the patient %s is skipped, because their CT wasn't read: %s",
+                patient,
+                reason,
+            )
             patients.append({"patient_id": patient, "error": reason})
             failed.append(patient)
             continue
@@ -70,8 +74,8 @@ def read_patients(path: Path, reader: ScanReader, out_folder: Path, *, whole_sca
     if len(failed) == len(patients):
         raise InputError(
             f"no patient in {path} could be read",
-            "chest CTs",
-            "read the warnings above, which give the reason for each patient",
+            "at least one patient with a usable chest CT",
+            "see the warnings above, which say for each patient what is wrong with the files",
         )
     with fill_folder(out_folder, kind=_KIND) as folder:
         write_table(findings, folder / "findings.csv", "patient_findings")

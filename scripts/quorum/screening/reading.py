@@ -168,10 +168,10 @@ class ScanReader:
         models.check_data_kind(scan.data_kind)
         if not (models.detection or has_clicks or whole_scan):
             raise InputError(
-                "no region was given to segment, and the models include no detector that could "
-                "find one",
-                "a model that detects nodules, or at least one point, one box or the whole scan",
-                "add --point-lps-mm, --box-lps-mm or --whole-scan True",
+                "the models that you chose include no detector that could find nodules, and you "
+                "gave no region to segment",
+                "a model that detects nodules, or a point, a box or the whole scan to segment",
+                "mark a nodule with --point-lps-mm or --box-lps-mm, or add --whole-scan True",
             )
 
         on_stage("lungs")
@@ -245,9 +245,10 @@ def _open_earlier(path: str | Path, scan: Scan) -> Scan:
     earlier = open_series(path, before=scan.info.study_date)
     if earlier.data_kind != scan.data_kind:
         raise InputError(
-            f"the earlier scan {path} is a {earlier.data_kind}, but --image is a {scan.data_kind}",
-            "two scans of one patient",
-            "correct --previous",
+            f"the two scans are different kinds of data: the earlier scan {path} is a "
+            f"{earlier.data_kind}, but --image is a {scan.data_kind}",
+            "two scans of one patient, both real or both simulated",
+            "pass an earlier CT of the same patient as --previous",
         )
     return earlier
 

@@ -408,7 +408,7 @@ def spoil_all(root):
     ("spoil", "reason", "message"),
     [
         (spoil_size, "other size", "labelsTr/case_1.nii.gz has 24 x 20 x 5 voxels, but its image"),
-        (spoil_frame, "other position", "labelsTr/case_1.nii.gz is 1.0 voxels away from its image"),
+        (spoil_frame, "other position", "labelsTr/case_1.nii.gz doesn't line up with its image"),
         (spoil_label, "unknown labels", "labelsTr/case_1.nii.gz has the labels [3, 4]"),
         (spoil_channels, "missing channel", "lacks the channel 0003"),
         (spoil_image, "no image", "no image belongs to the mask labelsTr/case_1.nii.gz"),

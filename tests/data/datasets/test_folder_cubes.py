@@ -99,7 +99,7 @@ def test_instances_that_touch_get_a_cube_each(tmp_path):
 def test_boxes_are_refused(tmp_path):
     write_folder(tmp_path, {})
     (tmp_path / "boxes.csv").write_text("case,xmin,ymin,zmin,xmax,ymax,zmax\np0,4,9,2,20,18,5")
-    with pytest.raises(InputError, match="the folder has boxes"):
+    with pytest.raises(InputError, match="folder has boxes"):
         open_folder(tmp_path).list_samples({})
 
 

@@ -111,7 +111,7 @@ def test_the_planners_own_spacing_may_lose_anatomy_but_no_lesion(data, monkeypat
     make(data, lesions=[])
     (warning,) = (message for message in caplog.messages if "after resampling" in message)
     assert "speck vanishes in 2 of 2 cases" in warning
-    assert warning.endswith("make_samples.spacing_mm to [1, 1, 1]")
+    assert warning.endswith("(the voxel size for training) to [1, 1, 1]")
     with pytest.raises(InputError, match="speck vanishes"):
         make(data, lesions=["speck"])
 
@@ -207,7 +207,7 @@ def test_good_structures_do_not_hide_a_poor_one(data, caplog):
     thin = box(*np.s_[2:6, 4:20, 5:7])
     save_pairs(data, [even + 2 * thin.astype(np.uint8)] * 2)
     _, masks = make(data, spacing_mm=(1, 1, 2))
-    assert "after resampling, label 2 in c0 has a Dice of 0.67" in caplog.text
+    assert "label 2 in c0 has a Dice of 0.67" in caplog.text
 
     masks["round_trip_dice"] = np.where(masks["structure"] == "label 2", 0.45, 1)
     sample_table = read_table(shard_outputs(data.parent / "out")["out_samples"], "samples")

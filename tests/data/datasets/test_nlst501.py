@@ -55,8 +55,10 @@ def test_nodules_without_one_mask_per_read_are_dropped_with_their_reason(tmp_pat
     # The last read has LOWER in two fragments, which makes 3 + 2 segments. Two reads lack UPPER.
     halves = [Ball((12, 14, 32), radius_mm=2), Ball((12, 14, 38), radius_mm=2)]
     _, (low, high) = list_scan(tmp_path, [[LOWER, UPPER], [LOWER, UPPER], [LOWER], halves])
-    assert low.dropped == ("divided by a reader", "5 segments overlap")
-    assert high.dropped == ("fewer than four readers", "segmented in 2 of the reads")
+    assert low.dropped.reason == "divided by a reader"
+    assert low.dropped.detail.startswith("5 segments")
+    assert high.dropped.reason == "fewer than four readers"
+    assert high.dropped.detail.startswith("only 2 of the four")
 
 
 @pytest.mark.parametrize(

@@ -147,7 +147,8 @@ def test_a_missing_slice_drops_the_case_only_if_the_lesion_is_on_it(tmp_path, ca
         paths[lost].unlink()
     in_lesion, elsewhere = read(tmp_path).values()
     assert str(in_lesion) == (
-        "contours without image: 1 of 3 segmented slices are missing in the series"
+        "contours without image: 1 of 3 segmented slices are missing in the series of images; "
+        "check that all of its DICOM files are there"
     )
     assert np.flatnonzero(elsewhere.readers[0].any(axis=(1, 2))).tolist() == [2, 3, 4]
     assert elsewhere.coverage.shape[0] == 20

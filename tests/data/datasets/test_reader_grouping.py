@@ -157,7 +157,7 @@ def test_contradicting_overrides_are_refused():
         Override("together", ["b", "c"]),
         Override("apart", ["a", "c"]),
     ]
-    with pytest.raises(InputError, match="contradicts another override"):
+    with pytest.raises(InputError, match="contradicts another line"):
         group_readers(marks, SLICES, rules)
 
 
@@ -232,7 +232,7 @@ def test_a_faulty_override_is_refused_with_its_fault(tmp_path):
     for line, complaint in (
         ("merge,a b,why,who,2024-01-01", "merge"),
         ("together,a,why,who,2024-01-01", "two or more"),
-        ("together,a z,why,who,2024-01-01", "unknown: z"),
+        ("together,a z,why,who,2024-01-01", "no annotation z"),
         ("together,a b,,who,2024-01-01", "reason"),
     ):
         with pytest.raises(InputError, match=complaint):

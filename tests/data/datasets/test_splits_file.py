@@ -108,8 +108,8 @@ def test_a_single_fold_is_kept_and_a_case_outside_the_file_is_counted(data, tmp_
     [
         ({"train": NAMES}, "can't be read"),
         ([{"train": NAMES, "val": ["c0"]}], "c0 is in both train and val"),
-        ([{"train": NAMES[1:], "val": ["c0"]}] * 2, "c0 in the val of several folds"),
-        ([{"train": NAMES, "val": ["other"]}], "lists cases for the part fold0"),
+        ([{"train": NAMES[1:], "val": ["c0"]}] * 2, "c0 in the validation list"),
+        ([{"train": NAMES, "val": ["other"]}], "cases that it lists for fold0"),
     ],
 )
 def test_a_file_that_is_no_split_of_this_folder_is_refused(data, tmp_path, folds, message):

@@ -116,7 +116,7 @@ def test_a_scan_without_a_table_beside_it_has_no_nodules(tmp_path):
 def test_a_table_of_nodules_that_lists_a_missing_scan_is_refused(tmp_path):
     (tmp_path / "a.nii.gz").touch()
     (tmp_path / "nodules.csv").write_text(NODULES_CSV)
-    with pytest.raises(InputError, match=r"lists b.nii.gz, which isn't beside it"):
+    with pytest.raises(InputError, match=r"scan b.nii.gz, which isn't beside it"):
         listed_nodules(tmp_path / "a.nii.gz", GRID)
 
 

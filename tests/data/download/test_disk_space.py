@@ -98,11 +98,11 @@ def test_the_peak_rises_with_concurrent_shards_up_to_the_size_of_all(sizes_gb, c
 
 @pytest.mark.parametrize(
     ("budget_gb", "free_gb", "message"),
-    [(8.0, 100.0, "source.disk_budget_gb is 8.0 GB"), (None, 8.5, "8.5 GB are free")],
+    [(8.0, 100.0, "source.disk_budget_gb, is 8.0 GB"), (None, 8.5, "8.5 GB are free")],
 )
 def test_a_run_that_cannot_fit_says_so(budget_gb, free_gb, message):
     estimate = estimate_for([1.0, 5.0, 4.0], concurrent=2)
-    with pytest.raises(InputError, match=r"9\.0 GB at their peak") as error:
+    with pytest.raises(InputError, match=r"9\.0 GB of disk space at a time") as error:
         refuse_overflow(estimate, budget_gb=budget_gb, free_gb=free_gb)
     assert message in str(error.value)
 
@@ -151,9 +151,7 @@ def test_the_images_of_failed_shards_stop_further_downloads_at_the_budget(tmp_pa
         (tmp_path / name).mkdir()
         with open(tmp_path / name / "sparse.dcm", "wb") as stream:
             stream.truncate(400_000_000)  # a file of 0.4 GB that takes no real space
-    with pytest.raises(
-        InputError, match=r"0\.8 GB of images that earlier jobs downloaded are still in"
-    ):
+    with pytest.raises(InputError, match=r"0\.8 GB of earlier downloads are still in"):
         check_disk(shards, paths, concurrent_shards=1, budget_gb=1.0)
 
 

@@ -70,7 +70,7 @@ def test_a_collections_named_readers_keep_their_bits_in_a_shard_that_lacks_one(t
         Image.fromarray(distances < radius).save(root / f"case_{name}.png")
     source = {"kind": "collection", "root": root, "structures": {"roi": None}}
     for too_few in ([], names[:-1]):
-        with pytest.raises(InputError, match=r"source\.readers lacks: .*reader11"):
+        with pytest.raises(InputError, match=r"source\.readers: .*reader11"):
             make_data_set(tmp_path, **source, readers=too_few)
 
     samples, _ = make_data_set(tmp_path, **source, readers=names)

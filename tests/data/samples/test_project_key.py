@@ -25,7 +25,7 @@ def write_names(pseudonym: str):
 def test_a_lost_key_is_only_replaced_once_the_user_has_put_its_tables_aside():
     write_names(project_pseudonyms().of("4711"))
     PROJECT_KEY_FILE.unlink()
-    with pytest.raises(InputError, match=r"results/studies/mine have pseudonyms.* is missing"):
+    with pytest.raises(InputError, match=r"results/studies/mine were replaced.* is missing"):
         project_pseudonyms()
     assert not PROJECT_KEY_FILE.exists()
     (RESULTS / "list_samples").rename(RESULTS / "earlier_names")

@@ -325,7 +325,7 @@ def test_a_label_beyond_its_table_is_refused(tmp_path):
     path = write_label_maps(tmp_path / "a.h5", [np.ones((2, 2, 2), int)], 1)
     with h5py.File(path, "r+") as shard:
         shard["label_map"][0, 0] = 9
-    with pytest.raises(InputError, match="its table lacks"):
+    with pytest.raises(InputError, match="invalid label values"):
         open_shards(path).label_map(0)
 
 

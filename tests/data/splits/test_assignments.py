@@ -114,18 +114,18 @@ def test_an_emptied_fold_is_filled_with_a_warning(tmp_path, caplog):
     alone = min(set(first.values()), key=list(first.values()).count)
     remaining = cases(set(range(6)) - {number_in(first, alone)})
     assert len(set(split(tmp_path, remaining, test_fraction=0).values())) == 5
-    assert "to another part" in caplog.text
+    assert "to another fold" in caplog.text
 
 
 def test_a_forgotten_test_fraction_releases_nobody(tmp_path, caplog):
     first = split(tmp_path, cases(range(20)))
     assert split(tmp_path, cases(range(20)), test_fraction=0) == first
-    assert "stay locked" in caplog.text
+    assert "stay there" in caplog.text
 
 
 def test_a_test_set_of_patients_who_were_trained_on_is_refused(tmp_path):
     split(tmp_path, cases(range(20)), test_fraction=0)
-    with pytest.raises(InputError, match="remove the folder split_patients"):
+    with pytest.raises(InputError, match="deleting the folder split_patients"):
         split(tmp_path, cases(range(20)), test_fraction=0.2)
 
 
@@ -138,7 +138,7 @@ def test_a_link_between_parts_stops_for_the_test_set_and_warns_for_folds(tmp_pat
         samples = enumerate(cases(range(20)))
         return [replace(sample, **link) if k in numbers else sample for k, sample in samples]
 
-    with pytest.raises(InputError, match="links the locked test set to fold1"):
+    with pytest.raises(InputError, match="locked test set and others into fold1"):
         split(tmp_path, linked("test", "fold1"))
     split(tmp_path, linked("fold0", "fold1"))
     assert "from fold1 to fold0" in caplog.text
@@ -182,7 +182,7 @@ def test_a_handed_split_says_whom_it_lacks_and_who_moves(tmp_path, caplog):
     split(tmp_path / "fewer", cases(kept), **settings)
     assert "can't be compared with those of split_patients.from_file" in caplog.text
     split(tmp_path / "more", cases(range(12)), **settings)
-    assert "doesn't have 2 of these patients" in caplog.text
+    assert "doesn't have 2 of your patients" in caplog.text
 
 
 def renumbered(images) -> list[ListedSample]:
@@ -207,7 +207,7 @@ def test_trained_patients_never_enter_the_test_set(tmp_path):
     with pytest.raises(InputError, match="would enter the test set"):
         split(mine, [*others, replace(moved, published_part="test")])
     split(tmp_path / "theirs", cases(range(20)), seed=1)
-    with pytest.raises(InputError, match="remove the folder split_patients"):
+    with pytest.raises(InputError, match="deleting the folder split_patients"):
         split(mine, cases(range(20)), from_file=str(tmp_path / "theirs/assignments.json"))
     assert split(mine, cases(range(20))) == first
 
@@ -245,7 +245,7 @@ def test_a_renamed_patient_of_the_earlier_model_is_not_scored(tmp_path, earlier,
     renamed = ListedSample("new", "new", {}, image_digest=digest, published_part=part)
     samples = [renamed, *cases(range(30, 40))]
     # A later run may ask for the folds without splitting again.
-    with pytest.raises(InputError, match="has learned from new"):
+    with pytest.raises(InputError, match="has learned from the patient new"):
         split(tmp_path, samples, needs_folds=False, earlier=folder, num_folds=1)
 
 
@@ -259,6 +259,6 @@ def test_fine_tuning_stops_if_all_patients_are_locked(tmp_path, earlier):
 def test_names_that_the_earlier_model_knows_do_not_unlock_the_test_set(tmp_path, earlier):
     samples = renumbered(range(100, 120))
     first = split(tmp_path, samples, seed=1)
-    with pytest.raises(InputError, match="of the locked test set"):
+    with pytest.raises(InputError, match="of your locked test set"):
         split(tmp_path, samples, needs_folds=False, earlier=earlier[0], seed=1)
     assert split(tmp_path, samples, seed=1) == first

@@ -101,11 +101,11 @@ def test_a_truncated_lossy_frame_is_refused_despite_its_end_marker(
 
 
 def test_a_frame_of_another_shape_is_refused():
-    with pytest.raises(RuntimeError, match="the header says"):
+    with pytest.raises(RuntimeError, match="the DICOM header says"):
         _decode(jpeg_lossless(RAMP.T), uid.JPEGLosslessSV1, RAMP, bits=16)
 
 
 def test_samples_of_fewer_than_8_bits_are_refused():
     pixels = RAMP.astype(np.uint8)
-    with pytest.raises(RuntimeError, match="samples of 6 bits"):
+    with pytest.raises(RuntimeError, match="6 bits per value"):
         _decode(_jpeg(pixels, lossless=True, bitspersample=6), uid.JPEGLossless, pixels, bits=6)

@@ -95,7 +95,7 @@ def test_models_that_are_not_runs_of_the_experiment_are_refused(runs, tmp_path):
         "trained for the experiment other": model.run.replace(
             experiment=model.run.experiment.replace(name="other")
         ),
-        "was trained on scan data, but these are phantom": model.run.replace(data_kind="scan"),
+        "was trained on scan data, but the images": model.run.replace(data_kind="scan"),
     }
     for message, run in other_runs.items():
         dataclasses.replace(model, run=run).save(tmp_path / "other.pt")

@@ -142,7 +142,9 @@ def test_weights_from_a_url_are_verified_by_their_sha256(tmp_path):
         url = f"{server}/resnet_10.pth"
         with pytest.raises(InputError, match="no SHA-256 checksum"):
             download_weights(weights=url, out_weights=out)
-        with pytest.raises(InputError, match=f"has the SHA-256 {digest}; expected 0000"):
+        with pytest.raises(
+            InputError, match=f"has the SHA-256 {digest}; expected the checksum 0000"
+        ):
             download_weights(weights=url, sha256="0" * 64, out_weights=out)
         with pytest.raises(InputError, match="404"):
             download_weights(weights=f"{server}/other", out_weights=out)

@@ -117,5 +117,5 @@ def test_a_missing_file_names_the_remedy(url, published, tmp_path):
         download_files(
             files=files_at(url), copy_setting="download_files.copies", out_folder=tmp_path / "out"
         )
-    with pytest.raises(InputError, match="has none of the needed files"):
+    with pytest.raises(InputError, match="has none of the files"):
         download_files(files=files_at(url), copy=published, out_folder=tmp_path / "out")

@@ -22,7 +22,7 @@ def test_a_cd_named_twice_is_compared_with_its_older_study(tmp_path):
 def test_a_series_compared_with_itself_is_called_so(tmp_path):
     write_chest_series(tmp_path / "scan", patient_id="P1", series_uid="2.25.1")
     reading = quorum.read_scan(tmp_path, previous=tmp_path, same_patient=True)
-    assert "the same images as this one" in " ".join(reading.limitations)
+    assert "the same images as the current scan" in " ".join(reading.limitations)
 
 
 def test_a_scan_of_the_same_date_is_no_evidence_of_stability(tmp_path):
@@ -31,4 +31,4 @@ def test_a_scan_of_the_same_date_is_no_evidence_of_stability(tmp_path):
     )
     write_chest_series(tmp_path / "new", patient_id="P1", series_uid="2.25.2")
     reading = quorum.read_scan(tmp_path / "new", previous=tmp_path / "old", same_patient=True)
-    assert "the same date as this one" in " ".join(reading.limitations)
+    assert "the same date as the current scan" in " ".join(reading.limitations)

@@ -120,9 +120,7 @@ def test_a_job_whose_run_has_died_leaves_its_series_for_the_next(shard, monkeypa
             return False
 
     monkeypatch.setattr("scripts.download.download_images.parent_snakemake", Dead)
-    with pytest.raises(
-        InputError, match="the Snakemake run that started this download has stopped"
-    ):
+    with pytest.raises(InputError, match="the Snakemake run that started it has stopped"):
         run_download(shard)
     assert not (shard.results / SHARD).exists()
     assert not (shard.results / f"{SHARD}.csv").exists()
@@ -163,7 +161,7 @@ def test_a_series_that_the_index_lacks_is_refused(shard):
     shorter = shard.folder / "shorter.csv"
     shorter.write_text("".join(lines[:-1]))
     shutil.copy(shard.folder / "series.csv-metadata.json", f"{shorter}-metadata.json")
-    with pytest.raises(InputError, match=r"1 series of .* are not in the index"):
+    with pytest.raises(InputError, match=r"1 series to download.* are not in the index"):
         run_download(shard, {"series": shorter})
 
 
@@ -183,7 +181,7 @@ def test_an_invalid_uid_never_becomes_a_path(endpoint, tmp_path, uid):
 def test_an_invalid_location_is_refused(shard, location):
     row = shard.rows[0]
     row["crdc_series_uuid"] = location
-    with pytest.raises(InputError, match="as the location of the series"):
+    with pytest.raises(InputError, match="as the download location of the series"):
         run_download(shard)
 
 
@@ -196,11 +194,11 @@ def test_an_unknown_bucket_is_an_input_error(shard):
 
 def test_a_series_whose_size_or_number_of_files_differs_from_the_index_is_refused(shard):
     shard.rows[0]["num_bytes"] += 1
-    with pytest.raises(InputError, match=r"lists \d+ bytes, but the index"):
+    with pytest.raises(InputError, match=r"lists \d+ bytes .*, but the index"):
         run_download(shard)
     shard.rows[0]["num_bytes"] -= 1
     shard.rows[0]["num_instances"] += 1
-    with pytest.raises(InputError, match="lists 3 files, but the index 4"):
+    with pytest.raises(InputError, match=r"lists 3 files .*, but the index .* 4"):
         run_download(shard)
 
 

@@ -233,11 +233,11 @@ def test_a_listed_volume_of_another_series_or_without_hu_is_unused(tmp_path):
         ({"file": "../../secret.nii.gz"}, "outside"),
         ({"file": "a.dcm"}, "a volume"),
         ({"series_uid": "../../etc"}, "contains the UID"),
-        ({"patient_id": "P2"}, "P2 to a series of P1"),
+        ({"patient_id": "P2"}, "P2 for a series that belongs to the patient P1"),
         ({"row0": None}, "lacks row0"),
-        ({"row0": "many"}, "line 2 .* has 'many' as row0"),
-        ({"row0": 2.5}, "line 2 .* has '2.5' as row0"),
-        ({"series_origin_x_mm": "left"}, "has 'left' as series_origin_x_mm"),
+        ({"row0": "many"}, "line 2 .* has 'many' in the column row0"),
+        ({"row0": 2.5}, "line 2 .* has '2.5' in the column row0"),
+        ({"series_origin_x_mm": "left"}, "has 'left' in the column series_origin_x_mm"),
     ],
 )
 def test_a_wrong_row_of_a_list_is_named(tmp_path, change, message):

@@ -55,7 +55,7 @@ def test_a_listed_series_under_another_licence_is_refused():
     series_list = pd.DataFrame({"series_uid": ["1", "2", "3"], "licence": "CC BY 3.0"})
     assert listed_series(series, series_list[:1])["series_uid"].tolist() == ["1"]
     # Series 2 has another licence, and series 3 doesn't exist.
-    with pytest.raises(InputError, match=r"lacks 2 listed series.*such as 2"):
+    with pytest.raises(InputError, match=r"lacks 2 of the series.*such as 2"):
         listed_series(series, series_list)
 
 

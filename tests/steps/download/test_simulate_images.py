@@ -242,7 +242,7 @@ def test_a_latent_surface_is_read_back_only_under_its_nodules_id(tmp_path):
     assert latent.start_zyx == (1, 2, 3)
     np.testing.assert_array_equal(latent.mask, mask)
     np.testing.assert_array_equal(z_mm, [0, 1, 2])
-    with pytest.raises(InputError, match="no latent surface of the nodule b"):
+    with pytest.raises(InputError, match=r"no latent surface .* of the nodule b"):
         read_latent(path, "b")
 
 
@@ -393,7 +393,7 @@ def test_an_empty_shard_is_valid(inputs, tmp_path):
 
 def test_a_series_without_slices_is_refused_and_nothing_is_written(inputs, tmp_path):
     empty = write_inputs(tmp_path / "empty", [])
-    with pytest.raises(InputError, match=r"has 1 rows and 0 slices"):
+    with pytest.raises(InputError, match=r"have 1 rows and 0 slices"):
         simulate(inputs | {"slices": empty["slices"]}, tmp_path)
     assert [path.name for path in tmp_path.iterdir()] == ["empty"]
 

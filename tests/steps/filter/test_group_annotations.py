@@ -158,7 +158,7 @@ def test_annotations_without_contours_are_refused(tmp_path):
     paths = write_tables(tmp_path, dict.fromkeys(("1", "2"), ("1.2.0", block)))
     contours = read_table(paths["contours"], "contours")
     write_table(contours[contours["annotation_id"] == "1"], paths["contours"], "contours")
-    with pytest.raises(InputError, match="no contour of the annotations 2"):
+    with pytest.raises(InputError, match=r"annotations 2.* has no contour"):
         group(paths, tmp_path / "nodules.csv")
     assert not (tmp_path / "nodules.csv").exists()
 

@@ -94,7 +94,7 @@ def test_lidc_gives_the_known_counts_of_labels_and_diagnoses(real_data, tmp_path
 def test_a_diagnosis_file_that_is_missing_or_not_xls_is_an_input_error(tmp_path):
     path = tmp_path / "table.xls"
     path.write_text("patient,diagnosis\n")
-    with pytest.raises(InputError, match=r"can't be read .*\.xls of the collection"):
+    with pytest.raises(InputError, match=r"can't be read .*\.xls, as published"):
         read_diagnoses(path)
-    with pytest.raises(InputError, match=r"can't be read .*\.xls of the collection"):
+    with pytest.raises(InputError, match=r"can't be read .*\.xls, as published"):
         read_diagnoses(tmp_path / "none.xls")

@@ -157,6 +157,6 @@ def test_annotations_of_unlisted_series_are_refused(tmp_path, monkeypatch, conto
     path = tmp_path / "series.csv"
     series = read_table(real_tables()["series"], "series")
     write_table(series.iloc[:10], path, "series")
-    with pytest.raises(InputError, match="not in the series table"):
+    with pytest.raises(InputError, match="missing from series"):
         run_read_annotations(tmp_path, path)
     assert not (tmp_path / "annotations.csv").exists()

@@ -256,5 +256,5 @@ def test_every_remark_of_the_collection_is_known(real):
 
 def test_xml_without_any_of_the_listed_series_is_refused(tmp_path):
     xml = write_folder(tmp_path / "xml", {"1.xml": message([session()], series_uid="9.9")})
-    with pytest.raises(InputError, match="no reading of any of the 1 series"):
+    with pytest.raises(InputError, match=r"no reading .* of any of the 1 CT series"):
         read(tmp_path / "out", xml)

@@ -157,7 +157,7 @@ def test_published_folds_are_kept_and_must_be_as_many_as_the_studys():
     fixed = published_parts(samples, num_folds=2)
     # "testing" is no name of a part here, so d is left to be assigned.
     assert fixed == {"a": "fold0", "b": "fold1", "c": "test"}
-    with pytest.raises(InputError, match="folds are fold0, fold1"):
+    with pytest.raises(InputError, match="folds, fold0, fold1"):
         published_parts(samples, num_folds=5)
 
 

@@ -32,9 +32,13 @@ _SPINE_HALF_WIDTH_MM = 25.0
 _SPINE_RANGE = (0.33, 0.8)
 """Where the spine is behind the middle of the lungs, in halves of their depth."""
 
-SHAPE_IN_DOUBT = "Sizes are in doubt: no lungs have this shape, so the spacing may be wrong."
+SHAPE_IN_DOUBT = (
+    "Sizes are in doubt: the lungs have an implausible shape, so the file's voxel spacing may be "
+    "wrong."
+)
 SPINE_IN_FRONT = (
-    "The side is unknown: the spine seems to be in front, so the file's directions may be wrong."
+    "The side is unknown: the spine seems to be in front, so the file's orientation may be wrong, "
+    "and left and right may be swapped."
 )
 
 

@@ -33,8 +33,11 @@ from quorum.images.volume_files import is_volume
 _MAX_LISTED_SERIES = 20
 """A message names at most so many series."""
 
-_EXPECTED = "a CT in HU with its true geometry: DICOM files, an archive of them, or a volume file"
-_FIX = "export the original, thin series of the chest as DICOM"
+_EXPECTED = (
+    "a chest CT in HU with its true voxel size and orientation, as DICOM files, an archive of "
+    "them, or a volume file such as NIfTI"
+)
+_FIX = "export the original thin-slice CT series of the chest as DICOM, and use that"
 
 
 def open_series(
@@ -107,7 +110,7 @@ def open_files(source: Path, paths: Sequence[str], series_uid: str) -> Scan:
         name = source / paths[0] if len(paths) == 1 else f"the series of {source / paths[0]}"
         if error.reason in DAMAGE_REASONS:
             what = f"{name} can't be read ({error.detail})"
-            raise InputError(what, "complete files", FETCH_AGAIN) from error
+            raise InputError(what, "complete, undamaged image files", FETCH_AGAIN) from error
         raise InputError(f"{name} can't be used: {error.detail}", _EXPECTED, _FIX) from error
 
 
@@ -207,7 +210,11 @@ def _nothing_usable(surveyed: Survey, path: str | Path) -> InputError:
     what = f"{path} contains no CT slice"
     if damaged := [file for file in surveyed.unused if file.reason in DAMAGE_REASONS]:
         what += f" ({damaged[0].path}: {damaged[0].detail})"
-    return InputError(what, _EXPECTED, "correct the path, or export the files again")
+    return InputError(
+        what,
+        _EXPECTED,
+        "check that the path leads to the CT's files, or export them again as DICOM",
+    )
 
 
 def _named_series(
@@ -222,7 +229,9 @@ def _named_series(
             what = f"{series.info.label} can't be measured: {series.reason}"
     usable = [series for series in all_series if series.is_usable]
     raise InputError(
-        what, f"one of these series: {_list_uids(usable)}", "pass its UID as --series-uid"
+        what,
+        f"one of these series: {_list_uids(usable)}",
+        "pass the UID of one of them as --series-uid",
     )
 
 
@@ -242,7 +251,7 @@ def _best_series(
     if num_patients > 1:
         raise InputError(
             f"{path} contains scans of {num_patients} patients",
-            f"one patient's series, which is one of {_list_uids(dicom or chosen)}",
+            f"one patient's series, so one of these: {_list_uids(dicom or chosen)}",
             "choose a series, and pass its UID as --series-uid",
         )
     if not dicom:
@@ -254,9 +263,10 @@ def _best_series(
     if len(latest) > 1:
         raise InputError(
             f"{path} contains {len(latest)} visits whose order is unknown, because their dates are "
-            "equal or missing",
-            f"a single latest visit, whose series is one of {_list_uids(latest)}",
-            "name the folder of the visit that you want, or pass its series' UID as --series-uid",
+            "equal or missing, so Quorum can't pick the latest CT",
+            f"one of these series to be chosen: {_list_uids(latest)}",
+            "pass only the folder of the visit that you want, or pass its series' UID as "
+            "--series-uid",
         )
     return latest[0]
 
@@ -295,7 +305,7 @@ def _describe_choice(chosen: SurveyedSeries, all_series: Sequence[SurveyedSeries
     usable_dates = {series.info.study_date for series in all_series if series.is_usable}
     other_dates = {series.info.study_date for series in others} - usable_dates
     if any(_is_before(chosen.info.study_date, date) for date in other_dates):
-        sentences.append("There is a later study, which can't be measured.")
+        sentences.append("There is a later study of this patient, which can't be measured.")
     return sentences
 
 

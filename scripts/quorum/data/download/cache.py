@@ -67,7 +67,7 @@ def _make_cache_folder(key: str) -> Path:
     except OSError as error:
         raise InputError(
             f"the folder for cached downloads, {cache}, can't be written ({error.strerror})",
-            "a folder with free space",
+            "a folder that you may write to, with free space",
             "set the environment variable QUORUM_CACHE to another folder",
         ) from error
     return cache / key
@@ -79,5 +79,7 @@ def _download(url: str, path: Path, limit: int, fix: str) -> None:
         try:
             HttpClient(_STALL_S).fetch(url, temporary, limit=limit)
         except TransferError as error:
-            fix = f"check the network and run again, or {fix}"
-            raise InputError(str(error), "the publisher's file", fix) from error
+            fix = f"check your internet connection and run the same command again, or {fix}"
+            raise InputError(
+                f"a download failed: {error}", "the server to send the file", fix
+            ) from error

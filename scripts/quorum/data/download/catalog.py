@@ -75,8 +75,13 @@ def read_catalog(path: str | Path) -> dict[str, IdcCollection | ManualCollection
     Raises:
         InputError: If the file can't be read, or an entry is wrong.
     """
-    expected = "one entry per collection, as in config/datasets.yaml"
-    with reading(path, expected, "correct it", (OSError, ValueError, yaml.YAMLError)):
+    expected = "a YAML file with one entry for each public data set, like config/datasets.yaml"
+    with reading(
+        path,
+        expected,
+        "check the file's path and its YAML syntax, or restore Quorum's own config/datasets.yaml",
+        (OSError, ValueError, yaml.YAMLError),
+    ):
         entries = load_yaml(path)
         if not isinstance(entries, dict) or not entries:
             raise ValueError("it has no entries")
@@ -90,7 +95,13 @@ def catalog_entry(path: str | Path, name: str) -> IdcCollection | ManualCollecti
         InputError: If there is none of this name. It suggests the closest.
     """
     catalog = read_catalog(path)
-    check_name(name, sorted(catalog), "dataset", "correct it, or add it to config/datasets.yaml")
+    check_name(
+        name,
+        sorted(catalog),
+        "dataset",
+        "correct the name in your config file, or add an entry of that name to "
+        "config/datasets.yaml, the list of public data sets",
+    )
     return catalog[name]
 
 
@@ -104,7 +115,8 @@ def idc_collection(path: str | Path, name: str) -> IdcCollection:
     if isinstance(entry, ManualCollection):
         raise InputError(
             f"the dataset {name!r} can't be downloaded automatically",
-            "a collection of the Imaging Data Commons",
+            "a data set that is hosted by the Imaging Data Commons, from where Quorum can download "
+            "it",
             f"download it yourself from {entry.ask_at}",
         )
     return entry
@@ -121,9 +133,11 @@ def read_series_list(path: str | Path, name: str) -> "pd.DataFrame":
     file_name = idc_collection(path, name).series_list
     if file_name is None:
         raise InputError(
-            f"the dataset {name!r} has no series_list",
-            "an entry that lists its series",
-            "choose another entry of config/datasets.yaml",
+            f"the dataset {name!r} has no series_list (a CSV file of the series to use) in "
+            "config/datasets.yaml",
+            "a data set whose entry there has the key series_list",
+            "set source.series_list in your config file to the name of such an entry, such as "
+            "pretrained_series",
         )
     return read_foreign_csv(Path(path).parent / file_name, ["series_uid", "patient_id", "licence"])
 
@@ -133,8 +147,8 @@ def _parse_entry(name: object, entry: object, path: str | Path) -> IdcCollection
     if not isinstance(name, str) or not _NAME.fullmatch(name):
         raise InputError(
             f"{path} has an entry named {name!r}",
-            "lower-case letters, digits and underscores",
-            "rename it",
+            "a data set's name to consist of lower-case letters, digits and underscores",
+            "rename the entry in that file",
         )
     origin = f"the entry {name} of {path}"
     if isinstance(entry, dict) and "ask_at" in entry:

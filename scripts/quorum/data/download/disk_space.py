@@ -78,21 +78,24 @@ def refuse_overflow(estimate: DiskEstimate, *, budget_gb: float | None, free_gb:
     Its peak is compared with `budget_gb`, and what it still needs from now on with `free_gb`.
     """
     needs = (
-        f"the {estimate.num_series} series to download ({estimate.fetched_gb:.1f} GB) need "
-        f"{estimate.peak_gb:.1f} GB at their peak on disk ({estimate.concurrent_shards} shards at "
-        f"once, the largest of {estimate.largest_shard_gb:.1f} GB, and {estimate.samples_gb:.1f} "
-        "GB of samples)"
+        f"the {estimate.num_series} series to download ({estimate.fetched_gb:.1f} GB in all) need "
+        f"up to {estimate.peak_gb:.1f} GB of disk space at a time ({estimate.concurrent_shards} "
+        f"batches of downloads at once, of up to {estimate.largest_shard_gb:.1f} GB each, plus "
+        f"{estimate.samples_gb:.1f} GB of preprocessed images)"
     )
-    use_less = "raise plan_shards.num_shards, lower source.concurrent_shards"
+    use_less = (
+        "change your config file to download smaller batches (raise plan_shards.num_shards) or "
+        "fewer at once (lower source.concurrent_shards)"
+    )
     if budget_gb is not None and estimate.peak_gb > budget_gb:
         raise InputError(
-            f"{needs}, but source.disk_budget_gb is {budget_gb:.1f} GB",
-            "the download to fit within that budget",
+            f"{needs}, but your limit on disk space, source.disk_budget_gb, is {budget_gb:.1f} GB",
+            "the download to fit within that limit",
             f"{use_less}, or raise source.disk_budget_gb",
         )
     if estimate.needed_gb > free_gb:
         raise InputError(
-            f"{needs}; {estimate.needed_gb:.1f} GB of that are still to be written, but "
+            f"{needs}; {estimate.needed_gb:.1f} GB of that are still to be written, but only "
             f"{free_gb:.1f} GB are free",
             "enough free disk space for the download",
             f"{use_less}, or free some space",

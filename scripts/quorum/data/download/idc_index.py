@@ -57,8 +57,9 @@ def index_path() -> Path:
         if path.is_file():
             return path
     raise InputError(
-        "the index of the Imaging Data Commons was not found",
-        "the package idc-index-data with its idc_index.parquet",
+        "the index of the Imaging Data Commons, in which Quorum looks up the public images to "
+        "download, was not found",
+        "the Python package idc-index-data, which includes the file idc_index.parquet",
         "install it: pip install idc-index-data",
     )
 
@@ -87,7 +88,8 @@ def collection_series(
             f"the index of the Imaging Data Commons has no {' or '.join(modalities)} series of "
             f"the collection {collection!r}",
             suggest_name(collections[0], _collection_ids(index)),
-            "correct the collection's name, or its entry in config/datasets.yaml",
+            "correct the collection's name or modality in its entry in config/datasets.yaml, the "
+            "list of public data sets",
         )
     return _convert_columns(series)
 
@@ -122,8 +124,16 @@ def _read_rows(index: Path, wanted: Mapping[str, Sequence[str]]) -> pd.DataFrame
 
 
 def _check_index(index: Path) -> None:
-    fix = "install idc-index-data as pinned in envs/constraints.txt, or correct source.index"
-    with reading(f"the index {index}", "idc-index-data's idc_index.parquet", fix):
+    fix = (
+        "run `pip install -c envs/constraints.txt idc-index-data`; or, if you have set "
+        "source.index to an index file of your own, correct that path"
+    )
+    with reading(
+        f"the index {index}",
+        "the Imaging Data Commons' list of public series, idc_index.parquet from the Python "
+        "package idc-index-data",
+        fix,
+    ):
         if missing := sorted({*COLUMNS, "collection_id"} - set(pq.read_schema(index).names)):
             raise ValueError(f"it lacks the columns {', '.join(missing)}")
 
@@ -150,11 +160,14 @@ def listed_series(series: pd.DataFrame, series_list: pd.DataFrame) -> pd.DataFra
     wrong = series_list[licences.fillna("") != series_list["licence"]]
     if len(wrong):
         raise InputError(
-            f"the index lacks {len(wrong)} listed series, or has them under another licence, such "
-            f"as {wrong['series_uid'].iloc[0]}",
-            "every series in the data set's series_list to be in the index of the Imaging Data "
-            "Commons, under the listed licence",
-            "correct that list (config/datasets.yaml names it), or source.index",
+            f"the index of the Imaging Data Commons lacks {len(wrong)} of the series that this "
+            "data set should download, or has them under another licence, such as "
+            f"{wrong['series_uid'].iloc[0]}",
+            "every series in the data set's list of series to be in the index, under the licence "
+            "that the list states",
+            "remove or correct these series in that list (the CSV file named under series_list in "
+            "config/datasets.yaml), or set source.index to a release of idc_index.parquet that has "
+            "them",
         )
     return series[series["series_uid"].isin(series_list["series_uid"])]
 
@@ -170,8 +183,16 @@ def analysis_series_uids(index: Path, analysis_result: str) -> set[str]:
     Raises:
         InputError: If the index has no such masks, or that rule doesn't find one series for each.
     """
-    fix = "correct analysis_result in config/datasets.yaml, or source.index"
-    with reading(f"the index {index}", "idc-index-data's idc_index.parquet", fix):
+    fix = (
+        "correct the name of the set of annotations (analysis_result) in the data set's entry in "
+        "config/datasets.yaml, or set source.index to a release of idc_index.parquet that has it"
+    )
+    with reading(
+        f"the index {index}",
+        "the Imaging Data Commons' list of public series, idc_index.parquet from the Python "
+        "package idc-index-data",
+        fix,
+    ):
         mask_filters = [("analysis_result_id", "=", analysis_result), ("Modality", "=", "SEG")]
         masks = pd.read_parquet(index, columns=_MATCHING_COLUMNS, filters=mask_filters)
         if masks.empty:
@@ -191,8 +212,9 @@ def analysis_series_uids(index: Path, analysis_result: str) -> set[str]:
     num_matches = mask_uids.map(pairs["SeriesInstanceUID_mask"].value_counts())
     if len(unclear := mask_uids[num_matches != 1]):
         raise InputError(
-            f"{len(unclear)} masks of {analysis_result}, such as {unclear.iloc[0]}, fit no series "
-            "of images, or several",
+            f"Quorum can't tell which images {len(unclear)} masks of the public annotations "
+            f"{analysis_result} belong to, such as {unclear.iloc[0]}: in the index of the Imaging "
+            "Data Commons, they fit no series of images, or several",
             "exactly one series of images with the same examination, series number and "
             "description as the mask",
             fix,

@@ -29,21 +29,32 @@ class FileRecord:
 def check_listing(files: Sequence[StoredFile], *, num_instances: int, num_bytes: int) -> None:
     """Raise a TransferError unless the numbers of files and bytes are those of the index."""
     if len({file.name for file in files}) != len(files):
-        raise TransferError("the source lists two files with the same name")
+        raise TransferError("the download server lists two files with the same name in this series")
     if len(files) != num_instances:
-        raise TransferError(f"the source lists {len(files)} files, but the index {num_instances}")
+        raise TransferError(
+            f"the download server lists {len(files)} files for this series, but the index of the "
+            f"Imaging Data Commons says {num_instances}"
+        )
     listed_bytes = sum(file.num_bytes for file in files)
     if listed_bytes != num_bytes:
-        raise TransferError(f"the source lists {listed_bytes} bytes, but the index {num_bytes}")
+        raise TransferError(
+            f"the download server lists {listed_bytes} bytes for this series, but the index of the "
+            f"Imaging Data Commons says {num_bytes}"
+        )
 
 
 def inspect_file(path: Path, stored: StoredFile, series_uid: str) -> FileRecord:
     """Return the record of a downloaded file, or raise a TransferError if it isn't as stated."""
     num_bytes = path.stat().st_size
     if num_bytes != stored.num_bytes:
-        raise TransferError(f"{path.name} has {num_bytes} bytes instead of {stored.num_bytes}")
+        raise TransferError(
+            f"the downloaded file {path.name} has {num_bytes} bytes instead of {stored.num_bytes}"
+        )
     if stored.md5 and _md5_file(path) != stored.md5:
-        raise TransferError(f"{path.name} has a different MD5 than the source states")
+        raise TransferError(
+            f"the downloaded file {path.name} is damaged: it has a different MD5 checksum than the "
+            "server states"
+        )
     try:
         with open_header(path, _KEYWORDS) as (_, header):
             position = header.get("ImagePositionPatient")
@@ -58,7 +69,10 @@ def inspect_file(path: Path, stored: StoredFile, series_uid: str) -> FileRecord:
     except BadFile as error:
         raise TransferError(f"{path.name} is not a readable DICOM file ({error})") from error
     if record.series_uid != series_uid:
-        raise TransferError(f"{path.name} belongs to another series ({record.series_uid[:64]})")
+        raise TransferError(
+            f"the downloaded file {path.name} belongs to another series ({record.series_uid[:64]}) "
+            "than the one that was requested"
+        )
     return record
 
 
@@ -69,7 +83,8 @@ def describe_duplicate_instance(records: Iterable[FileRecord]) -> str | None:
         first_name = names_by_instance.setdefault(record.sop_instance_uid, record.name)
         if first_name != record.name:
             return (
-                f"{first_name} and {record.name} are the same instance ({record.sop_instance_uid})"
+                f"the downloaded files {first_name} and {record.name} are the same instance: both "
+                f"have the SOPInstanceUID {record.sop_instance_uid}"
             )
     return None
 

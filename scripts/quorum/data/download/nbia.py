@@ -64,11 +64,14 @@ def _check_image_count(client: HttpClient, url: str, series: RemoteSeries) -> No
         listing = json.loads(client.read(f"{url}/getSeries", limit=_MARGIN_BYTES, query=query))
         counts = {entry["SeriesInstanceUID"]: int(entry["ImageCount"]) for entry in listing}
     except (ValueError, TypeError, KeyError) as error:
-        raise TransferError(f"{url} returned no list of series") from error
+        raise TransferError(
+            f"the download server {url} returned no list of series when Quorum asked for one"
+        ) from error
     count = counts.get(series.series_uid, "no")
     if count != series.num_instances:
         raise TransferError(
-            f"{url} lists {count} images of the series, but the index {series.num_instances}"
+            f"{url} lists {count} images of the series, but the index of the Imaging Data Commons "
+            f"says {series.num_instances}"
         )
 
 
@@ -77,7 +80,10 @@ def _unpack(archive: Path, folder: Path, max_bytes: int) -> list[StoredFile]:
     with zipfile.ZipFile(archive) as content:
         members = content.infolist()
         if len(members) > _MAX_MEMBERS or sum(member.file_size for member in members) > max_bytes:
-            raise TransferError(f"the archive unpacks to more than {max_bytes} bytes")
+            raise TransferError(
+                "the downloaded zip file of the series has too many files, or unpacks to more than "
+                f"the expected {max_bytes} bytes"
+            )
         for member in members:
             checked_file_name(member.filename, "the archive")
 
@@ -87,7 +93,10 @@ def _unpack(archive: Path, folder: Path, max_bytes: int) -> list[StoredFile]:
             if not member.filename.lower().endswith(".dcm"):
                 continue
             if member.filename not in hashes:
-                raise TransferError(f"the archive states no MD5 for {member.filename}")
+                raise TransferError(
+                    f"the downloaded zip file states no MD5 checksum for {member.filename}, so "
+                    "that file can't be verified"
+                )
             content.extract(member, folder)
             files.append(StoredFile(member.filename, member.file_size, hashes[member.filename]))
     return sorted(files, key=lambda file: file.name)
@@ -98,7 +107,10 @@ def _read_hashes(content: zipfile.ZipFile) -> dict[str, str]:
     try:
         text = content.read(_HASHES_NAME).decode("utf-8", errors="replace")
     except KeyError:
-        raise TransferError(f"the archive has no {_HASHES_NAME}") from None
+        raise TransferError(
+            f"the downloaded zip file has no {_HASHES_NAME}, the list of checksums by which its "
+            "files are verified"
+        ) from None
     hashes = {}
     for row in csv.reader(io.StringIO(text)):
         # A row is a file name and its MD5. Any other row, such as the heading, is skipped.

@@ -35,7 +35,10 @@ def get_files(
     Raises:
         InputError: If the transfer fails, or the files are missing or aren't the expected ones.
     """
-    fix = f"name a folder with the publisher's files in {copy_setting}"
+    fix = (
+        f"download the data set's files yourself, and set {copy_setting} in your config file to "
+        "their folder"
+    )
     origin = str(copy or download.url)
 
     def read(*paths: Path) -> dict[str, bytes]:
@@ -62,14 +65,21 @@ def get_cubes(sha256_by_name: Mapping[str, str], endpoint: str | None) -> dict[s
     """
     url = node21.archive_url(endpoint)
     all_cubes = DownloadSource(url=url, names=("*_dcm_*.mha",), sha256=UNKNOWN_CHECKSUM)
-    fix = "name a copy of the cubes in source.root"
+    fix = (
+        "download NODE21's nodule crops (the .mha files) yourself, and set source.root in your "
+        "config file to their folder"
+    )
 
     def read(archive: Path) -> dict[str, bytes]:
         contents = _unpack([archive], all_cubes, url, fix)
         for name, sha256 in sha256_by_name.items():
             if hashlib.sha256(contents.get(name, b"")).hexdigest() != sha256:
                 problem = f"{name} is missing or damaged in {url}"
-                raise InputError(problem, f"the SHA-256 {sha256}", f"run again, or {fix}")
+                raise InputError(
+                    problem,
+                    f"a file with the SHA-256 checksum {sha256}",
+                    f"run the same command again, or {fix}",
+                )
         LOG.info("verified %d cubes", len(sha256_by_name))
         return {name: contents[name] for name in sha256_by_name}
 
@@ -99,7 +109,9 @@ def _unpack(
                 if stream.read(1):
                     raise ValueError(f"it unpacks to more than {_MAX_BYTES >> 30} GB")
     if not contents:
-        raise InputError(f"{origin} has none of the needed files", _describe(download), fix)
+        raise InputError(
+            f"{origin} has none of the files that this data set needs", _describe(download), fix
+        )
     return contents
 
 
@@ -116,11 +128,19 @@ def _verify(contents: Mapping[str, bytes], download: DownloadSource, origin: str
 
     checksum = download.sha256 or download.md5
     if checksum == UNKNOWN_CHECKSUM:
-        LOG.warning("warning: not verified, because no checksum is known: %s", description)
+        LOG.warning(
+            "warning: the data set's files are used but not verified, because no checksum is known "
+            "to compare them with: %s",
+            description,
+        )
     elif checksum == digest.hexdigest():
         LOG.info("verified %s from %s", ", ".join(download.names), origin)
     else:
-        raise InputError(description, f"{checksum}, for {_describe(download)}", fix)
+        raise InputError(
+            f"the data set's files are damaged, or aren't the published version: {description}",
+            f"the checksum {checksum}, for {_describe(download)}",
+            fix,
+        )
 
 
 def _open_wanted(

@@ -34,7 +34,9 @@ def list_files(client: HttpClient, endpoint: str | None, series: RemoteSeries) -
             page = _parse_page(content)
             files += [_stored_file(url, item, series) for item in page.findall("{*}Contents")]
         except (ElementTree.ParseError, ValueError) as error:
-            raise TransferError(f"no listing of {series.url}: invalid answer from {url}") from error
+            raise TransferError(
+                f"the files of {series.url} can't be listed, because {url} sent an invalid answer"
+            ) from error
         token = page.findtext("{*}NextContinuationToken")
         if not token:
             break
@@ -47,9 +49,11 @@ def bucket_url(endpoint: str | None, series: RemoteSeries) -> str:
     for name in (series.bucket, series.crdc_series_uuid):
         if not _BUCKET_OR_FOLDER.fullmatch(name):
             raise InputError(
-                f"the index gives {name[:80]!r} as the location of the series {series.series_uid}",
-                "a bucket and a folder of letters, digits, dots and dashes",
-                "install the version of idc-index-data pinned in envs/constraints.txt",
+                f"the index of the Imaging Data Commons gives {name[:80]!r} as the download "
+                f"location of the series {series.series_uid}, which isn't a valid location",
+                "a name of letters, digits, dots and dashes",
+                "install the tested version of the index: pip install -c envs/constraints.txt "
+                "idc-index-data",
             )
     return url_of_bucket(series.bucket, endpoint)
 

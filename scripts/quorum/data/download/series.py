@@ -158,13 +158,19 @@ class SeriesDownload:
         series, error = next(iter(failures.items()))
         if num_futile_attempts >= self._config.attempts:
             raise InputError(
-                f"{len(failures)} series are incomplete after {num_futile_attempts} attempts "
-                f"without progress, the first {series.series_uid} ({error})",
+                f"the download failed: {len(failures)} series are incomplete after "
+                f"{num_futile_attempts} attempts without progress, such as {series.series_uid} "
+                f"({error})",
                 f"{series.num_instances} files with {series.num_bytes} bytes from "
                 f"{self._config.endpoint or series.url}",
-                "check the network and source.endpoint, and run again: complete files are kept",
+                "check your internet connection, and the server's URL if you have set "
+                "source.endpoint; then run the same command again, which keeps the files that are "
+                "complete",
             ) from error
-        problem = f"{len(failures)} series incomplete, the first {series.series_uid} ({error})"
+        problem = (
+            f"the download of {len(failures)} series is incomplete, such as {series.series_uid} "
+            f"({error})"
+        )
         self._client.pause(f"{self._folder.name}: {problem}", num_futile_attempts)
 
 

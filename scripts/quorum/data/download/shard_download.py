@@ -192,11 +192,12 @@ def _refuse_pile_up(shards: pd.DataFrame, paths: ShardPaths, budget_gb: float) -
     shard_gb = float(shards["num_bytes"][is_this_shard].sum()) / 1e9
     if present_gb + shard_gb > budget_gb:
         raise InputError(
-            f"{present_gb:.1f} GB of images that earlier jobs downloaded are still in "
-            f"{paths.files.parent}, and {paths.name} needs {shard_gb:.1f} GB more",
-            f"at most source.disk_budget_gb ({budget_gb:.1f} GB)",
-            "find out why check_images or make_samples failed for those images and correct it, or "
-            "remove their folders",
+            f"the next batch of downloads ({paths.name}, {shard_gb:.1f} GB) would exceed your "
+            f"limit on disk space, because {present_gb:.1f} GB of earlier downloads are still in "
+            f"{paths.files.parent}; they are only deleted once they have been preprocessed",
+            f"at most {budget_gb:.1f} GB on the disk (the setting source.disk_budget_gb)",
+            "run `quorum status` to see why their preprocessing (check_images or make_samples) "
+            "failed, and correct that; or delete the earlier downloads from that folder",
         )
 
 

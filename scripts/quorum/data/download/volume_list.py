@@ -69,9 +69,9 @@ def _read_list(path: Path) -> pd.DataFrame:
         if len(invalid):
             line = invalid.index[0] + _FIRST_LINE
             raise InputError(
-                f"line {line} of {path} has {invalid.iloc[0]!r} as {column}",
+                f"line {line} of {path} has {invalid.iloc[0]!r} in the column {column}",
                 "a whole number" if must_be_whole else "a number",
-                "correct that row",
+                "correct that cell, or leave it empty",
             )
         table[column] = numbers.astype("Int64" if must_be_whole else "Float64")
     return table
@@ -87,22 +87,23 @@ def _find_volume(root: Path, folder: Path, file: str, origin: str) -> Path:
     """
     if not file.endswith(VOLUME_SUFFIXES):
         raise InputError(
-            f"{origin} names {file!r}",
-            f"a volume ({', '.join(VOLUME_SUFFIXES)})",
-            "convert it first",
+            f"{origin} names {file!r}, which isn't in a format that this list of volumes supports",
+            f"a volume file ({', '.join(VOLUME_SUFFIXES)})",
+            "convert the image to one of these formats, and put the new file's name into that line",
         )
     paths = [path for path in (folder / file, folder / "images" / file) if path.is_file()]
     if not paths:
         raise InputError(
-            f"{origin} names {file!r}, which is neither in {folder} nor in its images folder",
-            "a file for every row",
-            "add that file or remove the row",
+            f"{origin} names {file!r}, which is neither in {folder} nor in its subfolder `images`",
+            "an existing volume file in every line of that list",
+            "add the file, or correct or remove that line",
         )
     if ".." in Path(file).parts or not paths[0].is_relative_to(root):
         raise InputError(
-            f"{origin} names {file!r}, outside {root}",
-            "volumes inside source.root",
-            "move them there, or choose a root that contains both the list and the volumes",
+            f"{origin} names {file!r}, which is outside {root}",
+            "all listed volumes to be inside the folder that the setting source.root names",
+            "move the volumes there, or set source.root to a folder that contains both the list "
+            "and the volumes",
         )
     return paths[0]
 
@@ -111,17 +112,18 @@ def _check_entry(entry: pd.Series, patient_id: str, origin: str) -> None:
     """Raise an InputError if a row names another patient, or has only part of a cut-out's start."""
     if pd.notna(entry["patient_id"]) and entry["patient_id"] != patient_id:
         raise InputError(
-            f"{origin} assigns the patient {entry['patient_id']} to a series of {patient_id}",
-            "the patient whom that series belongs to",
-            "correct series_uid or patient_id in that row",
+            f"{origin} gives the patient {entry['patient_id']} for a series that belongs to the "
+            f"patient {patient_id}",
+            "a series and a patient that belong together",
+            "correct the column series_uid or patient_id in that line",
         )
     missing = [column for column in _OFFSET_COLUMNS if pd.isna(entry[column])]
     if 0 < len(missing) < len(_OFFSET_COLUMNS):
         raise InputError(
             f"{origin} lacks {', '.join(missing)}",
-            "all of row0, col0 and slice0 if the volume was cut out of a larger scan, and none of "
-            "them otherwise",
-            "complete that row",
+            "either all of row0, col0 and slice0, which say where a cropped volume starts in its "
+            "original scan, or none of them for a whole scan",
+            "fill in the missing cells of that line, or empty all three",
         )
 
 

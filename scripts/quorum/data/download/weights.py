@@ -61,14 +61,19 @@ def fetch_weights(url: str, sha256: str | None, path: Path) -> None:
         check_weights_file(download, sha256, url)
         if not sha256 and not is_safetensors(download):
             raise InputError(
-                f"no SHA-256 checksum is given for {url}, and it isn't a safetensors file",
+                f"no SHA-256 checksum is given for the pretrained weights {url}, and they aren't a "
+                "safetensors file",
                 "a checksum, since files of other formats are only trusted if they can be verified",
-                "set start_from.sha256 to the file's checksum",
+                "get the file's checksum from its publisher (or with `sha256sum`), and set "
+                "train_model.start_from.sha256 to it in your config file",
             )
         with atomic_file(path) as temporary:
             shutil.copyfile(download, temporary)
 
-    fix = "download the file yourself, and give its path in start_from.weights"
+    fix = (
+        "download the file of pretrained weights yourself, and set train_model.start_from.weights "
+        "in your config file to its path"
+    )
     read_published(url, check_and_copy, key=sha256, limit=MAX_FILE_BYTES, fix=fix)
 
 
@@ -85,7 +90,13 @@ def check_weights_file(path: Path, sha256: str | None, origin: str) -> None:
     `origin` is the file's name in the message.
     """
     errors = (OSError, zipfile.BadZipFile, SafetensorError)
-    with reading(origin, "a file of weights", "correct start_from.weights", errors):
+    with reading(
+        origin,
+        "a complete file of pretrained network weights",
+        "download the file again, or correct its path in the setting "
+        "train_model.start_from.weights",
+        errors,
+    ):
         # The size comes first, so that a huge file is never read.
         _check_size(path, origin)
         if sha256:
@@ -120,12 +131,14 @@ def _cached_file(name: str) -> Path:
         except (OSError, httpx2.HTTPError) as error:
             raise InputError(
                 f"the pretrained weights {repository} can't be downloaded ({type(error).__name__})",
-                "access to the Hugging Face hub, to a mirror in HF_ENDPOINT, or a copy in HF_HOME",
-                "run the study once on a machine with access, and copy that machine's HF_HOME. Or "
-                f"get {url}, and add --config "
-                "'train_model={start_from: {weights: path/to/model.safetensors}}'; or train from "
-                "scratch, with --config 'train_model={start_from: {weights: null}}'. If the "
-                "experiment's own file names the weights, change them there instead",
+                "access to the Hugging Face hub or to a mirror of it (environment variable "
+                "HF_ENDPOINT), or a copy in the Hugging Face cache (HF_HOME)",
+                "do one of three things. (1) Run the same command once on a machine with internet "
+                f"access, and copy its HF_HOME folder here. (2) Download {url} yourself, and add "
+                "--config 'train_model={start_from: {weights: path/to/model.safetensors}}'. (3) "
+                "Train from scratch, with --config 'train_model={start_from: {weights: null}}'. If "
+                "the weights are named in a file in config/experiments, make change 2 or 3 in that "
+                "file instead",
             ) from error
     return Path(cached)
 
@@ -133,14 +146,20 @@ def _cached_file(name: str) -> Path:
 def _join_weights(files: Mapping[str, Path]) -> dict[str, Array]:
     joined: dict[str, Array] = {}
     for name, file in files.items():
-        with reading(name, "weights in float32 or float16", "choose another model", TypeError):
+        with reading(
+            name,
+            "pretrained weights that are stored as float32 or float16",
+            "choose another pretrained model in the setting train_model.start_from.weights",
+            TypeError,
+        ):
             weights = load_file(file)
         if shared := joined.keys() & weights.keys():
             raise InputError(
-                f"{name} and an earlier model in start_from.weights both have a weight "
-                f"named {min(shared)}",
+                "the pretrained models in the setting train_model.start_from.weights can't be "
+                f"combined: {name} and another of them both have a weight named {min(shared)}",
                 "models whose weights have different names",
-                "save the whole network's weights in one file, and name that instead",
+                "save the whole network's weights in one file, and set start_from.weights to that "
+                "file",
             )
         joined |= weights
     return joined
@@ -151,15 +170,23 @@ def _check_size(path: Path, origin: str) -> None:
     if not 0 < size <= MAX_FILE_BYTES:
         raise InputError(
             f"{origin} is missing or has a wrong size ({size} bytes)",
-            f"a file of weights with at most {MAX_FILE_BYTES} bytes",
-            "correct start_from.weights",
+            f"a file of pretrained weights that isn't empty, and has at most {MAX_FILE_BYTES} "
+            "bytes",
+            "download the file again, or correct its path in the setting "
+            "train_model.start_from.weights",
         )
 
 
 def _check_sha256(path: Path, expected: str, origin: str) -> None:
     actual = sha256_file(path)
     if actual != expected:
-        raise InputError(f"{origin} has the SHA-256 {actual}", expected, "download the file again")
+        raise InputError(
+            f"the file of pretrained weights {origin} is damaged or is another version: it has the "
+            f"SHA-256 {actual}",
+            f"the checksum {expected}",
+            "download the file again, or correct the checksum in the setting "
+            "train_model.start_from.sha256",
+        )
 
 
 def _unpacked_size(path: Path) -> int:

@@ -177,8 +177,9 @@ def check_duplicates(
     ]
     if leaks:
         LOG.warning(
-            "warning: some images have duplicates in another part of the split, which can make "
-            "scores too high: %d, such as %s",
+            "warning: some images have duplicates in another part of the split (another fold, or "
+            "the test set), so a model may be scored on an image that it was trained on, and its "
+            "scores may be too high. Groups of duplicates: %d, such as %s",
             len(leaks),
             leaks[0],
         )
@@ -400,8 +401,9 @@ def _report_blank_channels(scope: str, contents: Sequence[ContentSummary]) -> li
     if not blank:
         return []
     warning = (
-        f"warning: blank channels: {len(blank)}, such as {', '.join(blank[:_MAX_NAMED])}. "
-        "The run goes on, since a blank channel may stand for a missing sequence"
+        f"warning: some images have a blank channel (blank channels: {len(blank)}, such as "
+        f"{', '.join(blank[:_MAX_NAMED])}). The run goes on, because a blank channel is often a "
+        "placeholder for a sequence that wasn't acquired"
     )
     LOG.warning("%s", warning)
     return [DataCheck("blank channels", scope, True, float(len(blank)), None, warning)]

@@ -134,10 +134,12 @@ class ConsensusFiles:
                 self.max_own_values = max(self.max_own_values, num_values)
         if len(rules) > 1 or digests != list(map(_digest_shard, shard_columns)):
             raise InputError(
-                f"the consensus files {', '.join(map(str, paths))} don't belong to these shards, "
-                "or were made with different consensus methods",
-                "a file of build_consensus for each shard, in the same order",
-                "pass the matching files, or run the rule build_consensus again",
+                f"the consensus files {', '.join(map(str, paths))}, which hold the readers' "
+                "combined masks, don't belong to these shards (the .h5 files of preprocessed "
+                "images), or were made with different consensus methods",
+                "one consensus file for each shard, in the same order",
+                "pass the matching files from the results folder build_consensus, or write them "
+                "again by adding --forcerun build_consensus to your training command",
             )
         self.rule = rules.pop()
 
@@ -172,7 +174,10 @@ class ConsensusFiles:
             values = read_cube()
             table[values, 0] = stored
             if not np.array_equal(table[values, 0], stored):
-                raise ValueError(f"{group.name} differs between voxels with the same votes")
+                raise ValueError(
+                    f"the consensus mask of {group.name} is damaged: it differs between voxels "
+                    "with the same votes of the readers"
+                )
             return StoredTable(table, own_digest)
 
     def read_own_map(
@@ -188,7 +193,10 @@ class ConsensusFiles:
             values: IntArray = checked_dataset(group, name)[tuple(box)]
             has_shape = values.shape == tuple(side.stop - (side.start or 0) for side in box)
             if not (has_shape and 0 <= values.min(initial=0) <= values.max(initial=0) < num_values):
-                raise ValueError(f"{group.name}/{name} doesn't fit its sample or its table")
+                raise ValueError(
+                    f"the consensus mask {group.name}/{name} doesn't fit its image: it has the "
+                    "wrong size or invalid values"
+                )
             return values
 
     @contextmanager
@@ -196,8 +204,19 @@ class ConsensusFiles:
         """Yield a sample's group. Errors in it become InputErrors."""
         path = self._paths[shard]
         errors = (OSError, KeyError, IndexError, TypeError, ValueError)
-        expected = "a complete file of build_consensus"
-        with _open_file(path) as file, reading(path, expected, "remove it and run again", errors):
+        expected = (
+            "a complete HDF5 file with the readers' combined (consensus) masks, as Quorum's step "
+            "build_consensus writes it"
+        )
+        with (
+            _open_file(path) as file,
+            reading(
+                path,
+                expected,
+                "delete that file, and run your training command again, which writes it anew",
+                errors,
+            ),
+        ):
             yield checked_member(file, sample_id, h5py.Group)
 
 

@@ -46,7 +46,10 @@ def cut_cube(listed: ListedSample, lesion: AnnotatedLesion, config: SamplesConfi
     # Resample the image and each reader's mask to the cube's voxels.
     image_hu, coverage = read_cube(scan, cube)
     if not coverage.any():
-        raise Dropped("outside the images", "the series has no data in the cube")
+        raise Dropped(
+            "outside the images",
+            "the volume to cut out around this lesion lies entirely outside the scan's image data",
+        )
     whole_masks, start = resample_readers(lesion.masks, cube)
 
     # Cut the masks to the cube.

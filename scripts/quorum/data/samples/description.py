@@ -76,6 +76,11 @@ def read_description(path: Path) -> DataSetDescription:
     Raises:
         InputError: If the file is missing or damaged.
     """
-    with reading(path, "the description of a data set", "make it with the rule list_samples"):
+    with reading(
+        path,
+        "the JSON file in which Quorum describes your data set before it preprocesses the images",
+        "delete that file, and run your training command again, whose step list_samples writes it "
+        "anew",
+    ):
         content = json.loads(path.read_text(encoding="utf-8"))
     return DataSetDescription.parse(content, origin=str(path))

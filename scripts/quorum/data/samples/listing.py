@@ -134,4 +134,8 @@ def _to_json_value(value: object) -> object:
         return None
     if isinstance(value, Path):
         return str(value)
-    raise TypeError(f"{type(value).__name__} can't be written as JSON")
+    raise TypeError(
+        f"a ListedSample of the data set's plugin has a value of the type {type(value).__name__}, "
+        "which can't be written as JSON; use numbers, strings, lists, dictionaries, paths or "
+        "dataclasses"
+    )

@@ -45,7 +45,10 @@ def require_contrast(sample: Sample) -> None:
     """Raise `Dropped` if a sample's image is blank."""
     # Written so that nan, which is neither below nor above anything, counts as empty.
     if not sample.image.min() < sample.image.max():
-        raise Dropped("empty image", "all of the image's values are equal, or are not numbers")
+        raise Dropped(
+            "empty image",
+            "the image is blank: all of its values are equal, or some are not numbers (NaN)",
+        )
 
 
 def sample_row(sample: Sample, listed: ListedSample, window: Sequence[float]) -> Row:

@@ -152,15 +152,16 @@ class ExternalMasks(ModelMasks):
             if case is None or case.unusable:
                 detail = f": {case.unusable[0].detail}" if case else ""
                 raise InputError(
-                    f"{file.path} can't be read{detail}",
-                    "a readable mask",
-                    "export that mask again",
+                    f"the predicted mask {file.path} can't be read{detail}",
+                    "a complete mask file, such as NIfTI or PNG",
+                    "save that mask again from the program that predicted it",
                 )
         self.match(list(self.cases.values()))
         if self.invented and self.user_rules is None:
             raise OpenQuestionError(
-                f"the masks of {name} have the label {format_label(self.invented[0])}, which "
-                "matches none of the readers' labels",
+                f"the masks that the model {name} predicted have the label "
+                f"{format_label(self.invented[0])}, which matches none of the readers' labels in "
+                "the reference masks",
                 "the same labels as in the readers' masks, or a setting that says which label is "
                 "which structure",
                 structures_line(name, self.matches, settings),
@@ -196,11 +197,12 @@ class ExternalMasks(ModelMasks):
         sources = tuple(self._sources(case, known))
         if lacking := sorted(matches.keys() - {source.structure for source in sources}):
             fix = (
-                "add the missing mask, even if it is empty; or, if it has another name, match it "
-                "with `structures_of`"
+                "add the missing mask, even if it is empty; or, if the model calls the structure "
+                "by another name, give that name under `structures_of` in the quorum.yaml of your "
+                "data folder"
             )
-            what = f"{self.folder / case.name} lacks {lacking[0]}"
-            raise InputError(what, "a mask of each structure", fix)
+            what = f"the model's prediction {self.folder / case.name} lacks {lacking[0]}"
+            raise InputError(what, "a predicted mask for each structure that is scored", fix)
         is_label_map = not any(source.structure for source in case.masks)
         legend = Legend(
             structures=tuple(map(Structure, matches)),
@@ -328,5 +330,12 @@ def _border_error_vox(geometry: Geometry, grid: Geometry) -> float:
 
 
 def _misplaced(name: Path | str, fault: str) -> InputError:
-    fix = "write it with the size and header of the image that the model was given"
-    return InputError(f"{name} {fault}", "a mask in its image's world coordinates", fix)
+    fix = (
+        "save the mask with the same size, voxel spacing, origin and orientation as the image that "
+        "the model was given"
+    )
+    return InputError(
+        f"the predicted mask {name} {fault}",
+        "a mask that lies on its image in patient coordinates",
+        fix,
+    )

@@ -94,7 +94,10 @@ def find_native_group(shard: h5py.File, row: int) -> h5py.Group | None:
         ValueError: If it lies outside the file, or the shard lacks all such groups.
     """
     if "structures" in shard.attrs and NATIVE_MASKS not in shard:
-        raise ValueError("it lacks the original masks")
+        raise ValueError(
+            "it lacks the original masks, which are stored there at their resolution before "
+            "resampling"
+        )
     group = shard
     for name in (NATIVE_MASKS, str(row)):
         if group.get(name, getlink=True) is None:
@@ -115,7 +118,9 @@ def read_native_geometry(group: h5py.Group, direction: FloatArray) -> Geometry:
         for name, spacing_mm in zip(_AXES, spacings_mm, strict=True)
     )
     if checked_dataset(group, "label_map").shape != (len(z), len(y), len(x)):
-        raise ValueError(f"the masks of {group.name} have another size than their grid")
+        raise ValueError(
+            f"the stored masks of {group.name} have another size than their grid of voxels"
+        )
     return Geometry((z, y, x), np.reshape(group.attrs["origin_lps_mm"], 3), direction)
 
 
@@ -136,7 +141,7 @@ def read_native_masks(
     are_integers = values.dtype.kind in "iu" and table.dtype.kind in "iu"
     has_all_structures = table.shape[1:] == drawn_by.shape
     if not (are_integers and has_all_structures and 0 <= values.min() <= values.max() < len(table)):
-        raise ValueError(f"the masks of {group.name} don't fit their table")
+        raise ValueError(f"the stored masks of {group.name} don't fit their table of label values")
     coverage: BoolArray = np.ones(geometry.shape, bool)
     if "coverage" in group:
         coverage = _read(group, "coverage").reshape(geometry.shape) > 0

@@ -38,11 +38,14 @@ def require_key_of(results: Path) -> None:
     is_missing = not PROJECT_KEY_FILE.is_file()
     if is_missing or key_id(Pseudonyms(PROJECT_KEY_FILE).of("")) != used:
         raise InputError(
-            f"the patients in {results} have pseudonyms, but the key that made them, "
-            f"{PROJECT_KEY_FILE}, is {'missing' if is_missing else 'another one now'}",
-            "the original key, which studies and models need in order to recognise their patients",
-            f"restore that file from a backup. If it is lost, rename {results / 'list_samples'}; "
-            "the next run of that study then gives the patients new pseudonyms, and trains again",
+            f"the patient IDs in {results} were replaced by pseudonyms, but the secret key that "
+            f"made them, {PROJECT_KEY_FILE}, is "
+            f"{'missing' if is_missing else 'no longer the same'}",
+            "the original key, without which Quorum can't recognise the patients of earlier splits "
+            "and models",
+            "restore the key file from a backup. If it is lost, rename the folder "
+            f"{results / 'list_samples'}; the next run then gives the patients new pseudonyms, and "
+            "trains the models again",
         )
 
 

@@ -160,8 +160,8 @@ def _slices_around(raster: Raster, contour_z_mm: FloatArray, margin_mm: float) -
         first = int(np.flatnonzero(is_between_slices)[0])
         raise Dropped(
             "contour between slices",
-            f"z = {contour_z_mm[first]} mm lies {deviation_mm[first]:.2f} mm from a slice; "
-            "check that it was drawn on this series",
+            f"a reader's contour at z = {contour_z_mm[first]} mm lies {deviation_mm[first]:.2f} mm "
+            "from the nearest slice; check that it was drawn on this series",
         )
 
     # The scanned slices within the margin, and one more for each contour that lacks a slice.

@@ -43,7 +43,7 @@ _MIN_SHARE_OF_CASES = 0.1
 # mostly lost if more than half of its objects vanish (choice).
 _MIN_KEPT_IOU = 0.5
 _MAX_VANISHED_SHARE = 0.5
-_ALLOW = "or accept the loss by setting source.allows_losses: true"
+_ALLOW = "or accept the loss by adding --config 'source={allows_losses: true}'"
 
 
 @dataclass(frozen=True)
@@ -157,7 +157,10 @@ def object_losses(masks: pd.DataFrame) -> pd.DataFrame:
 def describe_losses(masks: pd.DataFrame) -> str:
     """Return the sums of the `OBJECT_COUNTS` in some rows of `structure_agreement`, in words."""
     total, num_merged, num_vanished = object_losses(masks).sum()
-    return f"{num_merged} merged or hidden and {num_vanished} vanished, of {total} objects"
+    return (
+        f"of {total} objects, {num_merged} merged with or were hidden by others, and "
+        f"{num_vanished} vanished"
+    )
 
 
 def lost_object_warnings(masks: pd.DataFrame) -> list[str]:
@@ -168,10 +171,14 @@ def lost_object_warnings(masks: pd.DataFrame) -> list[str]:
             rows = masks[masks["structure"] == structure]
             damaged = rows[rows["num_merged_objects"] + rows["num_vanished_objects"] > 0]
             warning = (
-                f"the model can't learn from some objects of {structure}, in "
-                f"{_describe_cases(damaged, rows)}: {describe_losses(rows)}"
+                f"when the masks are prepared for training, some objects of {structure} are lost "
+                f"in {_describe_cases(damaged, rows)}, so the model can't learn from them: "
+                f"{describe_losses(rows)}"
             )
-            advice = "; to keep small objects, set a smaller make_samples.spacing_mm"
+            advice = (
+                "; to keep small objects, set a smaller make_samples.spacing_mm (the voxel size "
+                "for training)"
+            )
             warnings.append(warning + advice if num_vanished else warning)
     return warnings
 
@@ -196,32 +203,38 @@ def require_no_losses(
             f"{damaged['lost_channels'].iloc[0]} loses its values, by rounding or clipping, in "
             f"{_describe_cases(damaged, samples)}",
             "the prepared images to keep the values of your files",
-            "give that channel a physical unit, such as SUV, under `channels` in quorum.yaml, "
-            f"{_ALLOW}",
+            "state that channel's physical unit, such as SUV, under `channels` in the quorum.yaml "
+            f"of your data folder, {_ALLOW}",
         )
     for structure, total, _, num_vanished in object_losses(masks).itertuples():
         if num_vanished >= _MIN_CASES and num_vanished > _MAX_VANISHED_SHARE * total:
             raise InputError(
-                f"after resampling, {num_vanished} of the {total} objects of {structure} vanish",
+                f"after resampling to the voxel size for training, {num_vanished} of the {total} "
+                f"labelled objects of {structure} vanish from the masks",
                 "voxels that are small enough for the objects",
-                f"set a smaller make_samples.spacing_mm, {_ALLOW}",
+                "set a smaller make_samples.spacing_mm (the voxel size in mm) in your config file, "
+                f"{_ALLOW}",
             )
     for structure, loss in _lost_structures(masks).items():
         if structure not in accepted:
             raise InputError(
                 loss,
-                "voxels that are small enough for every structure",
-                f"set a smaller make_samples.spacing_mm, {_ALLOW}",
+                "a voxel size for training that is small enough to keep every structure in the "
+                "masks",
+                "set a smaller make_samples.spacing_mm (the voxel size in mm) in your config file, "
+                f"{_ALLOW}",
             )
     measured = masks.dropna(subset="round_trip_dice")
     cases = measured.groupby("sample_id")["round_trip_dice"].mean().reset_index()
     poor = poor_rows(cases)
     if _are_many(len(poor), len(cases)):
         raise InputError(
-            f"after resampling, the masks have a Dice below {_MIN_GOOD_DICE} with their original "
-            f"files in {_describe_cases(poor, cases)} with {poor['round_trip_dice'].iloc[0]:.2f}",
+            "resampling to the voxel size for training distorts the masks: they have a Dice below "
+            f"{_MIN_GOOD_DICE} with their original files in {_describe_cases(poor, cases)} (Dice "
+            f"{poor['round_trip_dice'].iloc[0]:.2f})",
             "voxels that are small enough to preserve the masks of every case",
-            f"set a smaller make_samples.spacing_mm, {_ALLOW}",
+            "set a smaller make_samples.spacing_mm (the voxel size in mm) in your config file, "
+            f"{_ALLOW}",
         )
 
 
@@ -238,8 +251,15 @@ def lost_anatomy_warnings(
     warnings = {}
     for structure, loss in _lost_structures(masks[~masks["structure"].isin(lesions)]).items():
         step_mm = needed_spacings_mm.get(structure)
-        spacing = f"[{step_mm:g}, {step_mm:g}, {step_mm:g}]" if step_mm else "that of its files"
-        warnings[structure] = f"{loss}; to keep it, set make_samples.spacing_mm to {spacing}"
+        spacing = (
+            f"[{step_mm:g}, {step_mm:g}, {step_mm:g}]"
+            if step_mm
+            else ("the voxel size of the original files")
+        )
+        warnings[structure] = (
+            f"{loss}; to keep it, set make_samples.spacing_mm (the voxel size for training) to "
+            f"{spacing}"
+        )
     return warnings
 
 
@@ -257,7 +277,8 @@ def lost_lesion_warnings(masks: pd.DataFrame, lesions: Collection[str]) -> list[
             warnings.append(
                 f"resampling loses {damaged['num_lost_parts'].sum()} of the readers' lesions of "
                 f"{structure}, in {_describe_cases(damaged, rows)}, so the model can't learn from "
-                "them; to keep them, set a smaller make_samples.spacing_mm"
+                "them; to keep them, set a smaller make_samples.spacing_mm (the voxel size for "
+                "training)"
             )
     return warnings
 

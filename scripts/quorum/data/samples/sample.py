@@ -224,9 +224,11 @@ def common_kind(kinds: Iterable[str], paths: Iterable[str | Path]) -> DataKind |
         return "empty"
     if len({label_of(kind).is_simulated for kind in distinct_kinds}) > 1:
         raise InputError(
-            f"the shards {', '.join(map(str, paths))} mix simulated and real images",
-            "either simulated or real images in one study",
-            "keep the results of each source in a separate folder",
+            f"the files of preprocessed images {', '.join(map(str, paths))} mix simulated and real "
+            "images",
+            "either only simulated or only real images in one results folder",
+            "give each data set a results folder of its own, for example with --config "
+            "'pathvars={results: other}'",
         )
     return next(kind for kind in DATA_KINDS if kind in distinct_kinds)
 

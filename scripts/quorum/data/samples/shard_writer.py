@@ -164,7 +164,7 @@ class ShardWriter:
             )
         size_vox = self._shape_vox or sample.shape_vox
         if sample.image.ndim != 4 or sample.shape_vox != size_vox:
-            raise _mismatch_error(sample, f"an image of {sample.image.shape}", size_vox)
+            raise _mismatch_error(sample, f"an image of the shape {sample.image.shape}", size_vox)
         if not np.allclose(sample.spacing_mm, self._spacing_mm, rtol=1e-3):
             raise _mismatch_error(sample, f"voxels of {sample.spacing_mm} mm", self._spacing_mm)
         if sample.masks and sample.masks.num_structures != self._num_structures:
@@ -196,7 +196,9 @@ class ShardWriter:
                 continue
             array = np.asarray(values[name])
             if array.shape[-3:] != sample.shape_vox:
-                raise _mismatch_error(sample, f"{name} of {array.shape}", sample.shape_vox)
+                raise _mismatch_error(
+                    sample, f"an array {name} of the shape {array.shape}", sample.shape_vox
+                )
             arrays[name] = array
         return arrays
 
@@ -248,8 +250,12 @@ class ShardWriter:
         num_samples = shape[0]
         leading_axes = shape[1:-3]
         if array.shape[:-3] != leading_axes or not np.can_cast(array.dtype, dataset.dtype):
-            actual = f"{field.name} of {array.shape}, {array.dtype}"
-            raise _mismatch_error(sample, actual, f"{leading_axes} of any size, {dataset.dtype}")
+            actual = f"an array {field.name} of the shape {array.shape} and the type {array.dtype}"
+            raise _mismatch_error(
+                sample,
+                actual,
+                f"the leading axes {leading_axes} before z, y and x, and the type {dataset.dtype}",
+            )
         size_vox = array.shape[-3:]
         largest_vox = np.maximum(shape[-3:], size_vox)
         dataset.resize((num_samples + 1, *leading_axes, *largest_vox))
@@ -353,8 +359,16 @@ class _ErrorKeepingFile(io.FileIO):
 
 def _mismatch_error(sample: Sample, actual: str, expected: object) -> InputError:
     """Return the error for a sample that has `actual` where the shard needs `expected`."""
-    what = f"the sample {sample.sample_id} has {actual}"
-    return InputError(what, str(expected), "correct the plugin that defines this data set")
+    what = (
+        "the data set's Python code returned an image that can't be stored with the others: the "
+        f"sample {sample.sample_id} has {actual}"
+    )
+    return InputError(
+        what,
+        str(expected),
+        "correct the Sample that the method read_sample returns, in the plugin (the Python file) "
+        "that defines this data set",
+    )
 
 
 def _corners(box: tuple[slice, ...]) -> list[int]:

@@ -144,9 +144,10 @@ class SampleSet:
         self.paths = [str(path) for path in paths]
         if not self.paths:
             raise InputError(
-                "no shard was given",
-                "at least one shard (an .h5 file of samples)",
-                "pass the files that the rule make_samples wrote",
+                "no shard (a .h5 file of preprocessed images) was given to read the images from",
+                "at least one such file",
+                "pass the .h5 files from the folder make_samples in your results, as in --shards "
+                "results/make_samples/*.h5",
             )
         self._open_shards: dict[str, _Datasets] = {}
         self._opened_by_pid: int | None = None
@@ -300,7 +301,11 @@ class SampleSet:
     @functools.cached_property
     def legend(self) -> Legend:
         """The channels' units, the structures' labels and the readers' names, as far as known."""
-        with reading(f"the legend of {self.paths[0]}", "JSON", "remove the shard and run again"):
+        with reading(
+            f"the legend (the names of channels, structures and readers) in {self.paths[0]}",
+            "valid JSON in this file of preprocessed images",
+            "delete that file, and run your training command again, which writes it anew",
+        ):
             return TypeAdapter(Legend).validate_json(self.attributes.get("legend", "{}"))
 
     @property
@@ -312,9 +317,11 @@ class SampleSet:
         """
         if len(set(self.spacing_zyx_mm)) > 1:
             raise InputError(
-                f"the shards have voxels of {self.spacing_zyx_mm} mm",
+                f"the preprocessed images have voxels of {self.spacing_zyx_mm} mm (z, y, x), which "
+                "this task can't use",
                 "cubic voxels, with the same size along all three axes",
-                "set make_samples.spacing_mm to one size for all axes, and run again",
+                "set one voxel size for all axes, for example with --config "
+                "'make_samples={spacing_mm: [1, 1, 1]}'",
             )
         return self.spacing_zyx_mm[0]
 
@@ -404,9 +411,12 @@ class SampleSet:
         consensus = self._compute_consensus(index, rule, readers)
         if self.has_own_consensus_maps or consensus.values is not readers.values:
             raise InputError(
-                f"the consensus {rule} is needed, but the shards were opened without it",
-                "the consensus files that the rule build_consensus writes",
-                "pass those files too, as --consensus-files or to open_shards",
+                f"the readers' masks must be combined by the consensus method {rule}, but the "
+                "preprocessed images (shards) were opened without the files that hold these "
+                "combined masks",
+                "the consensus files from the folder build_consensus in your results",
+                "pass those files too: to a script as --consensus-files, or in Python to "
+                "open_shards",
             )
         return StoredTable(consensus.table.astype(np.uint8), b"")
 
@@ -602,10 +612,11 @@ class SampleSet:
         num_values = self.columns["label_table"].shape[1]
         if not 0 <= values.min(initial=0) <= values.max(initial=0) < num_values:
             raise InputError(
-                f"the shards {', '.join(self.paths)} are damaged: a label map has values that its "
-                "table lacks",
+                f"the files of preprocessed images {', '.join(self.paths)} are damaged: a mask in "
+                "them has invalid label values",
                 f"values from 0 to {num_values - 1}",
-                "copy the shards from their source again, or recreate them",
+                "copy these files again if they are copies; otherwise delete them, and run your "
+                "training command again, which writes them anew",
             )
         return values.astype(label_dtype(num_values), copy=False)
 
@@ -624,9 +635,11 @@ class SampleSet:
         for value in values:
             if value != values[0]:
                 raise InputError(
-                    f"the shards {', '.join(self.paths)} differ in {what}: {values[0]} and {value}",
-                    "shards of one data set, spacing and shape",
-                    "recreate all of them with the same configuration",
+                    f"the files of preprocessed images {', '.join(self.paths)} can't be used "
+                    f"together, because they differ in {what}: {values[0]} and {value}",
+                    "files that were made from one data set with the same settings",
+                    "use only the files of one results folder, or write all of them again by "
+                    "adding --forcerun make_samples to your training command",
                 )
 
 
@@ -747,9 +760,9 @@ def _dataset_fault(
 def _content_faults(header: _ShardHeader) -> dict[str, str]:
     """Return what is wrong with a shard's values, by the name of the dataset."""
     if (header.columns["size_vox"] > header.attributes["shape_vox"]).any():
-        return {"size_vox": "is more than the arrays have"}
+        return {"size_vox": "is larger than the stored arrays"}
     return {
-        name: "has names that no file can have"
+        name: "has IDs that aren't valid as file names"
         for name in _ID_COLUMNS
         if not all(map(is_file_name, header.columns[name]))
     }
@@ -757,15 +770,22 @@ def _content_faults(header: _ShardHeader) -> dict[str, str]:
 
 def _invalid_shard(path: str, faults: dict[str, str]) -> InputError:
     return InputError(
-        f"{path} is not a valid shard: {faults}",
-        "an undamaged file of the rule make_samples, whose arrays have equal lengths and are "
-        "stored inside it",
-        "copy it from its source again, or recreate it",
+        f"{path} is not a valid shard (a file of preprocessed images): {faults}",
+        "an undamaged HDF5 file, as Quorum's step make_samples writes it",
+        "copy the file again if it is a copy; otherwise delete it, and run your training command "
+        "again, which writes it anew",
     )
 
 
 def _reading_shard(path: str, *other_errors: type[Exception]) -> AbstractContextManager[None]:
     """Turn HDF5's errors in a block into an `InputError` that names the shard."""
-    expected = "a complete HDF5 file made by make_samples"
+    expected = (
+        "a complete HDF5 file of preprocessed images, as Quorum's step make_samples writes it"
+    )
     errors: tuple[type[Exception], ...] = (OSError, KeyError, *other_errors)
-    return reading(f"the shard {path}", expected, "remove it and run again", errors)
+    return reading(
+        f"the shard {path}",
+        expected,
+        "delete that file, and run your training command again, which writes it anew",
+        errors,
+    )

@@ -133,9 +133,10 @@ class SourceConfig(Settings):
         folder = self.root_folder
         if folder is None:
             raise InputError(
-                f"source.kind is {self.kind} but source.root is empty",
-                "the folder of your image files",
-                "set it: --config 'source={root: /path/to/folder}'",
+                f"the data set {self.kind} (source.kind) is read from a folder on your disk, but "
+                "the setting source.root is empty",
+                "the path of the folder with its image files",
+                "add --config 'source={root: /path/to/folder}' to your command",
             )
         return folder
 
@@ -211,8 +212,9 @@ class SourceConfig(Settings):
             samples.check_cubes()
         if self.downloaded_collection and not (samples.spacing_mm or self.typical_spacing_mm):
             raise InputError(
-                "the voxel size can't be chosen from images that aren't downloaded yet",
-                "a voxel size in make_samples.spacing_mm, in the order z, y, x",
+                "Quorum must know the voxel size for training before it downloads this data set, "
+                "and can't choose it from images that aren't downloaded yet",
+                "a voxel size in mm in the setting make_samples.spacing_mm, in the order z, y, x",
                 "set it, for example: --config 'make_samples={spacing_mm: [3, 2, 2]}'",
             )
 
@@ -267,9 +269,10 @@ class SourceConfig(Settings):
             InputError: If the data set has only whole images.
         """
         raise InputError(
-            f"make_samples.shape_vox is set, but the data set {self.kind} lists no lesions",
-            "this setting only for a data set of cubes around lesions (one that implements "
-            "read_lesion)",
+            "make_samples.shape_vox is set, which asks for a small volume (a cube) of that size "
+            f"around each lesion, but the data set {self.kind} lists no lesions",
+            "this setting only for a data set that lists lesions (in its Python class, with the "
+            "method read_lesion)",
             "remove the setting to train on whole images: --config 'make_samples={shape_vox: "
             "null}'",
         )
@@ -301,8 +304,9 @@ class SourceConfig(Settings):
             InputError: If the data set can't measure its images.
         """
         raise InputError(
-            f"the data set {self.kind} can't choose a voxel size from its images",
-            "a voxel size in make_samples.spacing_mm, in the order z, y, x",
+            f"the data set {self.kind} can't choose a voxel size for training from its images, and "
+            "you haven't set one",
+            "a voxel size in mm in the setting make_samples.spacing_mm, in the order z, y, x",
             "set it, for example: --config 'make_samples={spacing_mm: [1, 1, 1]}'",
         )
 

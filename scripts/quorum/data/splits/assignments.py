@@ -54,9 +54,15 @@ class Assignments(BaseModel):
         Raises:
             InputError: If it is missing or damaged.
         """
-        expected = "the assignments.json that split_patients writes"
+        expected = (
+            "the assignments.json that Quorum writes to the results folder split_patients, to "
+            "remember each patient's fold or test set"
+        )
         with reading(
-            path, expected, "restore that file; without it, Quorum has to make a new split"
+            path,
+            expected,
+            "check the path, or restore that file from a backup; without it, Quorum has to split "
+            "the patients anew",
         ):
             return cls.model_validate_json(path.read_bytes())
 

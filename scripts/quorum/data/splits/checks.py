@@ -13,7 +13,8 @@ from quorum.data.splits.split import TEST_PART, TRAINING_PART, fold_name
 from quorum.folders.cases import FolderCase
 
 NEW_SPLIT_FIX = (
-    "remove the folder split_patients from all studies of these data to make a new split"
+    "start over with a new split, by deleting the folder split_patients from every results folder "
+    "that uses these data"
 )
 
 
@@ -25,11 +26,11 @@ def refuse_seen_held_out(part_of: Mapping[str, str], seen: set[str], learned: se
         is_hidden = patient_digest(patient_id) not in learned
         if part == TEST_PART or (part != TRAINING_PART and is_hidden):
             raise InputError(
-                f"the earlier model has learned from {patient_id}, whom the data set's own split "
-                f"puts into {part} to be scored",
-                "to score only patients whom the earlier model has never seen",
-                "move such cases to the training cases; if it is a different patient with the "
-                "same name, rename the case",
+                f"the model that you are fine-tuning has learned from the patient {patient_id}, "
+                f"but your data set's own split puts this patient into {part} to be scored",
+                "to score only patients whom that model has never seen",
+                "move this patient's cases to the training cases; if it is a different person with "
+                "the same ID, rename the cases",
             )
 
 
@@ -44,10 +45,11 @@ def refuse_trained_in_test_set(
     ]
     if entering:
         raise InputError(
-            f"{len(entering)} patients who were used for training would enter the test set, such "
-            f"as {min(entering)}",
+            f"{len(entering)} patients who were used for training in earlier runs would enter the "
+            f"test set, such as {min(entering)}",
             "test patients who were never trained on",
-            f"undo the change to the test cases or to split_patients.from_file, or {NEW_SPLIT_FIX}",
+            "undo your change to the data folder's test cases, or to the split that you import "
+            f"with split_patients.from_file; or {NEW_SPLIT_FIX}",
         )
 
 
@@ -62,10 +64,12 @@ def refuse_conflicting_folds(
         earlier = recorded_parts.get(sample.patient_id, set()) - {part, TRAINING_PART}
         if earlier and part == _part_in_folder(sample):
             raise InputError(
-                "the folds given by the folder's table or paths disagree with the recorded split "
-                f"of an earlier run: they move {sample.patient_id} from {min(earlier)} to {part}",
-                "each patient to stay in the same part from run to run",
-                f"remove the folder's own folds to keep the recorded split, or {NEW_SPLIT_FIX}",
+                "the cross-validation folds that your data folder specifies (in a table or in its "
+                "paths) disagree with the recorded split of an earlier run: they move "
+                f"{sample.patient_id} from {min(earlier)} to {part}",
+                "each patient to stay in the same fold from run to run",
+                "remove the folds from your table or paths, to keep the earlier split; or "
+                f"{NEW_SPLIT_FIX}",
             )
 
 
@@ -78,11 +82,11 @@ def require_full_masks(
     parts = {part_of[sample.patient_id] for sample in listed if sample.is_fully_labelled}
     if not parts.issuperset(map(fold_name, range(num_folds))):
         raise InputError(
-            "some folds have no fully labelled case, and a Dice on sparse masks (scribbles or "
-            "single slices) would say little",
+            "some cross-validation folds have no fully labelled case, only scribbles or single "
+            "labelled slices, on which a Dice would say little",
             f"a fully labelled patient in each of the {num_folds} folds",
-            "label more cases fully, or train on all cases without getting a score: --config "
-            "'run_folds=[]'",
+            "label more cases fully, or train on all cases without getting a score, by adding "
+            "--config 'run_folds=[]'",
         )
 
 
@@ -93,16 +97,16 @@ def check_test_fraction(part_of: Mapping[str, str], earlier: float, wanted: floa
     num_locked = list(part_of.values()).count(TEST_PART)
     if wanted > earlier and not num_locked:
         raise InputError(
-            f"split_patients.test_fraction is now {wanted:g}, but all patients were used for "
-            "training in earlier runs",
+            f"you asked for a test set (split_patients.test_fraction is now {wanted:g}), but all "
+            "patients were used for training in earlier runs",
             "patients who were never trained on, to form the test set",
-            f"add patients, or {NEW_SPLIT_FIX}",
+            f"add new patients to your data, or {NEW_SPLIT_FIX}",
         )
     if num_locked:
         LOG.warning(
-            "warning: split_patients.test_fraction has changed from %g to %g, but test patients "
-            "stay locked, and only new patients can join them. The test set now has %d of %d "
-            "patients. To apply the new fraction to all patients, %s",
+            "warning: split_patients.test_fraction has changed from %g to %g, but patients who are "
+            "in the test set stay there, and only new patients can join them. The test set now has "
+            "%d of %d patients. To apply the new fraction to all patients, %s",
             *(earlier, wanted, num_locked, len(part_of), NEW_SPLIT_FIX),
         )
 
@@ -120,9 +124,9 @@ def warn_of_moves(
     if not moves:
         return
     LOG.warning(
-        "warning: changed settings, names, duplicates or removed cases move %d patients to "
-        "another part of the split, such as %s from %s to %s; %d leave the test set. The new "
-        "scores can't be compared with those of %s",
+        "warning: your settings or data have changed (such as renamed, duplicated or removed "
+        "cases), and the changes move %d patients to another fold or set, such as %s from %s to "
+        "%s; %d leave the test set. The new scores can't be compared with those of %s",
         len({patient_id for patient_id, _, _ in moves}),
         *moves[0],
         sum(earlier == TEST_PART for _, earlier, _ in moves),
@@ -145,15 +149,16 @@ def report_earlier_test_set(
     num_kept = sum(part_of[patient_id] == TEST_PART for patient_id in locked)
     if num_kept == len(part_of):
         raise InputError(
-            f"all {num_kept} patients, such as {min(locked)}, are in the earlier study's test set",
+            f"no patient is left to train on: all {num_kept} patients, such as {min(locked)}, are "
+            "in the test set of the model that you are fine-tuning, and stay held out",
             "patients to train on, outside that test set",
-            "add other patients; or, if these are different people who only have the same names, "
+            "add other patients; or, if these are different people who only have the same IDs, "
             "rename them",
         )
     LOG.warning(
-        "warning: %d patients were in the earlier study's test set, such as %s: %d stay locked, "
-        "and %d are used for training. If they are different people who only have the same names, "
-        "rename them",
+        "warning: %d patients, such as %s, were in the test set of the model that you are "
+        "fine-tuning: %d stay in the test set, and %d are used for training. If they are different "
+        "people who only have the same IDs, rename them",
         *(len(locked), min(locked), num_kept, len(locked) - num_kept),
     )
 

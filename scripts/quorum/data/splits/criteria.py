@@ -95,7 +95,12 @@ def keep_listed_patients(cohort: Cohort, config: CohortConfig, series: pd.DataFr
         return
     known_patients = sorted(set(series["patient_id"]))
     for patient_id in config.patients:
-        check_name(patient_id, known_patients, "patient", "correct select_nodules.patients")
+        check_name(
+            patient_id,
+            known_patients,
+            "patient",
+            "correct that patient ID in the list select_nodules.patients in your config file",
+        )
     cohort.keep_patients("a patient of the list", config.patients)
 
 

@@ -87,7 +87,13 @@ class SampleDataset(torch.utils.data.Dataset[Item]):
         columns: Iterable[str] = (),
         transform: Callable[[Item], Item] | None = None,
     ) -> None:
-        check_name(part, get_args(Part), "part", "correct the argument `part`")
+        check_name(
+            part,
+            get_args(Part),
+            "part",
+            "correct the argument `part` of SampleDataset, which selects the training, validation, "
+            "held-out or test cases",
+        )
         results = Path(results)
         self._samples = _open_samples(results)
         experiment = _planned_network(results)
@@ -102,9 +108,17 @@ class SampleDataset(torch.utils.data.Dataset[Item]):
         self.transform = transform
 
         for name in self.columns:
-            check_name(name, sorted(self._samples.columns), "column", "correct `columns`")
+            check_name(
+                name,
+                sorted(self._samples.columns),
+                "column",
+                "correct that name in the argument `columns` of SampleDataset",
+            )
         if self.columns and self._is_locked:
-            what = "the test set is locked, and its columns could reveal its labels"
+            what = (
+                "you asked SampleDataset for columns of the test set, which could reveal its "
+                "labels, but the test set is locked until the final evaluation"
+            )
             raise InputError(
                 what,
                 "a request for the images alone, as long as the test set is locked",
@@ -161,18 +175,24 @@ class SampleDataset(torch.utils.data.Dataset[Item]):
                 another shape or holds logits.
         """
         if self.part not in ("held_out", TEST_PART):
-            what = f"the part {self.part} isn't scored"
+            what = (
+                f"you called write_mask on a SampleDataset with part={self.part!r}, but that part "
+                "isn't scored"
+            )
             raise InputError(
                 what,
-                "the part held_out or test, since only their masks are scored",
-                "create the dataset with one of those two parts",
+                "predictions for held-out or test cases, since only these are scored",
+                "create the SampleDataset with part='held_out' or part='test'",
             )
         geometry = _geometry_of(item["image"])
         index = self._samples.index_of.get(str(item["sample_id"]))
         if index is None or index not in self._indices:
-            what = f"{item['sample_id']} isn't in the part {self.part}"
-            fix = "call this method on the SampleDataset from which you got the item"
-            raise InputError(what, "a sample of this dataset's part of the split", fix)
+            what = (
+                f"you called write_mask with the item {item['sample_id']}, which isn't in the part "
+                f"{self.part} that this SampleDataset contains"
+            )
+            fix = "call write_mask on the SampleDataset from which you got the item"
+            raise InputError(what, "one of this dataset's own items", fix)
         samples = self._samples
         num_structures = len(self.structures)
         channels = _as_channels(mask, geometry.shape, num_structures)
@@ -211,9 +231,11 @@ class SampleDataset(torch.utils.data.Dataset[Item]):
 def _open_samples(results: Path) -> SampleSet:
     if not (results / "split_patients" / "splits.csv").is_file():
         raise InputError(
-            f"{results} has no folds, because no study has split its patients there",
-            "a study's results, such as results or results/studies/nodules",
-            "correct the folder, or first run `quorum train folds` with the study's flags",
+            f"{results} has no folds: the file split_patients/splits.csv, which assigns the "
+            "patients to cross-validation folds, isn't there",
+            "a results folder of Quorum, such as results or results/studies/nodules",
+            "correct the folder's path, or first preprocess and split the data with `quorum train "
+            "folds` and your usual flags, such as --data my_folder",
         )
     # The folder may also have shards that an earlier, larger cohort left behind.
     names = read_table(results / "plan_shards" / "shards.csv", "shard_sizes")["shard"]
@@ -245,17 +267,17 @@ def _select(
     num_folds = Assignments.read(results / "split_patients" / "assignments.json").config.num_folds
     if fold not in range(num_folds):
         raise InputError(
-            f"the argument `fold` is {fold!r}",
+            f"the argument `fold` is {fold!r}, but the patients are split into {num_folds} folds",
             f"a number from 0 to {num_folds - 1}",
-            "correct `fold`",
+            "pass a number in that range as `fold` to SampleDataset",
         )
     wants_validation = experiment is None or experiment.settings.has_validation_fold
     has_validation = wants_validation and num_folds >= MIN_FOLDS_WITH_VALIDATION
     if part == "validation" and not has_validation:
         LOG.warning(
-            "warning: this study has no validation fold, so the part `validation` contains "
-            "training samples. To set a validation fold aside, run the study with --config "
-            "'train_model={has_validation_fold: true}'"
+            "warning: you asked SampleDataset for the part `validation`, but these results have no "
+            "validation fold, so it returns training samples. To set a validation fold aside, run "
+            "your training command with --config 'train_model={has_validation_fold: true}'"
         )
     settings = TrainingConfig(has_validation_fold=has_validation)
     run = run_samples(
@@ -278,11 +300,12 @@ def _choose_crop(
         if crop_vox is None:
             return None
         fix = (
-            "leave it out, and crop the images with a `transform`, such as MONAI's RandSpatialCropd"
+            "leave out crop_vox, and crop the images with the argument `transform`, for example "
+            "with MONAI's RandSpatialCropd"
         )
         raise InputError(
-            "crop_vox is given for whole images",
-            "crop_vox only in a study of cubes around lesions",
+            "you passed crop_vox to SampleDataset, but its samples are whole images",
+            "crop_vox only for samples that are small volumes (cubes) cut around lesions",
             fix,
         )
     if crop_vox is None:
@@ -292,8 +315,16 @@ def _choose_crop(
         crop_vox = np.minimum(settings.crop_vox, samples.shape_vox).tolist()
     crop = np.array(crop_vox)
     if crop.shape != (3,) or (crop <= 0).any() or (crop > samples.shape_vox).any():
-        expected = f"at most the samples' size, {samples.shape_vox} (z, y, x)"
-        raise InputError(f"crop_vox is {crop_vox}", expected, "choose a smaller crop")
+        expected = (
+            "three positive sizes (z, y, x) in voxels, of at most the samples' size, "
+            f"{samples.shape_vox}"
+        )
+        raise InputError(
+            "the crop size for SampleDataset doesn't fit the preprocessed images: crop_vox is "
+            f"{crop_vox}",
+            expected,
+            "pass a size within these limits as crop_vox",
+        )
     return crop
 
 
@@ -307,9 +338,11 @@ def _to_meta_tensor(array: Array, geometry: Geometry) -> MetaTensor:
 def _geometry_of(image: object) -> Geometry:
     if not isinstance(image, MetaTensor) or image.ndim != 4:
         raise InputError(
-            "the item's image is a batch, or has lost its geometry",
-            "a MetaTensor (channel, z, y, x)",
-            "pass the items of `for item in dataset`, and only transform them with MONAI",
+            "write_mask can't place the mask, because the item's image is a batch, or has lost its "
+            "geometry (its affine)",
+            "one image as a MONAI MetaTensor with the axes (channel, z, y, x)",
+            "pass the items one by one, as `for item in dataset` yields them, and change them only "
+            "with MONAI's transforms",
         )
     affine_lps = RAS_TO_LPS @ image.affine.numpy(force=True)[:3]
     steps_mm = affine_lps[:, :3]
@@ -339,11 +372,11 @@ def _as_channels(mask: torch.Tensor | Array, shape: tuple[int, ...], num_structu
         if is_softmax or len(channels) == num_structures:
             return channels.astype(bool if np.isin(values, (0, 1)).all() else np.float32)
     raise InputError(
-        f"the mask has the shape {values.shape}, with values from {values.min():g} to "
-        f"{values.max():g}",
+        f"the mask that you passed to write_mask has the shape {values.shape}, with values from "
+        f"{values.min():g} to {values.max():g}",
         f"probabilities from 0 to 1 with the shape {(num_structures, *shape)}, a softmax with one "
         f"more channel, or a label map with values up to {num_structures} and the shape {shape}",
-        "apply a sigmoid or softmax to the prediction for the item's whole image",
+        "predict the item's whole image, and apply a sigmoid or softmax to the network's output",
     )
 
 
@@ -371,9 +404,10 @@ def _warn_if_misplaced(image: Array, geometry: Geometry, samples: SampleSet, ind
     mirrored = max(correlation(np.flip(image, axis)) for axis in range(3))
     if in_place < max(_MIN_CORRELATION, mirrored):
         LOG.warning(
-            "warning: the image of %s correlates poorly (%.2f) with the stored one at its affine, "
-            "so its mask may be misplaced. Flip and transpose only with transforms that update the "
-            "affine, such as MONAI's Flipd and Orientationd",
+            "warning: the image of %s that you passed to write_mask correlates poorly (%.2f) with "
+            "Quorum's own copy at the same position, so your predicted mask may be misplaced. Flip "
+            "and transpose images only with transforms that update the affine, such as MONAI's "
+            "Flipd and Orientationd",
             samples.sample_id[index],
             in_place,
         )

@@ -43,8 +43,9 @@ def divide_patients(
         joined = unassigned.groupby(first_of).sum()
         if num_joined := len(unassigned) - len(joined):
             LOG.warning(
-                "warning: some patients have a duplicate of another patient's image, so they are "
-                "put into the same fold as that patient: %d",
+                "warning: some patients have a duplicate of another patient's image. They are put "
+                "into the same fold as that patient, so that no model is scored on an image that "
+                "it was trained on. Patients affected: %d",
                 num_joined,
             )
         groups: dict[str, list[str]] = {}
@@ -80,10 +81,10 @@ def _refuse_unlocking(trained: Sequence[str], earlier_parts: Mapping[str, set[st
     """Raise an `InputError` if patients who can't be held out are in the locked test set."""
     if locked := [patient for patient in trained if TEST_PART in earlier_parts.get(patient, ())]:
         raise InputError(
-            f"the earlier model has learned from {len(locked)} patients of the locked test set, "
-            f"such as {min(locked)}",
+            f"the model that you are fine-tuning has learned from {len(locked)} patients of your "
+            f"locked test set, such as {min(locked)}",
             "test patients who were never trained on",
-            "rename them if they are different people who only have the same names, or "
+            "rename them if they are different people who only have the same IDs, or "
             f"{NEW_SPLIT_FIX}",
         )
 
@@ -103,11 +104,12 @@ def _shared_part(linked: Sequence[str], earlier_parts: Mapping[str, set[str]]) -
     parts = {part for patient_id in known for part in earlier_parts[patient_id]}
     if TEST_PART in parts and len(parts) > 1:
         raise InputError(
-            f"the cases of {', '.join(known)} now share a duplicate image or a patient's name, "
-            f"which links the locked test set to {min(parts - {TEST_PART})}",
+            f"the cases of {', '.join(known)} now share a duplicate image or a patient ID, so they "
+            "must stay together, but an earlier run put some of them into the locked test set and "
+            f"others into {min(parts - {TEST_PART})}",
             "test patients who were never trained on",
-            "remove whichever of these cases were in the test set, correct the names, or "
-            f"{NEW_SPLIT_FIX}",
+            "remove those of these cases that were in the test set, or correct their patient IDs; "
+            f"or {NEW_SPLIT_FIX}",
         )
     # Any fold comes before `train`.
     return min(parts, default=None)

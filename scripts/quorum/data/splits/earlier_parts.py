@@ -23,9 +23,9 @@ def find_seen_patients(
     seen = seen_by_id | _learned_before(listed, learned, ancestors)
     if seen:
         LOG.warning(
-            "warning: the earlier model has learned from %d of these patients, such as %s, so "
-            "they are never held out for scoring. If they are different people who only have the "
-            "same names, rename them",
+            "warning: the model that you are fine-tuning has learned from %d of your patients, "
+            "such as %s, so they are never held out for scoring. If they are different people who "
+            "only have the same IDs, rename them",
             len(seen),
             min(seen),
         )
@@ -77,21 +77,24 @@ def read_imported_parts(listed: Sequence[ListedSample], config: SplitConfig) -> 
     record_inputs(from_file=path)
     if imported.config.num_folds != config.num_folds:
         raise InputError(
-            f"{path} has {imported.config.num_folds} folds",
-            f"{config.num_folds} folds, as in this study",
-            f"set split_patients.num_folds to {imported.config.num_folds}",
+            f"the split that you import with split_patients.from_file, {path}, has "
+            f"{imported.config.num_folds} folds",
+            f"{config.num_folds} folds, as in your setting split_patients.num_folds",
+            f"set split_patients.num_folds to {imported.config.num_folds} in your config file",
         )
     parts = imported.parts_of(listed)
     if not parts:
         raise InputError(
-            f"{path} has none of this study's patients",
+            f"the split that you import with split_patients.from_file, {path}, has none of the "
+            "patients in your data",
             "a split of the same patients, recognised by their IDs or by their files",
-            "correct split_patients.from_file",
+            "set split_patients.from_file to the assignments.json of a run on these patients, or "
+            "remove the setting",
         )
     if others := {sample.patient_id for sample in listed} - parts.keys():
         LOG.warning(
-            "warning: the split in %s doesn't have %d of these patients, such as %s, so they are "
-            "added to it",
+            "warning: the split that you import from %s doesn't have %d of your patients, such as "
+            "%s, so Quorum assigns them itself",
             *(path.name, len(others), min(others)),
         )
     return parts

@@ -83,7 +83,9 @@ def run_parts(fold: int, num_folds: int, *, has_validation: bool = True) -> RunP
         raise InputError(
             f"fold {fold} can't be run in a split with {num_folds} folds",
             f"at least {min_folds} folds, and a fold to run between 0 and {num_folds - 1}",
-            "correct run_folds, split_patients.num_folds or train_model.has_validation_fold",
+            "choose existing folds in the setting run_folds, or raise split_patients.num_folds; "
+            f"with fewer than {MIN_FOLDS_WITH_VALIDATION} folds, also set "
+            "train_model.has_validation_fold to false",
         )
     validation_fold = (fold + 1) % num_folds
     held_out = (fold, validation_fold) if has_validation else (fold,)
@@ -115,10 +117,11 @@ def samples_of(
     patient_ids = [str(patient_id) for patient_id in samples.patient_id]
     if unknown := sorted(set(patient_ids) - set(part_of)):
         raise InputError(
-            f"the patient {unknown[0]} ({len(unknown)} in all) is in the shards but not in the "
-            "split",
-            "a split that was made for the same patients as the shards",
-            "recreate the split with split_patients",
+            f"the patient {unknown[0]} has preprocessed images, but is not in the split into folds "
+            f"and test set (such patients in all: {len(unknown)})",
+            "a split (splits.csv) that was made for the same patients as the preprocessed images",
+            "use the splits.csv from the same results folder as the images, or update it by adding "
+            "--forcerun split_patients to your training command",
         )
     wanted = {*parts, TRAINING_PART} if is_training else set(parts)
     indices = [k for k, patient_id in enumerate(patient_ids) if part_of[patient_id] in wanted]
@@ -126,11 +129,13 @@ def samples_of(
         indices = [k for k in indices if not samples.columns["only_trained"][k]]
     if not indices:
         raise InputError(
-            f"{_describe(parts)} have no samples",
-            "at least one sample in every part that a run uses",
-            "set split_patients.test_fraction to hold out a test set"
-            if TEST_PART in parts
-            else "change split_patients.num_folds, or add patients",
+            f"after the patients were split, {_describe(parts)} have no samples (no usable images)",
+            "at least one image in each fold or set that is used for training or scoring",
+            (
+                "set split_patients.test_fraction above 0 in your config file, to get a test set"
+                if TEST_PART in parts
+                else "lower split_patients.num_folds in your config file, or add patients"
+            ),
         )
     return sorted(indices, key=samples.stable_id)
 
@@ -222,11 +227,15 @@ def with_values(
             check_name(value, np.unique(column).tolist(), name, fix)
         indices = [k for k in indices if column[k] in accepted]
     if not indices:
-        what = f"no training sample is left with {dict(wanted)}"
+        what = (
+            "no training sample is left after the filter train_model.training_samples, which keeps "
+            f"only those with {dict(wanted)}"
+        )
         raise InputError(
             what,
-            "at least one training sample with these values",
-            "use fewer folds, or select other values",
+            "at least one image with these values in the training folds",
+            "select other values in train_model.training_samples, or change the number of folds "
+            "(split_patients.num_folds)",
         )
     return indices
 

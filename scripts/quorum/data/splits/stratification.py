@@ -65,9 +65,9 @@ def assign_parts(
         raise InputError(
             f"{len(counts)} patients are too few to be split into {len(part_names)} parts "
             f"({', '.join(part_names)})",
-            f"at least {len(part_names)} patients",
+            f"at least {len(part_names)} patients, so that no fold or test set is empty",
             "add patients, lower split_patients.num_folds, or train on all patients without a "
-            "score by setting run_folds=[]",
+            "score by adding --config 'run_folds=[]'",
         )
     # Both are (parts, columns of `counts`).
     expected = np.outer(list(shares.values()), counts.sum().to_numpy(float))
@@ -161,17 +161,21 @@ def published_parts(samples: pd.DataFrame, num_folds: int) -> dict[str, str]:
         if len(leaking) > _MAX_PATIENTS_IN_MESSAGE:
             listed += ", .."
         raise InputError(
-            f"{len(leaking)} of {len(parts_by_patient)} patients are in several parts of the "
-            f"published split: {listed}",
-            "each patient in one part, so that test patients are unseen in training",
-            "set source.published_split: false, so that Quorum makes its own split by patient",
+            f"the data set comes with its own split, but {len(leaking)} of {len(parts_by_patient)} "
+            f"patients are in several parts of it, such as both training and test: {listed}",
+            "each patient in only one part, so that no model is scored on a patient that it was "
+            "trained on",
+            "set source.published_split: false in your config file, so that Quorum makes its own "
+            "split by patient",
         )
     folds = set(filter(_FOLD.fullmatch, published["published_part"]))
     if folds and folds != {fold_name(k) for k in range(num_folds)}:
         raise InputError(
-            f"the published folds are {', '.join(sorted(folds))}",
-            f"fold0 to {fold_name(num_folds - 1)}, as in split_patients.num_folds",
-            "correct split_patients.num_folds, or rename the folds",
+            f"the data set comes with its own cross-validation folds, {', '.join(sorted(folds))}, "
+            "which don't match the setting split_patients.num_folds",
+            f"the folds fold0 to {fold_name(num_folds - 1)}",
+            f"set split_patients.num_folds to {len(folds)} in your config file, and make sure that "
+            "the data set's folds are numbered from 0 without gaps",
         )
     kept = {TEST_PART, TRAINING_PART, *folds} if folds else {TEST_PART}
     return {patient: part for patient, (part,) in parts_by_patient.items() if part in kept}
@@ -203,8 +207,9 @@ def _divide_at_median(values: pd.Series) -> pd.Series:
         names = {False: f"below_{median:g}", True: f"from_{median:g}"}
     if is_high[values.notna()].all():
         raise InputError(
-            f"all samples have the same {values.name}",
-            "at least two different values, to divide the samples into sites",
-            "name another column in split_patients.site",
+            "the setting split_patients.site should divide the patients into sites by a column, "
+            f"but all samples have the same {values.name}",
+            "at least two different values in that column",
+            "name another column in split_patients.site, or remove the setting",
         )
     return is_high.map(names).where(values.notna())

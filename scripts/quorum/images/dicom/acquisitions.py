@@ -213,8 +213,8 @@ def _one_per_position(slices: _Slices, digest: PixelDigest) -> _Slices:
     if not (are_strays and are_numbered) or _are_staggered(slices):
         raise BadFile(
             "mixed acquisitions",
-            "it mixes several acquisitions, such as the phases of a breath, and nothing in their "
-            "headers tells them apart",
+            "it mixes several acquisitions, such as breathing phases, and nothing in their headers "
+            "tells them apart",
         )
     return [_fitting_slice(groups, index) for index in range(len(groups))]
 

@@ -213,13 +213,17 @@ def read_headers(path: str | Path, name: str) -> list[SliceHeader]:
     with open_header(path, _SLICE_KEYWORDS) as (stream, header):
         _parse_elements(header)
         if header.get("Modality") == "SEG":
-            raise BadFile("segmentation", "masks, not the slices of a scan")
+            raise BadFile("segmentation", "the file holds masks, not the slices of a scan")
         pixels = _stored_pixels(stream, header)
         info = series_info(header)
         num_frames = pixels.num_frames
         if "PerFrameFunctionalGroupsSequence" not in header:
             if num_frames > 1:
-                raise BadFile("film", f"{num_frames} frames without positions")
+                raise BadFile(
+                    "film",
+                    f"the file has {num_frames} frames without positions in the patient, so they "
+                    "can't be stacked into a volume",
+                )
             return [_slice_header(header, name, None, info, pixels)]
         num_described = len(header.PerFrameFunctionalGroupsSequence)
         if num_described != num_frames:
@@ -266,7 +270,10 @@ def open_header(
             raise BadFile("not DICOM", "there is no DICM marker after the first 128 bytes")
         num_bytes = Path(path).stat().st_size
         if num_bytes > _MAX_FILE_BYTES:
-            raise BadFile("size beyond bounds", f"{num_bytes} bytes, more than {_MAX_FILE_BYTES}")
+            raise BadFile(
+                "size beyond bounds",
+                f"the file has {num_bytes} bytes, more than the limit of {_MAX_FILE_BYTES}",
+            )
 
         if not has_preamble:
             stream.seek(0)

@@ -75,12 +75,17 @@ def decode_frame(encoded: bytes, runner: DecodeRunner) -> bytearray:
     """
     # libjpeg would make up the missing rows.
     if _END_OF_IMAGE not in encoded:
-        raise ValueError("the frame is cut short: it has no end-of-image marker")
+        raise ValueError(
+            "the JPEG-compressed image in the file is cut short: it has no end-of-image marker"
+        )
     shape = (runner.rows, runner.columns, runner.samples_per_pixel)
     # Checked first, so that a codestream can't claim more memory than its file's header.
     frame = _read_frame_header(encoded)
     if frame.shape != shape:
-        raise ValueError(f"the frame has the shape {frame.shape}, but the header says {shape}")
+        raise ValueError(
+            f"the JPEG-compressed image in the file has the shape {frame.shape}, but the DICOM "
+            f"header says {shape}"
+        )
     if frame.transfer_syntax in uid.JPEGTransferSyntaxes:
         encoded = _without_end_marker(encoded)
     if frame.bits == 8 and frame.transfer_syntax in uid.JPEGTransferSyntaxes:
@@ -108,10 +113,13 @@ def _read_frame_header(encoded: bytes) -> _FrameHeader:
             if syntax := _SYNTAX_BY_FRAME_MARKER.get(marker):
                 bits, rows, columns, channels = struct.unpack_from(">BHHB", encoded, position + 4)
                 if not 8 <= bits <= 16:
-                    raise ValueError(f"the frame has samples of {bits} bits, not of 8 to 16")
+                    raise ValueError(
+                        f"the JPEG-compressed image in the file has {bits} bits per value, but "
+                        "only 8 to 16 are supported"
+                    )
                 return _FrameHeader(syntax, bits, (rows, columns, channels))
             position += 1 if marker == _FILL_BYTES else 2 + length
-    raise ValueError("the frame has no JPEG header")
+    raise ValueError("the compressed image in the file has no JPEG header")
 
 
 def _without_end_marker(encoded: bytes) -> bytes:
@@ -158,6 +166,8 @@ def _decode_with_gdcm(encoded: bytes, frame: _FrameHeader) -> Array:
         try:
             image = sitk.ReadImage(path, imageIO="GDCMImageIO")
         except RuntimeError as error:
-            raise RuntimeError("the frame's codestream is damaged or truncated") from error
+            raise RuntimeError(
+                "the JPEG-compressed image in the file is damaged or truncated"
+            ) from error
     pixels: Array = sitk.GetArrayFromImage(image)
     return pixels.reshape(frame.shape)

@@ -79,8 +79,8 @@ def read_slices_hu(
         exceeds_slice = stop_row > row.num_rows or stop_column > row.num_columns
         if min(first_row, first_column) < 0 or exceeds_slice:
             raise ValueError(
-                f"the rows {row_range} and columns {column_range} reach outside the image "
-                f"{row.path}"
+                f"read_slices_hu was asked for the rows {row_range} and columns {column_range}, "
+                f"which reach outside the image {row.path}"
             )
         hu[index] = stored[box] * np.float64(row.slope) + row.intercept
         is_padding[index] = is_declared_padding[box]
@@ -219,7 +219,9 @@ def read_header_2d(path: Path) -> tuple[SliceHeader, Geometry]:
     """
     headers = read_headers(path, path.name)
     if len(headers) > 1:
-        raise BadFile("several frames", f"{len(headers)} frames, one expected")
+        raise BadFile(
+            "several frames", f"the file has {len(headers)} frames, but a 2D image should have one"
+        )
     header = headers[0]
     spacing_mm = np.nan_to_num(header.pixel_spacing_mm, nan=1.0)
     return header, Geometry.regular((1, *header.shape), (1.0, *spacing_mm))
@@ -244,9 +246,10 @@ def local_path(root: str | Path, path: str) -> Path:
     """
     if str(root) and (Path(path).is_absolute() or ".." in Path(path).parts):
         raise InputError(
-            f"the table of files contains the path {path!r}, which leads outside the folder",
+            f"Quorum's list of the image files that it found contains the path {path!r}, which "
+            "leads outside the folder of your images",
             f"a path inside {root}",
-            "recreate the table with the rule find_images",
+            "add --forcerun find_images to your training command, which writes that list again",
         )
     return Path(root, path)
 

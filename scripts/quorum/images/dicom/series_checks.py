@@ -237,7 +237,10 @@ def _judge_stack(
         notes.append(f"only {num_found} of its {num_expected} slices found")
     notes += repairs
     if is_tilted:
-        notes.append(f"tilted by {stack.tilt_deg:.1f} degrees: its slices are shifted upright")
+        notes.append(
+            f"tilted by {stack.tilt_deg:.1f} degrees: its slices are shifted upright to form a "
+            "straight volume"
+        )
     if has_gaps:
         notes.append(_describe_gaps(covered_mm, len(nodules), has_gap_near_nodule))
     if uneven_steps := describe_steps(stack.axis):

@@ -88,13 +88,21 @@ def suv_factors(paths: Sequence[Path]) -> FloatArray:
     try:
         header_of = {path: _read_header(path) for path in dict.fromkeys(paths)}
     except BadFile as error:
-        raise Dropped(NO_SUV, f"a header can't be read ({error.detail})") from error
+        raise Dropped(
+            NO_SUV,
+            "the PET values can't be converted to SUV, because a DICOM header can't be read "
+            f"({error.detail})",
+        ) from error
     headers = [header_of[path] for path in paths]
     starts_at_series_time = _starts_at_series_time(headers)
     try:
         return np.array([_suv_factor(header, starts_at_series_time) for header in headers])
     except ArithmeticError as error:
-        raise Dropped(NO_SUV, "a header has a number that is far out of range") from error
+        raise Dropped(
+            NO_SUV,
+            "the PET values can't be converted to SUV, because a DICOM header has a number that is "
+            "far out of range",
+        ) from error
 
 
 def _read_header(path: Path) -> Dataset:
@@ -357,4 +365,8 @@ def _unexpected(dataset: Dataset, keyword: str, expected: str) -> Dropped:
 
 
 def _unusable(keyword: str, fault: str) -> Dropped:
-    return Dropped(NO_SUV, f"{keyword} {Tag(keyword)} {fault}")
+    return Dropped(
+        NO_SUV,
+        f"the PET values can't be converted to SUV, because the DICOM element {keyword} "
+        f"{Tag(keyword)} {fault}",
+    )

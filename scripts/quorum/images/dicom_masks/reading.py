@@ -96,7 +96,10 @@ def read_segments(path: Path, scan: Scan, numbers: Set[int]) -> dict[int, Mask]:
     # ASSUME: a structure on all slices, such as the couch, may go on beyond them (choice).
     num_slices = np.count_nonzero(slices.is_covered)
     if num_lost := sum(count for number, count in lost.items() if len(parts[number]) < num_slices):
-        detail = f"{num_lost} of {num_planes} segmented slices are missing in the series"
+        detail = (
+            f"{num_lost} of {num_planes} segmented slices are missing in the series of images; "
+            "check that all of its DICOM files are there"
+        )
         raise Dropped("contours without image", detail)
     return {number: Mask.merge(shape, masks) for number, masks in parts.items()}
 
@@ -126,7 +129,11 @@ def read_manual_segments(path: Path, geometry: Geometry) -> dict[int, IntArray]:
     voxels_by_number = defaultdict(list)
     for plane in planes:
         if plane.slice_index is None:
-            raise Dropped("contours without image", f"the series lacks a slice of the mask {path}")
+            raise Dropped(
+                "contours without image",
+                f"the series lacks a slice on which the mask {path} was drawn; check that all of "
+                "its DICOM files are there",
+            )
         for row, column in np.argwhere(plane.mask):
             voxels_by_number[plane.number].append((plane.slice_index, row, column))
     return {number: np.array(voxels) for number, voxels in sorted(voxels_by_number.items())}

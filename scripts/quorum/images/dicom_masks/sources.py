@@ -81,15 +81,17 @@ def series_headers(header_rows: pd.DataFrame, series_uid: str) -> list[Dataset]:
             f"the series {series_uid} has no DICOM headers, which are needed to write its masks "
             "as DICOM",
             "a series that was read from DICOM files",
-            "pass --format nifti",
+            "export the masks as NIfTI instead, by adding --format nifti",
         )
     rows = rows.sort_values("slice_index", kind="stable")
     stored_headers = [Dataset.from_json(json.loads(text)) for text in rows["header"]]
     if "ImagePositionPatient" not in stored_headers[0]:
         raise InputError(
-            f"the series {series_uid} is an enhanced multi-frame file",
-            "a series with one file per slice",
-            "pass --format nifti, or convert the series to single slices",
+            f"the series {series_uid} is an enhanced multi-frame file, for which this command "
+            "can't write masks as DICOM",
+            "a series with one DICOM file per slice",
+            "export the masks as NIfTI instead, by adding --format nifti; or convert the series to "
+            "one file per slice",
         )
 
     first_header = stored_headers[0]
@@ -294,9 +296,10 @@ def _valid_identity(stored: Dataset) -> Dataset:
 def _checked_uid(uid: object, keyword: str) -> str:
     if not is_uid(uid):
         raise InputError(
-            f"the series' files have no valid {keyword}",
-            "complete DICOM files",
-            "export the series again, without removing its UIDs",
+            "the masks can't be written as DICOM, because the image files that they must refer to "
+            f"have no valid {keyword}",
+            "DICOM images that still have their UIDs",
+            "export the series again from your PACS or anonymiser, without removing its UIDs",
         )
     return str(uid)
 

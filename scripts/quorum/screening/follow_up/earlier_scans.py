@@ -73,12 +73,16 @@ def compare_with_earlier(
             )
         if not differences:
             continue
-        doubt = f"{_name(earlier)} and this one may be of two people: {', and '.join(differences)}"
+        doubt = (
+            f"{_name(earlier)} and the current scan may be of two people: "
+            f"{', and '.join(differences)}"
+        )
         if not is_same_patient:
             raise InputError(
                 doubt,
                 "scans of one patient that show the same part of the lungs",
-                "correct --previous; if it is the same person, add --same-patient True",
+                "check that --previous is an earlier scan of the patient in --image; if you are "
+                "sure that it is the same person, add --same-patient True",
             )
         limitations.append(f"They were compared as you asked, but {doubt}.")
     limitations += remarks
@@ -115,10 +119,11 @@ def _doubts_about(scan: Scan, earlier: ScanRecord, present: ScanRecord) -> list[
     if scan.repairs:
         remarks.append(f"{scan.repairs}.")
     if np.array_equal(earlier.overview.image_hu, present.overview.image_hu):
-        remarks.append("it has the same images as this one, so nothing can have changed.")
+        remarks.append("it has the same images as the current scan, so nothing can have changed.")
     elif days_between(earlier.examination.study_date, present.examination.study_date) == 0:
         remarks.append(
-            "it has the same date as this one, so it can't show that a nodule is stable over time."
+            "it has the same date as the current scan, so it can't show that a nodule is stable "
+            "over time."
         )
     return [f"About {_name(earlier)}: {remark}" for remark in remarks]
 

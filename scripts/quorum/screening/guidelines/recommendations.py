@@ -87,10 +87,11 @@ def find_rule(guideline_name: str, nodule: Facts) -> GuidelineRule:
         if nodule.meet(rule.when):
             return rule
     raise InputError(
-        f"the guideline {guideline.name} {guideline.version} has no rule for this nodule: "
-        f"{vars(nodule)}",
+        f"Quorum's copy of the guideline {guideline.name} {guideline.version} has no rule for this "
+        f"nodule, so it can't recommend a follow-up: {vars(nodule)}",
         "a rule for every kind of nodule",
-        f"add the missing rule to {guideline_name}.yaml",
+        f"add a row for such nodules to scripts/quorum/screening/guidelines/{guideline_name}.yaml; "
+        "if you haven't edited that file, report this as a bug",
     )
 
 

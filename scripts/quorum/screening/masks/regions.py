@@ -126,7 +126,7 @@ def box_region(scan: Scan, corners_lps_mm: Corners, model: Metadata, *, name: st
             f"the box from {low.tolist()} to {high.tolist()} mm is empty",
             "two corners as x0 y0 z0 x1 y1 z1, where each coordinate of the second is larger than "
             "that of the first",
-            "correct --box-lps-mm",
+            "give the corner with the smaller coordinates first in --box-lps-mm",
         )
     center = (low + high) / 2
     _require_inside(scan.geometry, center)
@@ -148,7 +148,8 @@ def _require_inside(geometry: Geometry, point_lps_mm: FloatArray) -> None:
         last_corner = geometry.to_lps_mm(high_mm).round(1).tolist()
         raise InputError(
             f"the point {point_lps_mm.round(2).tolist()} lies outside the scan",
-            f"x, y, z in LPS mm between {first_corner} and {last_corner}",
-            "correct the point (if it comes from a program that uses RAS, such as 3D Slicer, "
-            "change the signs of x and y)",
+            f"patient coordinates x, y, z in mm (DICOM's LPS system) between {first_corner} and "
+            f"{last_corner}",
+            "correct the coordinates in --point-lps-mm or --box-lps-mm (if they come from a "
+            "program that uses RAS, such as 3D Slicer, change the signs of x and y)",
         )

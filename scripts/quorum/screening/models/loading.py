@@ -45,7 +45,7 @@ class ScreeningModels:
             InputError: If one has learned from simulated images and these are real, or vice versa.
         """
         for network in self.networks:
-            fix = "choose another scan, or other models with --models"
+            fix = "choose another scan with --image, or other models with --models"
             check_model_suits(str(network.path), network.metadata.data_kind, data_kind, fix)
 
 
@@ -80,8 +80,9 @@ def load_models(folder: str | Path | None = None, threads: int = 0) -> Screening
         masses = masses or load(MassMetadata, PRETRAINED)
     if segmentation is None:
         raise InputError(
-            f"{own_folder} holds no network for nodules, such as segmentation.onnx",
-            "a folder of exported models",
+            f"the folder of models {own_folder} holds no network for nodules, such as "
+            "segmentation.onnx",
+            "a folder of models that were exported to the ONNX format",
             f"run `quorum export onnx {own_folder} --out-folder my_models`, and then pass "
             "--models my_models",
         )

@@ -14,8 +14,8 @@ from quorum.core.onnx_sessions import open_session, require_requested_device
 from quorum.images.geometry import Geometry
 from quorum.screening.models.metadata import METADATA_KEY, Metadata
 
-_EXPECTED = "an ONNX file with Quorum's metadata"
-_EXPORT_AGAIN = "write it with quorum export onnx"
+_EXPECTED = "an ONNX file that Quorum exported, with its description of the model inside"
+_EXPORT_AGAIN = "export the trained model again with `quorum export onnx`"
 
 _Metadata = TypeVar("_Metadata", bound=Metadata, covariant=True)
 
@@ -58,8 +58,17 @@ class Network(Generic[_Metadata]):
         # The next network, or the report, can then use the same memory.
         options = onnxruntime.RunOptions()
         options.add_run_config_entry("memory.enable_memory_arena_shrinkage", "cpu:0")
-        expected = f"a network that takes {list(image.shape)} values, and enough memory"
-        with reading(f"the model {self.path}", expected, "choose another model", Exception):
+        expected = (
+            f"a network that accepts an input of the shape {list(image.shape)}, and enough memory "
+            "to run it"
+        )
+        with reading(
+            f"the model {self.path}",
+            expected,
+            "free some memory if it ran out; otherwise export the model again with `quorum export "
+            "onnx`, or choose another with --models",
+            Exception,
+        ):
             (outputs,) = self._session.run(None, {"image": batch}, options)
             if not np.isfinite(outputs).all():
                 raise ValueError("its output isn't finite: it contains NaN or infinity")

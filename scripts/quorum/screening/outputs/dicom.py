@@ -51,7 +51,10 @@ def _masks_of_finding(finding: Finding, scan: Scan) -> NoduleMasks:
     """Return a finding's mask and its tight mask on the scan's grid, with their sizes."""
     segmentation = finding.segmentation
     if segmentation is None:
-        raise ValueError(f"finding {finding.rank} has no segmentation")
+        raise ValueError(
+            f"finding {finding.rank} can't be written as DICOM SEG, because it has no "
+            "segmentation; pass only segmented findings to write_findings"
+        )
     resampled = [
         to_series(mask, segmentation.geometry, scan.geometry)
         for mask in (segmentation.mask, segmentation.tight)

@@ -63,7 +63,12 @@ def _skipped_on_failure(folder: Path, pattern: str) -> Iterator[None]:
         raise_for_disk_error(error, folder / pattern)
         for path in folder.glob(pattern):
             remove(path)
-        LOG.warning("%s can't be made, but the other outputs are still written: %r", pattern, error)
+        LOG.warning(
+            "the output file %s can't be made, but the other outputs are still written; the cause "
+            "is %r",
+            pattern,
+            error,
+        )
 
 
 def _write_regions(result: ScanReading, folder: Path) -> None:
@@ -104,10 +109,15 @@ def _write_dicom(result: ScanReading, folder: Path) -> None:
 
         failures = write_findings(segmented, result.scan, folder)
     except ModuleNotFoundError as error:
-        failures = [f"no DICOM SEG and SR; to get them, run: pip install --no-deps {error.name}"]
+        failures = [
+            (
+                "no DICOM SEG and SR files were written, because a Python package is missing; to "
+                f"get them, run: pip install --no-deps {error.name}"
+            )
+        ]
     except DiskError:
         raise
     except InputError as error:
-        failures = [f"no DICOM SEG and SR: {error}"]
+        failures = [f"no DICOM SEG and SR files were written: {error}"]
     for failure in failures:
         LOG.warning(failure)

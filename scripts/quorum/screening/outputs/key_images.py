@@ -44,7 +44,12 @@ def key_image(scan: Scan, finding: Finding) -> bytes:
     try:
         return _as_jpeg(_panels_in_a_row(scan, finding))
     except Exception as error:
-        LOG.warning("the picture of finding %s can't be made: %r", finding.rank, error)
+        LOG.warning(
+            "the report will show no picture of finding %s, because it can't be made; the cause is "
+            "%r",
+            finding.rank,
+            error,
+        )
         blank = Image.new("RGB", (_NUM_PANELS * PANEL_PX, PANEL_PX))
         _write(blank, "No picture could be made.", (_MARGIN_PX, _MARGIN_PX), anchor="lt")
         return _as_jpeg(blank)

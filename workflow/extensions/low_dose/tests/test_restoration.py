@@ -105,7 +105,7 @@ def test_a_trained_network_rates_nodules_of_another_study(tmp_path):
     cubes = NoduleCubes(np.where(masks, 0, -800).astype(np.float32), masks)
     small, large = SuspicionRater(model, "phantom")(cubes)
     assert 1 <= small < large <= 5
-    with pytest.raises(InputError, match="these are scan data"):
+    with pytest.raises(InputError, match="applied to are scan data"):
         SuspicionRater(model, "scan")
 
 

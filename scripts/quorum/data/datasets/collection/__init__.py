@@ -91,7 +91,8 @@ class CollectionSource(CaseSource):
         """
         if not self.structures:
             raise InputError(
-                "source.structures is empty",
+                "the setting source.structures is empty, so Quorum doesn't know which structures "
+                "of this public data set to learn",
                 "the names of the structures to learn, each with a regular expression that matches "
                 "its segments' names in the SEG or RTSTRUCT files",
                 "set it, for example: --config 'source={structures: {tumour: gtv}}'",
@@ -110,8 +111,9 @@ class CollectionSource(CaseSource):
         unnamed = [name for name in mask_readers if name not in self.readers]
         if unnamed and (self.readers or len(mask_readers) > MAX_READERS):
             raise InputError(
-                f"some masks were drawn by readers whom source.readers lacks: {', '.join(unnamed)}",
-                "every reader's name in source.readers (it may stay empty if there are at most "
+                "some masks of this public data set were drawn by readers who are missing from the "
+                f"setting source.readers: {', '.join(unnamed)}",
+                "a list of all readers' names there (the list may stay empty if there are at most "
                 f"{MAX_READERS} readers)",
-                "add these names to source.readers",
+                "add these names to source.readers in your config file",
             )

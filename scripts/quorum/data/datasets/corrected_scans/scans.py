@@ -24,7 +24,10 @@ from quorum.images.mask import Mask
 _SPACING_MM = 1.0
 """The voxel size of the pretrained detector."""
 _MAX_LABEL = 255
-_LAYOUT = "one scan in the folder scans, and one mask of the same name in masks, for each patient"
+_LAYOUT = (
+    "a folder with the subfolders `scans` and `masks`, which hold one scan and one mask of the "
+    "same name for each patient"
+)
 
 
 @dataclass(frozen=True)
@@ -46,7 +49,10 @@ def list_scans(root: Path) -> list[ListedSample]:
     if unpaired := sorted(scans.keys() ^ masks.keys()):
         name = unpaired[0]
         what = f"{scans[name]} has no mask" if name in scans else f"{masks[name]} has no scan"
-        fix = "complete the pair, or remove it; a scan without nodules needs an empty mask"
+        fix = (
+            "add the missing file, or remove the one without a partner; a scan without nodules "
+            "needs an empty mask"
+        )
         raise InputError(what, _LAYOUT, fix)
     return [ListedSample(name, name, ScanWithMask(scans[name], masks[name])) for name in scans]
 
@@ -74,7 +80,12 @@ def read_scan(files: ScanWithMask) -> LungScan:
 
 
 def _by_name(folder: Path) -> dict[str, Path]:
-    with reading(folder, _LAYOUT, "correct source.root"):
+    with reading(
+        folder,
+        _LAYOUT,
+        "create the subfolder, or set source.root in your config file to the folder that contains "
+        "both",
+    ):
         paths = sorted(path for path in folder.iterdir() if not path.name.startswith("."))
     by_name: dict[str, Path] = {}
     for path in paths:
@@ -83,7 +94,8 @@ def _by_name(folder: Path) -> dict[str, Path]:
         name = without_format(path.name).removesuffix(".seg")  # 3D Slicer saves name.seg.nrrd
         if name in by_name:
             raise InputError(
-                f"{by_name[name]} and {path} have one name, apart from their file extensions",
+                f"{by_name[name]} and {path} have one name, apart from their file extensions, so "
+                "it is unclear which to use",
                 _LAYOUT,
                 "remove one of the two files",
             )
@@ -99,7 +111,10 @@ def _nodules_in(mask_path: Path, scan_geometry: Geometry) -> Iterator[Ball]:
     for layer in layers:
         labels = np.unique(layer[layer != 0])
         if not np.isin(labels, range(_MAX_LABEL + 1)).all():
-            raise Dropped("no mask", f"{mask_path} has values other than 0, 1, .. {_MAX_LABEL}")
+            raise Dropped(
+                "no mask",
+                f"{mask_path} isn't a label map: it has values other than 0, 1, .. {_MAX_LABEL}",
+            )
         for label in labels:
             for nodule in split_components(Mask.of(layer == label)):
                 x_mm, y_mm, z_mm = geometry.index_to_lps(nodule.center_vox)

@@ -43,7 +43,11 @@ class CaseSource(SourceConfig):
 
         sample = read_case(listed.recipe_as(FolderCase), self._series_root, context.images)
         if sample.repairs:
-            LOG.warning("warning: %s: %s", listed.sample_id, sample.repairs)
+            LOG.warning(
+                "warning: the DICOM series of %s is used, but has irregularities: %s",
+                listed.sample_id,
+                sample.repairs,
+            )
         return sample
 
     def measure(self, listed: ListedSample) -> ImageSize:
@@ -113,10 +117,12 @@ class FolderSource(FolderSettings, CaseSource):
             samples.check_cubes()
         elif samples.shape_vox:
             raise InputError(
-                "make_samples.shape_vox is set, but this study trains on whole images",
-                "this setting only in a study of cubes around lesions, where it is the cubes' size",
-                "add --study cubes to cut such cubes; or, to set the size of the network's input, "
-                "use train_model.crop_vox instead",
+                "make_samples.shape_vox is set, but it has no effect when training on whole "
+                "images: it is the size of the small volumes (cubes) that --study cubes cuts "
+                "around lesions",
+                "no such setting without --study cubes",
+                "add --study cubes to train on such cubes; or, to set the size of the network's "
+                "input patch, use train_model.crop_vox instead",
             )
 
     def study_defaults(self) -> Block:

@@ -12,8 +12,14 @@ from quorum.data.samples.alignment import judge_own_alignment
 from quorum.data.samples.checkers import CubeChecker, read_some_cubes
 from quorum.data.samples.checks import DataCheck
 
-_ALIGNMENT_ADVICE = "if the masks are right, set source.cubes.checks_alignment to false"
-_LOSS_ADVICE = "set a finer make_samples.spacing_mm, or accept it with source.allows_losses: true"
+_ALIGNMENT_ADVICE = (
+    "if you are sure that the masks are aligned with their images, set "
+    "source.cubes.checks_alignment to false in your config file"
+)
+_LOSS_ADVICE = (
+    "choose a smaller voxel size in make_samples.spacing_mm, or accept the change by setting "
+    "source.allows_losses: true"
+)
 
 
 @dataclass
@@ -42,8 +48,8 @@ def _with_losses_judged(results: list[DataCheck], source: FolderSource) -> list[
     if losses and source.allows_losses:
         names = "; ".join(dict.fromkeys(check.check for check in losses))
         LOG.warning(
-            "warning: these checks failed, but the run goes on because source.allows_losses is "
-            "true: %s",
+            "warning: resampling has changed the lesions' masks more than these checks allow, but "
+            "the run goes on because source.allows_losses is true: %s",
             names,
         )
     return [

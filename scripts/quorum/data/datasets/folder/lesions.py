@@ -138,14 +138,28 @@ def choose_structure(legend: Legend, name: str | None) -> Structure:
     """
     by_name = {structure.name: structure for structure in legend.structures}
     if name is not None:
-        check_name(name, by_name, "structure", "correct source.cubes.structure")
+        check_name(
+            name,
+            by_name,
+            "structure",
+            "set source.cubes.structure to the name of one of the structures in your masks",
+        )
     candidates = [name] if name else legend.lesions or list(by_name)
     if len(candidates) > 1:
-        fix = "name it: " + advice.source_flag("cubes", {"structure": candidates[0]})
+        fix = "choose one, for example by adding " + advice.source_flag(
+            "cubes", {"structure": candidates[0]}
+        )
         if not any(structure.has_own_name for structure in legend.structures):
-            fix += f". To use all labels, add `structures: {{lesion: null}}` to {SETTINGS_FILE}"
-        what = f"the masks have several structures: {', '.join(candidates)}"
-        raise InputError(what, "one structure that marks the lesions to cut cubes around", fix)
+            fix += (
+                ". To treat all labels as lesions, add `structures: {lesion: null}` to "
+                f"{SETTINGS_FILE} in your data folder"
+            )
+        what = (
+            "--study cubes cuts a small volume (a cube) around each lesion, but doesn't know which "
+            "label marks the lesions, because the masks have several structures: "
+            f"{', '.join(candidates)}"
+        )
+        raise InputError(what, "the name of the structure to use", fix)
     return replace(by_name[candidates[0]], is_lesion=True)
 
 
@@ -219,41 +233,64 @@ def find_case_lesions(
 ) -> ScanLesions:
     """Return a case's matched lesions; raise `Dropped` if it has none that could be cut out."""
     if not case.masks:
-        raise Dropped("no mask", "it has only a class")
+        raise Dropped(
+            "no mask",
+            "the case has only a class label, and no mask that shows where its lesions are",
+        )
     masks = read_masks(case, root, series)
     if 1 in masks.geometry.shape:
-        raise Dropped("2D image", "it has a single slice")
+        raise Dropped(
+            "2D image",
+            "the image has a single slice, but --study cubes needs 3D volumes to cut out the "
+            "lesions",
+        )
     if masks.is_sparse:
-        raise Dropped("sparse masks", "scribbles and single slices don't outline a lesion")
+        raise Dropped(
+            "sparse masks",
+            "the case has only scribbles or masks on a few slices, but --study cubes needs each "
+            "lesion's full 3D outline",
+        )
     by_reader = masks.by_structure[structure]
     names = case.legend.readers
     readings = case.legend.first_readings(map(names.index, by_reader))
     readers = [names[reading] for reading in readings]
     if not readers:
-        raise Dropped("no mask", f"nobody labelled {structure} in it")
+        raise Dropped("no mask", f"no reader labelled {structure} in this case")
     if case.legend.object_kind:
         lesions = _match_objects([masks.instances[name] for name in readers], structure)
     else:
         lesions = match_readers([by_reader[name] for name in readers], masks.geometry.spacing_mm)
     if not lesions:
-        raise Dropped("no lesion", "its masks are empty")
+        raise Dropped(
+            "no lesion", "all masks of this case are empty, so there is no lesion to cut out"
+        )
     return ScanLesions(readers, lesions, masks)
 
 
 def reason_to_drop(lesion: MarkedLesion, min_readers: int | None) -> DropReason | None:
     """Return why a lesion gets no cube, if so; `min_readers` is as in `LesionSelectionConfig`."""
     if lesion.is_speck:
-        detail = f"every reader's mask is smaller than a ball of {MIN_LESION_MM:g} mm"
+        detail = (
+            "the lesion is too small to use: every reader's mask of it is smaller than a ball of "
+            f"{MIN_LESION_MM:g} mm in diameter"
+        )
         return DropReason(f"smaller than {MIN_LESION_MM:g} mm", detail)
     num_marked, num_readers = len(lesion.readers), len(lesion.marks)
     if num_marked < (min_readers or num_readers):
         reason = (
             f"fewer than {min_readers} readers" if min_readers else "not marked by every reader"
         )
-        return DropReason(reason, f"{num_marked} of the scan's {num_readers} readers marked it")
+        return DropReason(
+            reason,
+            f"only {num_marked} of the scan's {num_readers} readers marked this lesion; the "
+            "setting source.cubes.min_readers says how many are needed",
+        )
     marks = [lesion.marks[reader].within(lesion.union.box) for reader in lesion.readers]
     if np.sum(marks, axis=0, dtype=np.uint16).max() < votes_for_majority(num_marked):
-        detail = f"the masks of {num_marked} readers touch, but no voxel is in half of them"
+        detail = (
+            f"the masks that {num_marked} readers drew of this lesion touch, but no voxel is "
+            "inside at least half of them, so their majority vote is empty"
+        )
         return DropReason("empty consensus", detail)
     return None
 
@@ -291,7 +328,11 @@ class LesionReader:
             self._last = None  # Memory holds one scan.
             series = open_scans(case, self._root)
             if repairs := repairs_of(series):
-                LOG.warning("warning: %s: %s", listed.sample_id, repairs)
+                LOG.warning(
+                    "warning: the DICOM series of %s is used, but has irregularities: %s",
+                    listed.sample_id,
+                    repairs,
+                )
             found = find_case_lesions(case, case.structure, self._root, series)
             image = read_channels(case, self._root, series)
             scan = to_scan(case, image, repairs)
@@ -325,23 +366,34 @@ def _match_objects(readers: Sequence[Sequence[Instance]], structure: str) -> lis
 def _require_cts(description: FolderDescription) -> None:
     description.require_cases()
     channels = description.channels
-    expected = "CT volumes with masks, since --study cubes cuts a cube around each lesion in a CT"
+    expected = (
+        "3D CT volumes with masks, because --study cubes trains on small volumes (cubes) that it "
+        "cuts around each lesion in a CT"
+    )
     if description.legend.object_kind == "boxes":
-        raise InputError("the folder has boxes", expected, _WHOLE_IMAGES)
+        raise InputError(
+            "your data folder has boxes as its annotations, and no masks", expected, _WHOLE_IMAGES
+        )
     if all(survey.shape_vox[0] == 1 for survey in description.surveys.values()):
-        raise InputError("the folder has 2D images", expected, _WHOLE_IMAGES)
+        raise InputError("your data folder has 2D images", expected, _WHOLE_IMAGES)
     if len(channels) != 1:
-        raise InputError(f"the images have {len(channels)} channels", expected, _WHOLE_IMAGES)
+        raise InputError(
+            f"the images have {len(channels)} channels (such as MR sequences or colours), but a CT "
+            "has one",
+            expected,
+            _WHOLE_IMAGES,
+        )
     if channels[0].unit != HU:
         raise InputError(
-            f"the images' values are {channels[0].unit}, and not HU",
+            f"the images don't seem to be CT: their values are {channels[0].unit}, and not HU",
             expected,
-            f"{_WHOLE_IMAGES}. If they are CT, add `channels: {{CT: HU}}` to {SETTINGS_FILE}",
+            f"{_WHOLE_IMAGES}. If they are CT, add `channels: {{CT: HU}}` to {SETTINGS_FILE} in "
+            "your data folder",
         )
     if not description.has_spacing:
-        raise InputError("the images have no voxel size", expected, _WHOLE_IMAGES)
+        raise InputError("the images have no voxel size in their files", expected, _WHOLE_IMAGES)
     if not description.structures:
-        raise InputError("the folder has no masks", expected, _WHOLE_IMAGES)
+        raise InputError("your data folder has no masks", expected, _WHOLE_IMAGES)
 
 
 def _list_scan(
@@ -353,9 +405,10 @@ def _list_scan(
     readers, lesions, masks = find_case_lesions(case, structure, root)
     if len(readers) > MAX_READERS:
         raise InputError(
-            f"a scan has {len(readers)} readers",
-            f"at most {MAX_READERS} readers per scan in a study of cubes",
-            f"{_WHOLE_IMAGES}. Or select readers in the masks' pattern, as in {{reader,ann|bob}}",
+            f"a scan has masks of {len(readers)} readers",
+            f"at most {MAX_READERS} readers per scan with --study cubes",
+            f"{_WHOLE_IMAGES}. Or use only some readers, by naming them in the path pattern of "
+            "your masks: --masks '{reader,ann|bob}/{case}.nii.gz' selects ann and bob",
         )
     samples = []
     for number, lesion in enumerate(lesions):

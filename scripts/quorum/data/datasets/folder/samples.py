@@ -42,8 +42,8 @@ def list_folder(description: FolderDescription) -> list[ListedSample]:
         raise InputError(
             f"the masks come from {len(readers)} readers",
             f"at most {MAX_NAMED_READERS} readers in a training",
-            "select some readers in the pattern of the masks' paths: for example, "
-            "{reader,ann|bob} selects ann and bob",
+            "use only some readers, by naming them in the path pattern of your masks: for example, "
+            "--masks '{reader,ann|bob}/{case}.nii.gz' selects ann and bob",
         )
     rarest_first = sorted(
         description.legend.findings,
@@ -108,7 +108,8 @@ def read_case(case: FolderCase, root: Path, checked_series: ScanIndex) -> Sample
         if masks.ignored[image.coverage].all():
             raise Dropped(
                 "no mask",
-                "all of its voxels are marked as ignored, so there is nothing to learn from",
+                "the case's mask marks all of its voxels as ignored, so there is nothing to learn "
+                "from",
             )
         label_map = label_map.without(masks.ignored)
 
@@ -116,7 +117,12 @@ def read_case(case: FolderCase, root: Path, checked_series: ScanIndex) -> Sample
         return sum(1 << case.legend.readers.index(name) for name in names)
 
     for file in masks.unusable:
-        LOG.warning("warning: a mask of %s counts as unlabelled: %s", case.name, file.reason)
+        LOG.warning(
+            "warning: a mask file of the case %s can't be used, so the structures in it count as "
+            "unlabelled for that case; the reason is: %s",
+            case.name,
+            file.reason,
+        )
     present = {reader for by_reader in masks.by_structure.values() for reader in by_reader}
     present.update(masks.instances)
     sample = _image_sample(case, image)
@@ -174,4 +180,7 @@ def _require_values(image: Array, is_segmented: BoolArray) -> None:
     has_value = np.asarray(np.isfinite(image).all(axis=0))[is_segmented]
     num_without = np.count_nonzero(~has_value)
     if num_without > _MAX_SHARE_WITHOUT_IMAGE * has_value.size:
-        raise Dropped("contours without image", f"{num_without} segmented voxels have no value")
+        raise Dropped(
+            "contours without image",
+            f"{num_without} segmented voxels lie where the image has no value (NaN or infinity)",
+        )

@@ -17,7 +17,10 @@ from quorum.folders.names import image_stem, plain_name
 
 SPLITS_FILE = "splits_final.json"
 
-_FIX = "correct the file, or let Quorum split the patients: --config 'source={splits: null}'"
+_FIX = (
+    "correct the file, or have Quorum ignore it and split the patients itself, by adding --config "
+    "'source={splits: null}'"
+)
 
 
 class _Fold(BaseModel):
@@ -46,12 +49,17 @@ class SplitsFile:
         Raises:
             InputError: If it can't be read, or its folds are not those of a cross-validation.
         """
-        with reading(path, 'a list of folds, each like {"train": [names], "val": [names]}', _FIX):
+        with reading(
+            f"the file of cross-validation folds {path}",
+            'a JSON list of folds as in nnU-Net\'s splits_final.json, each like {"train": '
+            '[names], "val": [names]}',
+            _FIX,
+        ):
             folds = TypeAdapter(list[_Fold]).validate_json(path.read_bytes())
         names = {name for fold in folds for name in fold.train | fold.val}
         if not names:
             raise InputError(
-                f"{path} lists no fold",
+                f"{path}, which should define the cross-validation folds, lists no fold",
                 'at least one fold, like {"train": [names], "val": [names]}',
                 _FIX,
             )
@@ -59,11 +67,20 @@ class SplitsFile:
         for number, fold in enumerate(folds):
             if wrong := sorted(fold.train ^ (names - fold.val)):
                 lists = "both train and val" if wrong[0] in fold.val else "neither train nor val"
-                what = f"in fold {number} of {path}, {wrong[0]} is in {lists}"
-                raise InputError(what, "each fold to list every case in either train or val", _FIX)
+                what = f"in fold {number} of {path}, the case {wrong[0]} is in {lists}"
+                raise InputError(
+                    what,
+                    "each cross-validation fold to have every case in exactly one of its lists "
+                    "`train` and `val`",
+                    _FIX,
+                )
             if repeated := sorted(name for name in fold.val if part_of[name] != "train"):
-                what = f"{path} has {repeated[0]} in the val of several folds"
-                raise InputError(what, "each case in the val of only one fold", _FIX)
+                what = f"{path} has {repeated[0]} in the validation list (`val`) of several folds"
+                raise InputError(
+                    what,
+                    "each case to be a validation case in only one cross-validation fold",
+                    _FIX,
+                )
             part_of |= dict.fromkeys(fold.val, f"fold{number}")
         return cls(path, len(folds), {plain_name(name): part for name, part in part_of.items()})
 
@@ -87,7 +104,10 @@ class SplitsFile:
         self._require_whole_patients(usable)
         known = {name for sample in samples for name in _names_of(sample)}
         if absent := sorted(self.part_of.keys() - known):
-            message = "warning: %d cases of %s aren't in the folder, such as %s"
+            message = (
+                "warning: %d cases of %s, the file that defines the cross-validation folds, aren't "
+                "in your data folder and are skipped, such as %s"
+            )
             LOG.warning(message, len(absent), self.path.name, absent[0])
         return assigned
 
@@ -97,15 +117,22 @@ class SplitsFile:
                 return replace(sample, published_part=self.part_of[name])
         if sample.dropped or sample.published_part == "test":
             return sample
-        return replace(sample, dropped=DropReason("not in the split", f"{self.path.name} lacks it"))
+        return replace(
+            sample,
+            dropped=DropReason(
+                "not in the split",
+                f"{self.path.name}, the file that defines the cross-validation folds, doesn't list "
+                "this case",
+            ),
+        )
 
     def _require_all_folds(self, samples: Sequence[ListedSample], example: str) -> None:
         used_parts = {sample.published_part for sample in samples}
         for name, part in sorted(self.part_of.items()):
             if part not in used_parts:
                 raise InputError(
-                    f"{self.path} lists cases for the part {part}, such as {name}, but the folder "
-                    "has no case of these names",
+                    f"{self.path} defines the cross-validation folds, but none of the cases that "
+                    f"it lists for {part}, such as {name}, is in your data folder",
                     "the file to use the names of the folder's cases or patients, such as "
                     f"{example}",
                     _FIX,
@@ -118,8 +145,10 @@ class SplitsFile:
             if first.published_part != sample.published_part:
                 raise InputError(
                     f"{self.path} puts {first.sample_id} into {first.published_part} and "
-                    f"{sample.sample_id} into {sample.published_part}, but they share a patient",
-                    "each patient in one part, so that no model is scored on a patient that it saw",
+                    f"{sample.sample_id} into {sample.published_part}, but these cases share a "
+                    "patient",
+                    "all cases of a patient in the same fold, so that no model is scored on a "
+                    "patient that it was trained on",
                     _FIX,
                 )
 

@@ -49,9 +49,10 @@ def describe_annotations(
     """
     if unknown := sorted(set(marks["series_uid"]) - set(series["series_uid"])):
         raise InputError(
-            f"{len(unknown)} annotated series are not in the series table, such as {unknown[0]}",
+            f"{len(unknown)} annotated series, such as {unknown[0]}, are missing from series.csv, "
+            "Quorum's list of LIDC-IDRI's CT series",
             "a row of series.csv for every annotated series",
-            "recreate series.csv with the rule list_series",
+            "add --forcerun list_series to your training command, which writes that list again",
         )
     contours_of = contours_by_annotation(contours, marks["annotation_id"])
     series_by_uid = series.set_index("series_uid")

@@ -35,12 +35,16 @@ def annotate_nodule(
     if num_readers > MAX_READERS:
         raise Dropped(
             "too many annotations",
-            f"it has {num_readers} annotations, but at most {MAX_READERS} can be stored",
+            f"the nodule has {num_readers} annotations by readers, but Quorum can store at most "
+            f"{MAX_READERS} per nodule",
         )
     spacing_mm = cube_grid(grid).spacing_mm
     native = rasterize_readers(nodule.contours, drawn_on, margin_mm=spacing_mm)
     if not native.readers.any():
-        raise Dropped("no voxel inside", "no reader's contour encloses a voxel")
+        raise Dropped(
+            "no voxel inside",
+            "the readers' contours of this nodule are so small that none encloses a voxel",
+        )
 
     labels: dict[str, ArrayLike] = {
         "diameter_mm": nodule.diameter_mm,

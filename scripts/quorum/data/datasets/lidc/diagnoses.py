@@ -35,8 +35,11 @@ def read_diagnoses(path: Path) -> pd.DataFrame:
     Raises:
         InputError: If the file is damaged, or is another table.
     """
-    expected = "tcia-diagnosis-data-2012-04-20.xls of the collection"
-    fix = "correct label_malignancy.diagnosis, or leave it empty"
+    expected = "LIDC-IDRI's spreadsheet tcia-diagnosis-data-2012-04-20.xls, as published by TCIA"
+    fix = (
+        "set label_malignancy.diagnosis in your config file to the path of that spreadsheet, or "
+        "remove the setting to work without diagnoses"
+    )
     with reading(f"the table of diagnoses {path}", expected, fix, _READ_ERRORS):
         sheet = xlrd.open_workbook(path, logfile=io.StringIO()).sheet_by_index(0)
         _check_header(sheet.row_values(0) if sheet.nrows else [])
@@ -53,7 +56,9 @@ def _check_header(cells: Sequence[_Cell]) -> None:
     titles = [_text(cell).lower() for cell in cells]
     is_complete = len(titles) >= _NUM_PATIENT_COLUMNS
     if not (is_complete and "patient id" in titles[0] and "diagnosis" in titles[1]):
-        raise ValueError("it has other columns")
+        raise ValueError(
+            "it has other columns: the first two should be the patient ID and the diagnosis"
+        )
 
 
 def _parse_patient(cells: Sequence[_Cell]) -> tuple[str, str, str, str | None, int]:

@@ -76,9 +76,11 @@ def read_latent(path: str | Path, sample_id: str) -> tuple[Latent, FloatArray]:
         dataset = file.get(_dataset_name(sample_id))
         if dataset is None:
             raise InputError(
-                f"{path} has no latent surface of the nodule {sample_id}",
-                f"one of {', '.join(file.get('nodules', {}))}",
-                "recreate the series with the rule simulate_images",
+                f"{path}, which stores the true shapes of the simulated nodules of one scan, has "
+                f"no latent surface (true shape) of the nodule {sample_id}",
+                f"one of the nodules {', '.join(file.get('nodules', {}))}",
+                "add --forcerun simulate_images to your training command, which simulates the "
+                "scans again",
             )
         latent = Latent(
             mask=dataset[()].astype(bool),

@@ -352,11 +352,12 @@ class _Cluster:
     def _impossible_override(self, indices: tuple[int, ...]) -> InputError:
         ids = " ".join(self._ids[k] for k in indices)
         return InputError(
-            f"the manual override for the annotations {ids} would give a nodule two annotations "
-            "of a reader, or it contradicts another override",
-            "an override `together` that lists all of that reader's fragments of the nodule, or "
-            "an override `apart`",
-            "correct config/overrides.csv",
+            "config/overrides.csv corrects by hand which annotations of LIDC-IDRI belong to one "
+            f"nodule, but its override for the annotations {ids} contradicts another line, or "
+            "would give one nodule two separate annotations of the same reader",
+            "lines that agree with each other, and that list all of a reader's annotations of a "
+            "nodule if their action is `together`",
+            "complete or remove the line with these annotations in config/overrides.csv",
         )
 
 

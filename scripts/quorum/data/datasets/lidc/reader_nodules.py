@@ -60,13 +60,15 @@ def read_overrides(path: Path | None, annotation_ids: Iterable[str]) -> list[Ove
     for line, row in enumerate(read_table(path, "overrides").itertuples(), start=2):
         unknown_ids = [name for name in row.annotation_ids if name not in known_ids]
         if row.action not in actions or len(row.annotation_ids) < 2 or unknown_ids:
-            expected = f"one of {', '.join(actions)} and two or more of the source's annotations"
+            expected = f"an action ({' or '.join(actions)}) and two or more annotation IDs"
             if unknown_ids:
-                expected += f" (unknown: {unknown_ids[0]})"
+                expected += f" (there is no annotation {unknown_ids[0]})"
             raise InputError(
-                f"{path}, line {line}, has the decision {row.action!r} on {row.annotation_ids}",
+                f"{path}, line {line}, is not a valid correction of how annotations are grouped "
+                f"into nodules: it has the action {row.action!r} for the annotations "
+                f"{row.annotation_ids}",
                 expected,
-                "correct the line, or remove it if it belongs to another source",
+                "correct that line, or remove it if it was written for other annotation files",
             )
         overrides.append(Override(row.action, list(row.annotation_ids)))
     return overrides
@@ -86,10 +88,13 @@ def group_by_reader(
     """
     if num_without_session := int(tables.annotations["session"].isna().sum()):
         raise InputError(
-            f"{num_without_session} annotations have no reading session",
-            "annotations from LIDC-IDRI's XML files, since only these say which reading session "
-            "an annotation belongs to",
-            "set read_annotations.xml to those files, or set group_annotations.method to pylidc",
+            "group_annotations.method is by_reader, which needs to know which annotations of a "
+            f"scan are by the same radiologist, but {num_without_session} annotations have no "
+            "reading session that says so",
+            "annotations from LIDC-IDRI's original XML files, since only these record the reading "
+            "sessions",
+            "set read_annotations.xml in your config file to the path of those files, or set "
+            "group_annotations.method to pylidc",
         )
     slice_z_mm = z_by_series(tables.slices)
     annotation_ids: list[str] = []

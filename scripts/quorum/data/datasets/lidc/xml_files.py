@@ -36,8 +36,14 @@ def read_members(path: Path) -> dict[str, bytes]:
     Raises:
         InputError: If the archive is damaged or too large, or a member isn't a plain file in it.
     """
-    expected = "a folder, zip or tar of XML files, such as the collection's LIDC-XML-only.zip"
-    fix = "correct read_annotations.xml, or download the file again if it is truncated"
+    expected = (
+        "a folder, zip or tar of LIDC-IDRI's annotations as XML files, such as LIDC-XML-only.zip "
+        "from TCIA"
+    )
+    fix = (
+        "correct the path in the setting read_annotations.xml, or download the file again if it is "
+        "truncated"
+    )
     with reading(path, expected, fix, ARCHIVE_ERRORS):
         contents = dict(_read_within_limits(path, _open_members(path)))
         common_folder = os.path.commonpath([os.path.dirname(name) for name in contents] or [""])
@@ -72,8 +78,9 @@ def _read_within_limits(path: Path, members: Iterable[_Member]) -> Iterator[tupl
         total_bytes += len(content)
         if len(content) > MAX_FILE_BYTES or total_bytes > MAX_TOTAL_BYTES or number > MAX_FILES:
             raise InputError(
-                f"{path} becomes too large at its member {name!r}",
-                f"at most {MAX_FILES} files of {MAX_FILE_BYTES >> 20} MB, "
+                f"{path} is too large to be LIDC-IDRI's XML annotations: Quorum stopped reading it "
+                f"at its file {name!r}",
+                f"at most {MAX_FILES} files, of at most {MAX_FILE_BYTES >> 20} MB each and "
                 f"{MAX_TOTAL_BYTES >> 20} MB in all",
                 "remove any files that aren't LIDC-IDRI's XML files; an archive that unpacks to "
                 "such a size may be malicious",
@@ -87,8 +94,12 @@ def _leads_outside(path: PurePosixPath) -> bool:
 
 
 def _refusal(path: Path, name: str, fault: str) -> InputError:
-    expected = "plain files below the archive's own folder"
-    return InputError(f"{path} contains {name!r}, {fault}", expected, "download it again")
+    expected = "only ordinary files that stay inside the archive's folder when it is unpacked"
+    return InputError(
+        f"{path} is unsafe to read: it contains {name!r}, {fault}",
+        expected,
+        "download LIDC-IDRI's XML annotations (LIDC-XML-only.zip) from TCIA again",
+    )
 
 
 def _zip_members(path: Path) -> Iterator[_Member]:

@@ -130,7 +130,10 @@ def _parse_safely(name: str, content: bytes) -> Element:
     guard = expat.ParserCreate()
     guard.StartDoctypeDeclHandler = _refuse_document_type
     guard.EntityDeclHandler = _refuse_document_type
-    fix = "download it from the collection again: it is truncated, or can't be trusted"
+    fix = (
+        "download LIDC-IDRI's XML annotations from TCIA again, because this copy is truncated or "
+        "has been altered"
+    )
     with reading(name, "a complete, well-formed XML file of LIDC", fix, _PARSE_ERRORS):
         guard.Parse(content, True)
         root = ElementTree.fromstring(content)

@@ -34,10 +34,11 @@ def read_xml_tables(path: Path, series: pd.DataFrame, slices: pd.DataFrame) -> X
     decisions = _choose_files(read_messages(path), set(series["series_uid"]))
     if not any(decision.is_used for decision in decisions):
         raise InputError(
-            f"{path} has no reading of any of the {len(series)} series, meaning no radiologist's "
-            "annotations",
-            "LIDC-IDRI's XML files, with a SeriesInstanceUid from series.csv",
-            "correct read_annotations.xml",
+            f"{path} has no reading (radiologists' annotations) of any of the {len(series)} CT "
+            "series of LIDC-IDRI",
+            "LIDC-IDRI's original XML annotation files",
+            "set read_annotations.xml in your config file to the path of those files, such as "
+            "LIDC-XML-only.zip from TCIA",
         )
     return tabulate(decisions, series, slices)
 
@@ -90,10 +91,11 @@ def _choose_reading(readings: list[Message]) -> Iterable[FileDecision]:
             yield FileDecision(message, "replaced_by_correction", used.name)
         else:
             raise InputError(
-                f"{message.name} and {used.name} contain different readings of the series "
-                f"{message.series_uid}",
-                "one reading per series, or one whose name marks it as a correction",
-                "remove the outdated file",
+                f"LIDC-IDRI's XML files {message.name} and {used.name} contain different readings "
+                f"(annotations) of the series {message.series_uid}, and it is unclear which to use",
+                "one XML file per series, or a second one whose name marks it as a correction",
+                "remove the outdated one of the two from the folder or archive that the setting "
+                "read_annotations.xml names",
             )
 
 

@@ -27,7 +27,8 @@ if TYPE_CHECKING:
 
 _NOT_IN_ROOT = DropReason(
     "not in source.root",
-    "it is in source.series_list; add its scan to the root, or correct source.lungs",
+    "this series is on the list of series to use (source.series_list), but no scan of it was "
+    "found; add the scan to the folder source.root, or correct the file pattern source.lungs",
 )
 
 
@@ -146,7 +147,11 @@ class LidcScansConfig(LungScansConfig):
         patient_ids = sorted(scanned.union(self._listed_patients().values()))
         for patient_id in self.known | self.ignore_regions:
             check_name(
-                patient_id, patient_ids, "patient", "edit source.known or source.ignore_regions"
+                patient_id,
+                patient_ids,
+                "patient",
+                "correct the patient's ID under source.known or source.ignore_regions in your "
+                "config file",
             )
 
     def _listed_patients(self) -> dict[str, str]:

@@ -92,9 +92,10 @@ def listed_nodules(scan_path: Path, grid: Geometry) -> NoduleBoxes:
         name for name in set(table["file"]) if not scan_path.with_name(name).exists()
     ):
         raise InputError(
-            f"{table_path} lists {missing[0]}, which isn't beside it in the same folder",
+            f"the table of nodules {table_path} lists the scan {missing[0]}, which isn't beside it "
+            "in the same folder",
             "the column `file` to name only files in that folder",
-            "correct the name in the table; otherwise that scan's nodules would count as "
+            "correct that file name in the table; otherwise the scan's nodules would be learned as "
             "background",
         )
     balls = table.loc[table["file"] == scan_path.name, _BALL_COLUMNS]

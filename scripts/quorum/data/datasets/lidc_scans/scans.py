@@ -104,17 +104,21 @@ def list_scans(
     paths = [path for path in matches if path.is_dir() or path.name.endswith(_SUFFIXES)]
     if not paths:
         raise InputError(
-            f"no series matches {' or '.join(patterns)} in {root}",
-            "whole chest CTs: one folder of DICOM files, or one volume, per series",
-            "correct source.root or source.lungs",
+            f"no series matches the file pattern {' or '.join(patterns)} in the folder {root}",
+            "whole chest CTs, each as one folder of DICOM files or as one volume file",
+            "correct the folder (source.root) or the pattern (source.lungs) in your config file",
         )
     names = {path: without_format(path.name) for path in paths}
     unlisted = [path for path in paths if names[path] not in listed_patients]
     if listed_patients and unlisted:
         raise InputError(
-            f"{unlisted[0]} isn't in source.series_list, so its licence is unknown",
-            "scans that are named after the UIDs of listed series",
-            "rename the scan, add it to that list, or correct source.lungs",
+            f"the scan {unlisted[0]} isn't in source.series_list, the list of public series that "
+            "may be used, so its licence is unknown",
+            "each scan's file or folder to be named after the SeriesInstanceUID of a series on "
+            "that list",
+            "rename the scan to its UID, add its series to the list (config/datasets.yaml names "
+            "the list's file), or change the file pattern source.lungs so that it leaves the scan "
+            "out",
         )
     folds = [_luna16_fold(path) for path in paths]
     is_luna16 = len(set(folds) - {None}) == _NUM_LUNA16_SUBSETS

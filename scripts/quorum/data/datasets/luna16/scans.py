@@ -41,9 +41,11 @@ def list_scans(root: Path) -> list[ListedSample]:
     paths = sorted(root.glob("**/subset[0-9]/*.mhd"))
     if sorted(path.stem for path in paths) != sorted(reference.series_uids):
         raise InputError(
-            f"the folders subset0 to subset9 in {root} hold {len(paths)} scans",
+            "your copy of LUNA16 is incomplete or has extra files: the folders subset0 to subset9 "
+            f"in {root} hold {len(paths)} scans",
             f"the {len(reference.series_uids)} scans that seriesuids.csv lists, each once",
-            "download and unpack all subsets",
+            "download all ten subsets of LUNA16, unpack them into that folder, and remove any "
+            "other scans from them",
         )
     samples = []
     for path in paths:

@@ -59,9 +59,10 @@ def read_findings(path: Path, value_column: str, separator: str = ",") -> pd.Dat
     bad_rows = np.flatnonzero(~is_complete)
     if len(bad_rows):
         raise InputError(
-            f"line {bad_rows[0] + _FIRST_DATA_LINE} of {path} lacks a value "
-            f"({len(bad_rows)} such lines)",
-            "a series and finite numbers on every line",
+            f"line {bad_rows[0] + _FIRST_DATA_LINE} of {path} lacks a value, or has one that isn't "
+            f"a number (such lines in all: {len(bad_rows)})",
+            "a seriesuid, and a finite number in each of the columns "
+            f"{', '.join(numeric_columns)}, on every line",
             "correct or remove these lines",
         )
     return findings
@@ -73,15 +74,19 @@ def read_series_uids(path: Path) -> list[str]:
     Raises:
         InputError: If it lists none, or one twice.
     """
-    with reading(path, "one SeriesInstanceUID per line", "correct --series"):
+    with reading(
+        path,
+        "a text file that lists the scans, with one SeriesInstanceUID per line",
+        "check the file's path (for `quorum score detections`, it is the flag --series)",
+    ):
         lines = path.read_text(encoding="utf-8-sig").splitlines()
     uids = [line.strip() for line in lines if line.strip()]
     num_repeated = len(uids) - len(set(uids))
     if not uids or num_repeated:
         raise InputError(
             f"{path} lists {len(uids)} series, {num_repeated} of them twice",
-            "every scan once",
-            "correct the list",
+            "at least one SeriesInstanceUID, and each of them only once",
+            "edit that file so that it has one line for each scan",
         )
     return uids
 
@@ -96,6 +101,13 @@ def balls_of(series_uid: str, findings: pd.DataFrame) -> FloatArray:
 def _find_table(folder: Path, name: str) -> Path:
     paths = sorted(folder.rglob(name))
     if not paths:
-        fix = "unpack the challenge's evaluationScript.zip into it"
-        raise InputError(f"{folder} has no {name}", "LUNA16's tables", fix)
+        fix = (
+            "download evaluationScript.zip from the LUNA16 challenge, and unpack it into that "
+            "folder"
+        )
+        raise InputError(
+            f"{folder} has no {name}",
+            "the CSV tables with LUNA16's annotations, in that folder or below it",
+            fix,
+        )
     return paths[0]

@@ -49,8 +49,15 @@ def list_nodules(root: Path) -> list[ListedSample]:
     files = _files_below(root)
     slices = files[files["modality"] == "CT"]
     if slices.empty:
-        expected = "the DICOM files of LIDC-annot-NLST501 and its scans"
-        raise InputError(f"{root} has no CT series", expected, "correct source.root")
+        expected = (
+            "the DICOM files of the public data set LIDC-annot-NLST501: its SEG files, and the CT "
+            "scans that they belong to"
+        )
+        raise InputError(
+            f"{root} has no CT series",
+            expected,
+            "set source.root in your config file to the folder that contains these files",
+        )
     is_read = (files["modality"] == "SEG") & files["description"].str.startswith(_READ_PREFIX)
     reads = files[is_read].sort_values("sop_instance_uid")
 
@@ -92,10 +99,14 @@ def _list_scan(scan: ListedSample, seg_paths: tuple[str, ...], root: Path) -> li
     """
     series_uid = scan.sample_id
     if len(seg_paths) != NUM_READS:
-        raise Dropped("not four reads", f"{len(seg_paths)} SEG files refer to this series")
+        raise Dropped(
+            "not four reads",
+            f"{len(seg_paths)} SEG files refer to this series, but there should be four, one per "
+            "radiologist",
+        )
     groups = group_segments(_read_segments(_scans_below(root).scan(series_uid), seg_paths, root))
     if not groups:
-        raise Dropped("no nodule", "no read of this scan has a segment that was drawn by hand")
+        raise Dropped("no nodule", "no radiologist drew a nodule by hand in this scan")
     return [
         replace(
             scan,
@@ -111,9 +122,16 @@ def _reason_to_drop(nodule: Sequence[ReadLesion]) -> DropReason | None:
     """Return why a nodule's segments aren't exactly one per reader; None if they are."""
     num_reads = len({segment.read for segment in nodule})
     if num_reads < NUM_READS:
-        return DropReason("fewer than four readers", f"segmented in {num_reads} of the reads")
+        return DropReason(
+            "fewer than four readers",
+            f"only {num_reads} of the four radiologists segmented this nodule",
+        )
     if len(nodule) > NUM_READS:
-        return DropReason("divided by a reader", f"{len(nodule)} segments overlap")
+        return DropReason(
+            "divided by a reader",
+            f"{len(nodule)} segments of the four radiologists overlap here, so one of them drew "
+            "this nodule as several",
+        )
     return None
 
 

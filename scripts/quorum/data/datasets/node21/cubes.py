@@ -120,9 +120,17 @@ def place_series(
 
     def place(uid: str) -> PlacedSeries:
         if uid not in published:
-            raise Dropped("not in LUNA16", "thick or uneven slices, or no nodule of three readers")
+            raise Dropped(
+                "not in LUNA16",
+                "ready-made nodule crops exist only for the scans of the LUNA16 challenge; this "
+                "scan has thick or uneven slices, or no nodule that three radiologists marked",
+            )
         if uid not in paths:
-            raise Dropped(_NO_CUBE, "the folder has no cube of its series")
+            raise Dropped(
+                _NO_CUBE,
+                "the folder of ready-made nodule crops (NODE21's cubes) has none from this "
+                "nodule's CT series",
+            )
         cubes = {path: read_volume_header(path) for path in paths[uid]}
         cube = cubes[paths[uid][0]]
         z_mm = np.unique(slice_z_mm[uid]).tolist()
@@ -193,7 +201,10 @@ def _with_cube(sample: ListedSample, series: PlacedSeries | DropReason) -> Liste
 
     path = min(series.cubes, key=off_center_mm)
     if off_center_mm(path) > _MAX_OFF_CENTER_MM:
-        detail = f"the centre of the nearest one is {off_center_mm(path):.0f} mm away"
+        detail = (
+            "no ready-made crop (NODE21's cubes) is centred on this nodule; the centre of the "
+            f"nearest one is {off_center_mm(path):.0f} mm away"
+        )
         return replace(sample, dropped=DropReason(_NO_CUBE, detail))
     recipe = NoduleInCube(**vars(nodule), path=str(path), series_grid=series.grid)
     return replace(sample, recipe=recipe)

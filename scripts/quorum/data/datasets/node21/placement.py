@@ -76,10 +76,20 @@ def find_origin(
     rounded_mm = np.rint(offsets_mm).astype(int)
     is_on_grid = (np.abs(offsets_mm - rounded_mm) <= _MAX_OFF_GRID_MM).all(axis=1)
     if not is_on_grid.any():
-        raise Dropped(NOT_PLACED, "no nodule of the series matches LUNA16's closely enough")
+        raise Dropped(
+            NOT_PLACED,
+            "Quorum aligns the radiologists' contours with the ready-made nodule crops by the "
+            "nodule positions that LUNA16 published, but no nodule of this series matches those "
+            "closely enough",
+        )
     points_mm, votes = np.unique(rounded_mm[is_on_grid], axis=0, return_counts=True)
     if np.count_nonzero(votes == votes.max()) > 1:
-        raise Dropped(NOT_PLACED, "the series' nodules match LUNA16's in more than one way")
+        raise Dropped(
+            NOT_PLACED,
+            "Quorum aligns the radiologists' contours with the ready-made nodule crops by the "
+            "nodule positions that LUNA16 published, but this series' nodules match those in more "
+            "than one way",
+        )
     origin_mm: FloatArray = grid_point_mm + points_mm[votes.argmax()]
     return origin_mm
 

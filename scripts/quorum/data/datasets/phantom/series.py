@@ -52,10 +52,12 @@ class RealSeries:
         z_mm = np.unique(slices.loc[slices["series_uid"] == series_uid, "z_mm"].to_numpy(float))
         if len(rows) != 1 or not len(z_mm):
             raise InputError(
-                f"the shard's series {series_uid} has {len(rows)} rows and {len(z_mm)} slices in "
-                "the tables",
+                f"the CT series {series_uid} can't be simulated, because Quorum's tables of "
+                f"LIDC-IDRI are inconsistent: they have {len(rows)} rows and {len(z_mm)} slices "
+                "for it",
                 "one row and at least one slice",
-                "recreate the tables and the shards with the rules list_series and plan_shards",
+                "add --forcerun list_series plan_shards to your training command, which writes "
+                "these tables again",
             )
         row = rows.iloc[0]
         return cls(
