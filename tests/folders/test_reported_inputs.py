@@ -559,7 +559,7 @@ def test_a_column_that_chooses_a_label_is_refused_with_the_lines_to_add(root):
 
 def test_a_column_that_chooses_another_label_in_each_row_is_refused(root):
     save_batch_file(root, LABELS, [1, 2])
-    with pytest.raises(InputError, match="only its row's label"):
+    with pytest.raises(InputError, match="only the label that its row names"):
         describe(root)
 
 

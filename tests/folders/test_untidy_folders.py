@@ -275,5 +275,5 @@ def test_a_resampled_mr_is_unlike_cts_with_or_without_air(tmp_path, lowest_hu):
 def test_a_pet_series_is_unlike_mr_series():
     values = ChannelValues.of(resampled_mr())
     require_same_unit(Channel("MR", RELATIVE), values, "MR")
-    with pytest.raises(Dropped, match="it is PT, but the model was trained on MR"):
+    with pytest.raises(Dropped, match="the image is PT, but the model was trained on MR"):
         require_same_unit(Channel("MR", RELATIVE), values, "PT")

@@ -84,9 +84,11 @@ def _add_reader(description: FolderDescription, name: str, folder: Path) -> Fold
     cases = description.cases
     if name in description.readers:
         raise InputError(
-            f"the model's name, {name}, is already a reader's name",
+            f"the model that you want to compare is called {name}, but one of the human readers "
+            "already has that name",
             "a name that no reader or other model has",
-            "rename the model",
+            "give the model another name, for example with `quorum compare --model "
+            "my_model=FOLDER`",
         )
     kind = description.legend.object_kind
     if kind == "instances" and (folder / model_objects.INSTANCES).is_dir():
@@ -322,8 +324,10 @@ class ModelMasks:
         if unusable := [file for case in self.cases.values() for file in case.unusable]:
             raise InputError(
                 f"none of the {len(unusable)} masks of {self.name} is usable: {unusable[0].detail}",
-                "masks of the readers' cases, each with its image's size or with valid geometry",
-                "save the masks on the images' grids, with the images' headers",
+                "masks that can be laid over the images, because they have the same size or a "
+                "valid position in their headers",
+                "save the model's masks again, each with the size, spacing, origin and "
+                "orientation of its image",
             )
         query = FolderQuery(self.folder)
         annotations.refuse_foreign_format(query)
@@ -331,9 +335,11 @@ class ModelMasks:
         if others and not query.image_paths:
             raise unsupported_format_error(others[0])
         raise InputError(
-            f"{self.folder} has no mask of any case in {self.root}",
-            "images or volumes that are named like the cases, or SEG or RTSTRUCT files",
-            "name the right folder, or rename its files after the cases",
+            f"the model's folder {self.folder} has no mask of any case in {self.root}",
+            "mask files that are named like the cases (case01.nii.gz for the case case01), or "
+            "DICOM SEG or RTSTRUCT files",
+            "check that this is the folder with the model's predicted masks, and rename each mask "
+            "after its case",
         )
 
     def _named_parts(self, source: MaskSource) -> list[MaskSource]:
@@ -387,7 +393,13 @@ class ModelMasks:
     def _match_user_rules(self, names: Iterable[str]) -> Matches:
         known = [structure.name for structure in self.structures]
         for name in self.user_rules or ():
-            check_name(name, known, "structure", f"correct `structures_of` for {self.name}")
+            check_name(
+                name,
+                known,
+                "structure",
+                f"correct that name under `structures_of` for {self.name}, in the file "
+                f"{SETTINGS_FILE} in your data folder",
+            )
         return matching.match_by_rules(self.user_rules or {}, list(names))
 
     def _structures_of(self, file_name: str) -> list[str]:
@@ -465,9 +477,11 @@ class ModelMasks:
         return InputError(
             f"the masks of {self.name} have {listed}, which Quorum can't match to the readers' "
             "structures",
-            f"the readers' structures: {joined(structure.name for structure in self.structures)}",
-            "say which label is which structure, with the setting `structures_of` in "
-            f"{SETTINGS_FILE} in the readers' folder",
+            "labels or names that match the structures which the human readers segmented: "
+            f"{joined(structure.name for structure in self.structures)}",
+            "say which of the model's labels is which structure, with a line such as "
+            f"`structures_of: {{{self.name}: {{liver: 1, tumour: 2}}}}` in the file "
+            f"{SETTINGS_FILE} in the folder of the readers' masks",
         )
 
     def _refuse_many_invented(self, sources: Sequence[MaskSource]) -> None:
@@ -476,7 +490,9 @@ class ModelMasks:
             settings = self.settings
             raise OpenQuestionError(
                 f"the masks of {self.name} have {len(self.invented)} labels that no reader has",
-                "to be told whether these labels are other structures, or the model's mistakes",
+                "to be told whether these labels are other structures, which aren't scored, or "
+                "the model's mistakes (for mistakes, choose the line in which the model's entry "
+                "is empty)",
                 matching.structures_line(self.name, self.matches, settings),
                 matching.structures_line(self.name, {}, settings),
             )
@@ -516,7 +532,9 @@ def _find_masks(description: FolderDescription, folder: Path) -> dict[str, list[
         is_only_mask = len(cases) == len(paths) == 1 and not named
         if is_only_mask and not _names_another_case(image_stem(Path(paths[0])), aliases):
             LOG.warning(
-                "warning: there is only one case, so %s is assumed to be its mask", paths[0]
+                "warning: the model's mask %s isn't named after a case, but there is only one "
+                "case, so it is assumed to be its mask",
+                paths[0],
             )
             named = {paths[0]: (cases[0].name, "")}
     numbers = model_objects.numbers_by_class(folder) if description.legend.object_kind else {}
@@ -527,7 +545,10 @@ def _find_masks(description: FolderDescription, folder: Path) -> dict[str, list[
             for class_name, values in numbers.get(image_stem(Path(path)), {}).items()
         ] or [source]
     if unmatched := [path for path in paths if path not in named]:
-        message = "warning: %d masks in %s belong to no case, such as %s"
+        message = (
+            "warning: %d masks in %s belong to no case, such as %s. They are ignored; to use "
+            "them, name each file after its case"
+        )
         LOG.warning(message, len(unmatched), folder, unmatched[0])
     return masks_of
 

@@ -273,7 +273,8 @@ def describe_folder(
         description = _describe_or_advise(query, threads)
         if description.bias and not settings.skips_unusable:
             expected = (
-                "corrected annotations, or your permission to go on without the unusable ones"
+                "annotations that can be read and lie inside their images, or your permission to "
+                "go on without the unusable ones"
             )
             raise OpenQuestionError(description.bias, expected, "skips_unusable: true")
         return description
@@ -442,13 +443,14 @@ class _Draft:
         if has_instances:
             if self.legend.has_skipped_slices:
                 what = (
-                    "the setting `empty_slices: not_drawn` can't be combined with instances "
-                    "(separately labelled objects)"
+                    "the setting `empty_slices: not_drawn` (only some slices are labelled) can't "
+                    "be combined with instances (separately labelled objects)"
                 )
                 raise InputError(
                     what,
                     "objects that are labelled on all of their slices",
-                    "remove that setting from the folder's quorum.yaml",
+                    "label each object on all of its slices, and remove the line `empty_slices: "
+                    "not_drawn` from the file quorum.yaml in your data folder",
                 )
             self.cases = readers.change_masks(
                 self.cases, lambda source: [replace(source, is_numbered=True)]
@@ -506,7 +508,7 @@ class _Draft:
             if count not in counts:
                 raise Dropped(
                     "other channels",
-                    f"its number of channels is {count}, but most images have {counts[0]}",
+                    f"the image's number of channels is {count}, but most images have {counts[0]}",
                 )
             return case
 
@@ -619,7 +621,8 @@ class _Draft:
             raise OpenQuestionError(
                 f"{len(unknown)} of {len(self.cases)} images have no spacing (voxel size) in "
                 f"their files{example}",
-                "a spacing for all images, or for none",
+                "a voxel size for all images or for none, so please state the missing one in mm "
+                "along z, y and x (the suggested line copies it from another image)",
                 f"spacing_mm: [{', '.join(f'{step:g}' for step in known.spacing_mm)}]",
             )
         finest_mm = {case.name: min(self.surveys[case.name].spacing_mm) for case in self.cases}
@@ -630,8 +633,9 @@ class _Draft:
             if max(case_mm / usual_mm, usual_mm / case_mm) > _MAX_SPACING_RATIO:
                 raise Dropped(
                     "other spacing",
-                    f"its finest voxel spacing is {case_mm:.3g} mm, but that of most images is "
-                    f"{usual_mm:.3g} mm",
+                    f"the image's finest voxel spacing is {case_mm:.3g} mm, but that of most "
+                    f"images is {usual_mm:.3g} mm; check whether its header uses another unit "
+                    "than mm",
                 )
             return case
 
@@ -665,9 +669,11 @@ class _Draft:
             if len(name) > _MAX_NAME_LENGTH:
                 expected = f"at most {_MAX_NAME_LENGTH} characters"
                 raise InputError(
-                    f"the name {name[:20]}... of a channel or structure is too long",
+                    f"the name {name[:20]}... of an image channel or a segmented structure is too "
+                    "long",
                     expected,
-                    "give it a shorter name",
+                    "shorten the name where it comes from: in your file names, in the masks' "
+                    "segment names, in dataset.json or in quorum.yaml",
                 )
         bias = ""
         # A collection is described in batches, which say little about the whole.
@@ -815,11 +821,16 @@ class _Draft:
             names = ", ".join(sorted(unused))
             raise Dropped(
                 "no mask",
-                f"its masks are called {names}, but the structures to use are "
-                f"{', '.join(self.rules)}",
+                f"the case's masks are called {names}, but the structures to use are "
+                f"{', '.join(self.rules)}; to use other names too, list them under `structures` "
+                "in the file quorum.yaml in your data folder",
             )
         if not masks and self.settings.segments and not case.category:
-            raise Dropped("no mask", "the setting `segments` matches none of its masks")
+            raise Dropped(
+                "no mask",
+                "the pattern in the setting `segments` matches none of the segment names in this "
+                "case's masks",
+            )
         return case
 
     def _without_blank_readings(self, case: FolderCase) -> FolderCase:
@@ -831,8 +842,8 @@ class _Draft:
         if case.masks and not (masks or case.category):
             raise Dropped(
                 NO_MASK,
-                "nothing is marked in it, and with the setting `missing: not_drawn`, such an "
-                "image counts as unlabelled",
+                "nothing is marked in this image, and with the setting `missing: not_drawn`, an "
+                "image without marks counts as unlabelled rather than healthy",
             )
         return replace(case, masks=tuple(masks))
 

@@ -92,7 +92,13 @@ class FolderQuery:
         for name, choice in choices.items():
             # A table of boxes may be in a subfolder.
             if choice and files and name not in map(os.path.basename, self.paths):
-                check_name(name, files, "table", f"correct `join_by` in {SETTINGS_FILE}")
+                check_name(
+                    name,
+                    files,
+                    "table",
+                    "correct the spreadsheet's file name under `join_by` in the file "
+                    f"{SETTINGS_FILE} in your data folder",
+                )
         return [file for name, file in files.items() if choices.get(name, "") is not None]
 
     @functools.cached_property
@@ -314,11 +320,12 @@ def _no_match_error(pattern: Pattern, query: FolderQuery) -> InputError:
     if path := next((path for path, values in matches if values is not None), None):
         if path in query.image_paths or may_be_dicom(path):
             return InputError(
-                f"the pattern {pattern.text} only matches files that another pattern matches too, "
-                f"such as {path}",
-                "patterns that tell the files apart",
-                "make one of the patterns more specific, for example by listing the readers as in "
-                "{reader,ann|bob}",
+                f"the file pattern {pattern.text} only matches files that another pattern matches "
+                f"too, such as {path}",
+                "patterns for the images and the masks that match different files",
+                f"make one of the patterns (in {SETTINGS_FILE}, --images or --masks) more "
+                "specific, for example by replacing {reader} with a list of the readers' names, "
+                "as in {reader,ann|bob}",
             )
         return unsupported_format_error(path)
     examples = [paths[0] for paths in group_similar_paths(query.paths)][:_MAX_COMPARED_PATHS]
@@ -326,14 +333,17 @@ def _no_match_error(pattern: Pattern, query: FolderQuery) -> InputError:
     nearest = difflib.get_close_matches(literal, examples, _NUM_NEAREST_PATHS, cutoff=0)
     expected = f"a pattern for paths such as {', '.join(nearest)}" if nearest else "some files"
     return InputError(
-        what, expected, "correct the pattern, which must match a file's whole path below the folder"
+        what,
+        expected,
+        f"correct the pattern in {SETTINGS_FILE} or on the command line. It must match a file's "
+        "whole path inside the data folder, as images/{case}.png matches images/001.png",
     )
 
 
 def unsupported_format_error(path: str) -> InputError:
     """Return the error for a folder whose images are in the format of this file."""
     return InputError(
-        f"the folder has {Path(path).suffix} files, which Quorum doesn't read, such as {path}",
+        f"the data folder has {Path(path).suffix} files, which Quorum doesn't read, such as {path}",
         "NIfTI, NRRD, MetaImage, DICOM, or 2D images such as PNG",
         "convert them to one of these formats, keeping their spacing and orientation",
     )

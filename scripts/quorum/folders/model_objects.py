@@ -58,20 +58,26 @@ def find_boxes(folder: Path, cases: Sequence[FolderCase]) -> dict[str, BoxFile]:
     for name, file in named:
         if name in files:
             raise InputError(
-                f"both {files[name].path} and {file.path} have boxes of {name}",
-                "the boxes of a single model",
-                "give each model a folder of its own",
+                f"both {files[name].path} and {file.path} have boxes of {name}, so the folder "
+                "seems to mix the predictions of several models",
+                "the boxes of a single model in each folder",
+                "put each model's predictions into a folder of its own",
             )
         files[name] = file
     names = {case.name for case in cases}
     if names.isdisjoint(files):
         raise InputError(
-            f"{folder} has no boxes of any of the readers' images",
-            "boxes in Pascal VOC, YOLO, COCO or a CSV, which name these images",
-            "name the right folder, or correct the images' names in its files",
+            f"the model's folder {folder} has no boxes of any of the readers' images",
+            "predicted bounding boxes (Pascal VOC, YOLO, COCO or CSV) for the images that the "
+            "human readers annotated",
+            "check that this is the folder with the model's predictions, and that its files use "
+            "the same image names as the readers' annotations",
         )
     if others := files.keys() - names:
-        message = "warning: %s has boxes of %d other images, such as %s"
+        message = (
+            "warning: the model's folder %s has boxes of %d other images, such as %s. No reader "
+            "annotated these images, so they aren't scored"
+        )
         LOG.warning(message, folder, len(others), min(others))
     return files
 

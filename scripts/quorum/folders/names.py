@@ -134,7 +134,9 @@ def find_patient(name: str, pattern: str) -> str:
     if patient is None:
         raise InputError(
             f"the setting `patient` is {pattern!r}, which doesn't match the name {name}",
-            r"a regular expression that matches the patient in every file's name, such as 'p\d+'",
-            "correct that setting, or omit it if every image is from a different patient",
+            "a regular expression that finds the patient's ID in every image's name, as 'p\\d+' "
+            "finds p12 in p12_left.png",
+            "correct `patient` in quorum.yaml, or wherever you set it, or omit it if every image "
+            "is from a different patient",
         )
     return patient

@@ -217,8 +217,11 @@ class OpenQuestionError(InputError):
 
     def __init__(self, what: str, expected: str, *answers: str) -> None:
         choices = " or ".join(f"`{answer}`" for answer in answers)
-        fix = f"add the line {choices} to {SETTINGS_FILE} in the folder"
-        super().__init__(what, expected, fix if answers else "correct the files")
+        fix = (
+            f"add the line {choices} to {SETTINGS_FILE}, a settings file that you create or edit "
+            "in the data folder"
+        )
+        super().__init__(what, expected, fix if answers else "correct the files in the data folder")
         self.answers = answers
 
 
@@ -226,7 +229,10 @@ class UnclearJoinError(OpenQuestionError):
     """It is open how to join a table. Each answer has a comment, and so gets a line of its own."""
 
     def __str__(self) -> str:
-        fix = f"add the right one of these lines to the end of {SETTINGS_FILE} in the folder"
+        fix = (
+            f"add the right one of these lines to the end of {SETTINGS_FILE}, a settings file "
+            "that you create or edit in the data folder"
+        )
         question = InputError(self.what, self.expected, fix)
         return "\n".join([str(question), "", *self.answers])
 
@@ -243,8 +249,9 @@ class UnclearRolesError(InputError):
         self, what: str, guess: FolderSettings | None = None, advice: Sequence[str] = ()
     ) -> None:
         fix = (
-            f"write these patterns into {SETTINGS_FILE} in the folder (`quorum inspect` suggests "
-            "some)"
+            "write lines such as images: 'images/{case}.png' and masks: 'masks/{case}.png' into a "
+            f"file {SETTINGS_FILE} in the data folder, where {{case}} stands for each case's name "
+            "(`quorum inspect` suggests patterns for your files)"
         )
         super().__init__(what, "patterns that say where the images and masks are", fix)
         self.guess = guess

@@ -88,7 +88,14 @@ def list_facts(
             f"the boxes in {description.files.unused_boxes} aren't used, because the images have "
             "other labels"
         )
-        facts.append(Fact("warning", text, "to learn the boxes instead, add `boxes: true`"))
+        facts.append(
+            Fact(
+                "warning",
+                text,
+                f"to learn the boxes instead, add `boxes: true` to the file {SETTINGS_FILE} in "
+                "your data folder",
+            )
+        )
     facts += map(discreet, channel_offers(description))
     for channel_name, names in description.blank_channels().items():
         text = f"the channel {channel_name} is blank in {len(names)} of {len(cases)} cases"
@@ -98,7 +105,14 @@ def list_facts(
     if description.unreadable:
         warning = Fact("warning", unreadable_warning(description.unreadable), ACCESS_ADVICE)
         facts.append(discreet(warning))
-    facts += [Fact("warning", text, "check how each file is used") for text in description.warnings]
+    facts += [
+        Fact(
+            "warning",
+            text,
+            "check how each file is used, in the files.csv that quorum inspect writes",
+        )
+        for text in description.warnings
+    ]
     facts += [Fact("warning", text, _CHECK_OUTSIDE) for text in description.outside_warnings]
     if checks_labels:
         facts += [*_shortcut_facts(description), *label_warnings(description)]
@@ -109,7 +123,10 @@ def channel_offers(description: FolderDescription) -> list[Fact]:
     """Return a warning, with a line to paste, if the folder's DICOM series could be channels."""
     if not (line := description.files.offered_channels):
         return []
-    text = "most patients have the same series, which could be channels, but are read one by one"
+    text = (
+        "most patients have the same series, which could be channels of one image (like CT and "
+        "PET), but each DICOM series is now read as a separate image"
+    )
     advice = f"to learn from them together, add `{line}` to {SETTINGS_FILE} in the folder"
     return [Fact("warning", text, advice)]
 
@@ -123,7 +140,7 @@ def label_warnings(description: FolderDescription) -> list[Fact]:
         text = f"the test set leaks: {len(leaked)} of its images are duplicates of training images"
         text += f", {LEAK_ADVICE}"
         text += "" if description.is_private else f", such as {joined(leaked)}"
-        warnings.append(Fact("warning", text, "their texture"))
+        warnings.append(Fact("warning", text, "found by comparing the images' textures"))
     if label_conflicts := description.label_conflicts:
         text = f"{len(label_conflicts)} groups of duplicates have conflicting labels"
         examples = [

@@ -92,11 +92,19 @@ def mark_incomplete(rows_by_case: RowsByCase, table: FileTable, query: FolderQue
             for row in rows:
                 row.set_unused(FOR_PREDICTION if row.role == "image" else NO_MASK)
         elif not has_target:
-            dropped = DropReason(lacking, f"no mask, box or class belongs to {first.path}")
+            dropped = DropReason(
+                lacking,
+                f"no mask, box or class belongs to {first.path}, so there is nothing to learn "
+                "from this image",
+            )
         elif needs_images and not channels:
             dropped = DropReason("no image", f"no image belongs to the mask {first.path}")
         elif needs_images and (missing := usual - channels):
-            dropped = DropReason("missing channel", f"it lacks the channel {min(missing)}")
+            dropped = DropReason(
+                "missing channel",
+                f"this case lacks the channel {min(missing)}: it has no image file for it, unlike "
+                "the other cases",
+            )
         elif channels > usual:
             for row in rows:
                 if row.role == "image" and row.channel not in usual:
@@ -225,9 +233,12 @@ def _join(
             first, second = (groups[key][0].path for key in candidates[:2])
             raise InputError(
                 f"the file {row.path} may belong to either of two images, {first} or {second}",
-                "wildcards that say which image each mask belongs to",
-                "use the same wildcards in the patterns of the images and the masks, or use "
-                "{channel} if these files are channels of one image",
+                "file patterns whose wildcards, such as {case}, link each mask to exactly one "
+                "image",
+                "use the same wildcards in the patterns of the images and the masks, as in "
+                "--images 'images/{case}.png' --masks 'masks/{case}.png'. If the two files are "
+                "channels of one image, such as T1 and T2, write {channel} where their names "
+                "differ",
             )
         if candidates:
             groups[candidates[0]].append(row)
@@ -253,9 +264,10 @@ def _unpaired_error(row: FileRow, image: FileRow) -> InputError:
         f"no {row.role.replace('_', ' ')} belongs to an image, because the wildcards of their "
         f"patterns differ: {row.path} has {values(row)}, but {image.path} has "
         f"{values(image) or 'no wildcard'}",
-        "the same values of the wildcards for all files of a case",
-        "correct the patterns (you can limit a wildcard with a regular expression, as in "
-        "{case,\\d+})",
+        "each wildcard in your file patterns, such as {case}, to match the same text in the path "
+        "of an image and in that of its mask",
+        "correct the patterns in quorum.yaml, or after --images and --masks (you can limit a "
+        "wildcard with a regular expression: {case,\\d+} matches only digits)",
     )
 
 
@@ -282,8 +294,10 @@ def _require_distinct_roles(name: str, rows: Sequence[FileRow], table: FileTable
         if row.role != "mask":
             raise InputError(
                 f"{other.path} and {row.path} are both the {row.role.replace('_', ' ')} of {name}",
-                "one file or series for each case and channel",
-                "add a wildcard that tells them apart, such as {case} or {channel}, to the pattern",
+                "only one file or DICOM series for each case, or one for each of its channels",
+                "in the file pattern (in quorum.yaml, or after --images), put a wildcard where "
+                "the two paths differ: {case} if they are different cases, or {channel} if they "
+                "are channels of one case, such as T1 and T2",
             )
         if row.merge or other.merge:
             continue
@@ -295,9 +309,10 @@ def _require_distinct_roles(name: str, rows: Sequence[FileRow], table: FileTable
 
 def _objects_question(name: str) -> OpenQuestionError:
     return OpenQuestionError(
-        f"{name} has several mask files, as if each object had its own file",
-        "to be told whether they are separate objects or parts of one mask (if they are by "
-        "different readers, use a pattern with {reader} instead)",
+        f"the case {name} has several mask files, as if each object had its own file",
+        "to be told whether they are separate objects, such as single cells (instances: true), or "
+        "parts of one mask (instances: false). If they are by different readers, write a file "
+        "pattern with {reader} instead",
         "instances: true",
         "instances: false",
     )
@@ -305,13 +320,16 @@ def _objects_question(name: str) -> OpenQuestionError:
 
 def _unmerged_error(name: str, first: FileRow, second: FileRow, table: FileTable) -> InputError:
     what = f"{first.path} and {second.path} are masks of {name} with the same reader and structure"
-    expected = "a {reader}, {repeat} or {structure} that tells them apart, or to merge them"
+    expected = (
+        "one mask file for each case, reader and structure, unless you ask for the files to be "
+        "merged into one mask or kept as separate objects (instances)"
+    )
     if not (table.patterns and table.patterns.masks):
         return InputError(
             what,
             expected,
-            "fill in one of these columns in the table of files, or write yes in its column "
-            "`merge`",
+            "in the CSV that lists your files (files.csv), give the two rows different values in "
+            "the column `reader`, `repeat` or `structure`, or write yes in its column `merge`",
         )
     merged = [
         {**(entry if isinstance(entry, dict) else {"pattern": entry}), "merge": True}

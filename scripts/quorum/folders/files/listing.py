@@ -58,16 +58,19 @@ def find_roles(query: FolderQuery) -> FileTable:
     """
     if not query.root.is_dir():
         raise InputError(
-            f"there is no folder {query.root}", "a folder of images", "correct the path"
+            f"there is no folder {query.root}",
+            "a folder of images",
+            "check the spelling of the path that you gave for your data folder",
         )
     annotated = AnnotatedImages(query)
     if table := files_csv.list_files(query):
         if query.settings.images or query.settings.masks:
             raise InputError(
-                f"{query.root} has both patterns and a table of files, such as {TABLE_NAME}, to "
-                "say which files are images and masks",
-                "either patterns or a table",
-                "remove the table, or remove the settings `images` and `masks`",
+                f"{query.root} has both patterns and a table of files, such as {TABLE_NAME}, and "
+                "each of them says which files are images and masks",
+                "either file patterns (the settings `images` and `masks`) or a table, but not both",
+                "move the table out of the folder, or remove `images` and `masks` from "
+                "quorum.yaml and from the command line",
             )
         return annotated.recognise(table)
     if query.settings.masks:
@@ -88,7 +91,8 @@ def list_files(query: FolderQuery) -> FileTable:
         raise InputError(
             f"{query.root} has masks, but no images ({table.origin})",
             "images to learn from",
-            "add the images, or give the pattern of their paths with --images",
+            "add the images to that folder or, if they are already there, say where they are, as "
+            "in --images 'images/{case}.png'",
         )
     if query.settings.instances is not None:
         # Either answer says what several mask files of one case are.
@@ -158,9 +162,10 @@ def _no_layout_error(query: FolderQuery) -> InputError:
         return unsupported_format_error(others[0])
     if query.unreadable:
         what = f"the folder {query.root} has no images that can be opened"
-        return InputError(what, "access to its files", ACCESS_ADVICE)
+        return InputError(what, "image files that you have permission to read", ACCESS_ADVICE)
     return InputError(
         f"the folder {query.root} has no images",
         "NIfTI, NRRD, MetaImage, DICOM, or 2D images such as PNG",
-        "correct the path, or unpack its archives",
+        "check that this is the path of your data folder, and unpack any archives in it, such as "
+        ".zip files",
     )

@@ -64,7 +64,10 @@ def assign_patients(rows_by_case: RowsByCase, table: FileTable, query: FolderQue
     has_patients = any(row.patient for row in heads.values())
     if (column := query.settings.patient_column) and not query.settings.files:
         known = {name for file in query.spreadsheets for name in file.columns}
-        fix = f"correct `patient_column` in {SETTINGS_FILE}"
+        fix = (
+            f"set `patient_column` in the file {SETTINGS_FILE} in your data folder to the header "
+            "of the spreadsheet's column that identifies the patients"
+        )
         check_name(column_name(column), known, "column", fix)
     cells = fill_from_tables(heads, table, query)
     if has_patients:
@@ -121,10 +124,13 @@ def _join_by_folders(images: Sequence[FileRow], table: FileTable) -> None:
     folders = {PART_NAME.sub("{part}", row.path.rpartition("/")[0]) for row in images}
     if 1 < len(folders) < len(images):
         text = (
-            f"the images are in {len(folders)} folders, but Quorum doesn't assume that each folder "
-            "is one patient"
+            f"the images are in {len(folders)} folders, but Quorum doesn't assume that each "
+            "folder is one patient, so one patient's images may be in both training and test"
         )
-        advice = "if each is, write a pattern for `images` with {patient} and {case}"
+        advice = (
+            "if each folder is one patient, add a file pattern like `images: "
+            f"'{{patient}}/{{case}}.png'` to {SETTINGS_FILE}"
+        )
         table.table_facts.append(Fact("warning", text, advice))
 
 
@@ -148,7 +154,8 @@ def _offer_patient_column(cells: list[dict[str, str]], query: FolderQuery) -> It
                 "warning",
                 f"each case is treated as a different patient, but the column {name} repeats like "
                 "an ID, so a patient may be in both training and test",
-                f"if that column names the patients, add `{line}`",
+                f"if that column names the patients, add `{line}` to the file {SETTINGS_FILE} in "
+                "your data folder",
             )
 
 

@@ -101,8 +101,8 @@ def why_not_overlaid(channels: Mapping[str, FileRow], query: FolderQuery) -> Dro
     series = [name for name, row in channels.items() if row.series]
     if series and len(series) < len(channels):
         detail = (
-            f"among its channels, only {joined(series)} is a DICOM series; store all channels in "
-            "one format"
+            f"among this case's channels, only {joined(series)} is a DICOM series; store all "
+            "channels in one format, for example by converting the series to NIfTI"
         )
         return DropReason(UNCLEAR_CHANNELS, detail)
     if len(series) < 2 or query.settings.series_are_registered:
@@ -114,8 +114,9 @@ def why_not_overlaid(channels: Mapping[str, FileRow], query: FolderQuery) -> Dro
     first, *others = series
     if apart := [name for name in others if frame_of[name] != frame_of[first]]:
         detail = (
-            f"the frame of reference of {joined(apart)} isn't that of {first}; if the series are "
-            f"aligned all the same, add `series_are_registered: true` to {SETTINGS_FILE}"
+            f"the DICOM frame of reference of {joined(apart)} isn't that of {first}, so the "
+            "series may not be aligned; if they are aligned all the same, add "
+            f"`series_are_registered: true` to the file {SETTINGS_FILE} in your data folder"
         )
         return DropReason("other frame of reference", detail)
     return None
@@ -156,7 +157,8 @@ def _why_unclear(examination: Sequence[_Series], channels: Sequence[str]) -> str
         if counts[channel] != 1:
             return (
                 f"{counts[channel]} of its {len(examination)} series have {channel} as their "
-                "modality, folder or description; rename them, or write a pattern with {channel}"
+                "modality, folder or description, but exactly one must; rename the series' "
+                "folders, or write a file pattern with {channel}"
             )
     return ""
 

@@ -63,7 +63,10 @@ def with_tried_answers(question: OpenQuestionError, trial: Trial) -> InputError:
         if question.answers[1:]:
             # The join isn't the only fault. This raises the other one.
             trial(_parse(question.answers[:1]))
-        fix = "correct the table, or move it out of the folder"
+        fix = (
+            "correct the table so that each row names one image in a column `image`, or move it "
+            "out of the data folder"
+        )
         return InputError(question.what, question.expected, fix)
     return type(question)(question.what, question.expected, *answers)
 
@@ -90,7 +93,11 @@ def with_offers(error: UnclearRolesError, query: FolderQuery, trial: Trial) -> U
     if groups := folder.group_lines():
         advice += ["", "The folder has these groups of similar files:", *groups]
     if offers:
-        advice += ["", "Each of these blocks was tried on the folder. Paste the one that is right:"]
+        advice += [
+            "",
+            "Each of these blocks was tried on the folder. Paste the one that is right into "
+            "quorum.yaml:",
+        ]
         advice += [line for offer in offers for line in ("", *offer.lines)]
     elif groups:
         advice += ["", _CSV_ADVICE]

@@ -34,8 +34,9 @@ from quorum.images.sparse_masks import are_strokes, skipped_in_structures
 
 LEAK_ADVICE = "which inflates the scores; remove these from the test set, or from training"
 SCATTERED_OBJECTS = (
-    "many objects consist of separate parts, as if the masks' labels were classes; each label "
-    "counts as one object, so give every object a number of its own"
+    "many objects consist of separate parts, as if the masks' labels were classes; but the masks "
+    "are read as instances, where each label counts as one object, so give every object a number "
+    "of its own"
 )
 
 # ASSUME: readers of one structure reach a median Dice of 0.3, and half of what other readers do.
@@ -135,14 +136,16 @@ def check_skipped_slices(
         raise OpenQuestionError(
             f"the masks have empty slices between labelled ones in {len(skipping)} of "
             f"{len(examined)} examined cases, so a model would learn structures that are too small",
-            "to be told whether these slices were skipped",
+            "to be told whether the annotator skipped these slices (not_drawn), or the structure "
+            "really isn't in them (background)",
             "empty_slices: not_drawn",
             "empty_slices: background",
         )
     if skipping:
         yield (
-            "empty slices between labelled ones count as background, unless you set "
-            f"`empty_slices: not_drawn`, in {_count_and_name(skipping)}"
+            "some masks have empty slices between labelled ones, which count as background; if "
+            "the annotator skipped these slices, add `empty_slices: not_drawn` to quorum.yaml. "
+            f"This was found in {_count_and_name(skipping)}"
         )
 
 
@@ -157,8 +160,8 @@ def check_key_slices(
     if _holds_for_most(sampled, lambda case: _has_single_slice(case, read_masks, read)):
         yield (
             "a structure seems to be labelled on one slice per volume, and counts as absent from "
-            "the other slices; if you didn't label those slices, fill them with a separate label, "
-            "and list that label in the setting `ignore`"
+            "the other slices; if you didn't label those slices, fill them with an unused label, "
+            "for example 255, and add `ignore: 255` to the file quorum.yaml in your data folder"
         )
 
 
@@ -169,8 +172,9 @@ def check_strokes(cases: Sequence[FolderCase], read: ReadByReader) -> Iterator[s
     if _holds_for_most(sampled, lambda case: _has_only_strokes(read(case))):
         yield (
             "the masks look like scribbles, but everything around the strokes counts as "
-            "background; if 0 is unlabelled, add the lines `ignore: 0` and `background: N`, where "
-            "N is the label of your strokes on the background"
+            "background; if 0 means unlabelled, add the lines `ignore: 0` and `background: N` to "
+            "the file quorum.yaml in your data folder, where N is the label of your strokes on "
+            "the background"
         )
 
 
@@ -186,8 +190,9 @@ def check_single_slices(
     ]
     if single:
         yield (
-            "a structure is labelled on one slice only, so the other slices count as background "
-            f"unless they have the ignored label, in {_count_and_name(single)}"
+            "a structure is labelled on one slice only, so Quorum can't tell which slices were "
+            "skipped, and the other slices count as background unless you fill them with the "
+            f"label in the setting `ignore`. This was found in {_count_and_name(single)}"
         )
 
 
@@ -217,7 +222,8 @@ def check_partial_labels(
             paired.append(f"{num_neither} cases have neither {names[first]} nor {names[second]}")
     advice = (
         "a missing structure is learned and scored as absent, so if the cases are only partly "
-        "labelled, add the line `missing: not_drawn`, and otherwise `missing: absent`"
+        "labelled, add the line `missing: not_drawn` to the file quorum.yaml in your data folder, "
+        "and otherwise `missing: absent`"
     )
     return [f"{sign}; {advice}" for sign in (apart + paired)[:1]]
 
@@ -240,8 +246,9 @@ def check_object_counts(surveys: Mapping[str, CaseSurvey]) -> Iterator[str]:
     usual, most = statistics.median_high(counts), max(counts)
     if usual < MANY_OBJECTS <= most and most > _MAX_OBJECTS_RATIO * usual:
         yield (
-            f"most masks have at most {usual} objects, but one has {most}; unlabelled objects are "
-            "learned as background, so use only the images in which all are labelled"
+            f"most masks have at most {usual} objects, but one has {most}, so most images may be "
+            "only partly labelled; unlabelled objects are learned as background, so use only the "
+            "images in which all objects are labelled"
         )
 
 
@@ -249,14 +256,18 @@ def check_outlines(cases: Sequence[FolderCase], read: ReadByReader) -> Iterator[
     """Yield a hint if the outlines are rectangles, and one if those of a class touch."""
     outlined = [case for case in cases if any(map(has_outlines, case.mask_files))]
     if outlined and set(shape_kinds(outlined[0].mask_files[0])) == {"rectangle"}:
-        yield "the outlines are rectangles; if they stand for boxes, add the line `boxes: true`"
+        yield (
+            "the outlines are rectangles, and are read as masks; if they are meant as bounding "
+            "boxes, add the line `boxes: true` to the file quorum.yaml in your data folder"
+        )
     for case in _sample_evenly(outlined, _CASES_FOR_TOUCHING):
         for source in case.masks:
             mask = read(case).get(source.reader, {}).get(source.structure)
             if mask and _count_outlines(source, mask.shape) > len(split_components(mask)):
                 yield (
-                    "add the line `instances: true` to keep apart the outlines that touch, "
-                    f"such as those of {case.name}"
+                    "outlines of the same class are merged into one mask; add the line "
+                    "`instances: true` to quorum.yaml to keep apart the outlines that touch, such "
+                    f"as those of {case.name}"
                 )
                 return
 
@@ -307,15 +318,16 @@ def shared_patients(table: FileTable) -> Iterator[str]:
     """Yield a sentence for each way in which a patient may be in training and test."""
     if names_in_parts := table.patients_in_several_parts:
         yield (
-            f"the published split leaks, unless each part numbers its cases anew: "
-            f"{len(names_in_parts)} patients or duplicates of an image are in several parts, "
-            f"{LEAK_ADVICE}, such as {min(names_in_parts)}"
+            "the published split leaks, unless its training and test sets just reuse the same "
+            f"names for different cases: {len(names_in_parts)} patients or duplicates of an image "
+            f"are in several parts of the split, {LEAK_ADVICE}, such as {min(names_in_parts)}"
         )
     names = dict.fromkeys(row.patient for row in table.rows if row.role != "unused")
     if table.patient_origin == ASSUMED and (patient_of := patients_in_names(names)):
         name, patient = next(iter(patient_of.items()))
         yield (
-            "no pattern says which cases belong to the same patient, but some seem to, "
+            "each case is treated as a different patient, because no pattern says which cases "
+            "belong to the same patient (the setting `patient` in quorum.yaml), but some seem to, "
             f"such as {name} ({patient})"
         )
 
@@ -440,7 +452,11 @@ def _masks_out_of_view(cases: Sequence[FolderCase], read_masks: ReadMasks) -> It
             if masks.ignored is not None and union.num_voxels:
                 share = masks.ignored[union.box][union.inside].mean()
                 if share > _MAX_SHARE_OUT_OF_VIEW:
-                    yield f"masks are outside their field of view, such as those of {case.name}"
+                    yield (
+                        "masks are outside their field of view (the valid part of the image, "
+                        "which the files in the setting `field_of_view` mark), such as those of "
+                        f"{case.name}"
+                    )
                     return
 
 
@@ -465,18 +481,24 @@ def _disagreeing_readers(compared: Sequence[_MasksByReader]) -> Iterator[str]:
         others = [value for names, value in dice.items() if reader not in names]
         if best < max(_MIN_READERS_DICE, _MIN_SHARE_OF_OTHERS * statistics.median(others or [0])):
             yield (
-                f"the reader {reader} is far from all others: even with the closest one, the "
-                f"median Dice is {best:.2f}"
+                f"the reader {reader} is far from all others in what they segmented: even with "
+                f"the closest one, the median Dice is {best:.2f}"
             )
             return
     for (first, second), both in pairs.items():
         if len(both) < _MIN_SYSTEMATIC_CASES:
             continue
         if dice[first, second] < _DIFFERENT_DICE:
-            yield f"the readers {first} and {second} drew different things"
+            yield (
+                f"the readers {first} and {second} drew different things: their masks hardly "
+                "overlap, so they may be two structures rather than two readers"
+            )
             return
         if len(pairs) == 1 and _are_nested(both):
-            yield f"the masks of {first} and {second} are nested, like a structure and its part"
+            yield (
+                f"the masks of {first} and {second} are nested, like a structure and its part, so "
+                "they may be two structures rather than two readers"
+            )
 
 
 def _swapped_between_readers(compared: Sequence[_MasksByReader]) -> Iterator[str]:

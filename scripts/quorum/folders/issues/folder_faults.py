@@ -83,8 +83,10 @@ def refuse_mask_as_channel(
                 raise InputError(
                     f"the channel {case.legend.channels[number].name} of {case.name} equals its "
                     "mask, so a model would only learn to copy it",
-                    "images that don't contain the answer",
-                    "remove that channel, or give a pattern of the real images with --images",
+                    "images that don't contain the answer, but a mask file seems to have been "
+                    "read as one of the image's channels",
+                    "remove that channel from your images, or say which files are the real "
+                    "images, as in --images 'images/{case}.png'",
                 )
 
 

@@ -119,10 +119,12 @@ class BoxPlacer:
         names = sorted({name for placed in self._placed.values() for name in placed})
         if len(names) > _MAX_CLASSES:
             raise InputError(
-                f"the boxes have {len(names)} classes, which is too many: {joined(names)}",
+                f"the bounding boxes in your annotations have {len(names)} classes, which is too "
+                f"many: {joined(names)}",
                 f"at most {_MAX_CLASSES} classes",
-                "give similar boxes the same class, or choose the table's column of classes with "
-                "the setting `class_column`",
+                "give similar boxes the same class or, if the classes were read from the wrong "
+                "column of a spreadsheet, add `class_column: COLUMN` to the file quorum.yaml in "
+                "your data folder",
             )
 
         def split(source: MaskSource) -> Iterator[MaskSource]:

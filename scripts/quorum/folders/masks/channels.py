@@ -67,8 +67,10 @@ def describe_channels(
         raise InputError(
             f"the setting `channels` names {len(names)} channels, but the images have "
             f"{num_channels}",
-            "a name and a unit for each channel",
-            f"correct that setting in {SETTINGS_FILE}",
+            "one entry for each channel of the images, as in `channels: {CT: HU, PET: SUV}` for "
+            "two channels",
+            f"list exactly {num_channels} under `channels` in the file {SETTINGS_FILE} in your "
+            "data folder",
         )
     channels = {}
     for index, name in enumerate(names):
@@ -141,9 +143,10 @@ def require_one_modality(
         if len(modalities) > 1:
             common_scale = _line(["image"], RELATIVE) if len(by_channel) == 1 else ""
             raise OpenQuestionError(
-                f"the series are of several modalities: {', '.join(modalities)}",
-                "a separate channel for each modality, a pattern for `images` that chooses one "
-                "modality, or a common intensity scale",
+                f"the DICOM series are of several modalities: {', '.join(modalities)}",
+                "to be told how to combine them: as separate channels of one image, or as "
+                "separate images that are each normalised by themselves (relative). To use only "
+                "one modality, write a file pattern for `images` that matches only its series",
                 *filter(None, [offer, common_scale]),
             )
 
@@ -194,7 +197,7 @@ def require_same_unit(channel: Channel, values: ChannelValues, modality: str | N
     """
     if modality in _MODALITIES and channel.name in _MODALITIES and modality != channel.name:
         raise Dropped(
-            "other unit", f"it is {modality}, but the model was trained on {channel.name}"
+            "other unit", f"the image is {modality}, but the model was trained on {channel.name}"
         )
     value_range = f"values from {values.low:.5g} to {values.high:.5g} ({modality or values.dtype})"
     has_new_air = values.has_air and channel.has_air is False
@@ -220,7 +223,8 @@ def require_same_unit(channel: Channel, values: ChannelValues, modality: str | N
         if channel.is_physical:
             unit += f" values of up to about {channel.magnitude:g}"
         detail = (
-            f"its channel {channel.name} has {value_range}, but the model was trained on: {unit}"
+            f"the image's channel {channel.name} has {value_range}, but the model was trained on: "
+            f"{unit}"
         )
         raise Dropped("other unit", detail)
 
@@ -285,7 +289,8 @@ def _find_unit(
             f"{len(with_air)} of {len(values)} images have air below -500 as in CT, such as "
             f"{with_air[0]}, but the values of {other} don't look like HU "
             f"({values[other].low:.4g} to {values[other].high:.4g})",
-            "the same unit in all images, or to be told to scale each image by itself",
+            "to be told whether all images are CT in Hounsfield units (HU), or each image should "
+            "be normalised by itself, as for MR (relative)",
             _line(all_names, HU),
             _line(all_names, RELATIVE),
         )
@@ -308,7 +313,8 @@ def _require_one_magnitude(values: Mapping[str, ChannelValues], all_names: Seque
             raise OpenQuestionError(
                 f"the images' intensities differ widely: the values of {case} reach {lower:.4g}, "
                 f"but those of {other} reach {higher:.4g}",
-                "the same unit in all images, or to be told to scale each image by itself",
+                "the same unit in all images (convert them if necessary), or to be told to "
+                "normalise each image by itself, as for MR (relative)",
                 _line(all_names, RELATIVE),
             )
 

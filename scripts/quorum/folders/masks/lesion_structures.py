@@ -38,7 +38,13 @@ def find_lesion_structures(
         return names, f"they are the classes of {legend.object_kind}"
     if declared is not None:
         for name in declared:
-            check_name(name, names, "structure", f"correct `lesions` in {SETTINGS_FILE}")
+            check_name(
+                name,
+                names,
+                "structure",
+                "list only structures that your masks contain under `lesions` in the file "
+                f"{SETTINGS_FILE} in your data folder",
+            )
         return declared, "your settings"
 
     is_lesion = {name: is_lesion_by_name(name) for name in names}

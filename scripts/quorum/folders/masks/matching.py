@@ -143,7 +143,9 @@ def matching_question(
     choices = [offered, {}] if expected else [offered]
     lines = [structures_line(model, matches, settings) for matches in choices]
     return OpenQuestionError(
-        what, "to be told which of these labels or names is which structure", *lines
+        what,
+        "to be told which of the model's labels or names is which structure in the readers' masks",
+        *lines,
     )
 
 

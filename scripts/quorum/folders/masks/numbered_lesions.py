@@ -97,7 +97,8 @@ def refuse_numbered_files(cases: Sequence[FolderCase]) -> None:
         raise OpenQuestionError(
             f"the cases have up to {len(names)} numbered mask files, as if each object had its "
             "own file",
-            "to be told whether these are objects of one class",
+            "to be told whether the files are separate objects of one class, such as several "
+            "lesions (instances: true), or different structures (instances: false)",
             "instances: true",
             "instances: false",
         )
@@ -115,8 +116,8 @@ def refuse_numbered_labels(
         raise OpenQuestionError(
             f"the masks have up to {max(map(len, by_file))} labels, as if each object had its own "
             "number",
-            "to be told whether the labels are separate objects, parts of one structure, or "
-            "different structures",
+            "to be told whether the labels are separate objects such as cells (instances: true), "
+            "parts of one structure (the line with structures), or different structures",
             *(answers if are_too_many else [*answers, "instances: false"]),
         )
 

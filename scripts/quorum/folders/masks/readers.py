@@ -111,9 +111,11 @@ def _require_a_match(segments: Sequence[FileRow], entries: Sequence[PatternEntry
     if segments and all(row.role == "unused" for row in segments):
         names = ", ".join(sorted({row.segment for row in segments})[:_MAX_NAMED])
         raise InputError(
-            f"the pattern {entries[0]} matches no segment in the masks",
-            f"a pattern for names such as {names}",
-            "correct the setting `segments`",
+            f"the pattern {entries[0]} matches no segment in the masks, so there are no masks to "
+            "use",
+            f"a pattern that matches the names of the segments in your mask files, such as {names}",
+            "correct the setting `segments` in the file quorum.yaml in your data folder; for "
+            "example, '{structure}_{reader}' matches a segment called GTV_ann",
         )
 
 

@@ -65,7 +65,8 @@ def refuse_synonyms(cases: Sequence[FolderCase], chosen: Sequence[str]) -> None:
             joined[name] = f"^({'|'.join(spellings)})$"
             raise OpenQuestionError(
                 f"some masks are called {name} and others {synonyms[0]}, but no case has both",
-                "to be told whether these names mean the same structure",
+                "to be told whether these names mean the same structure (if so, choose the line "
+                "that joins them with |) or different structures",
                 f"structures: {json.dumps(joined, ensure_ascii=False)}",
                 f"structures: {json.dumps(dict.fromkeys(chosen), ensure_ascii=False)}",
             )
@@ -112,8 +113,9 @@ def named_structures(
         commonest = [name for name, _ in counts.most_common(_MAX_NAMED)]
         raise OpenQuestionError(
             f"the masks have no structure in common: {', '.join(commonest)}",
-            "a structure's name that at least half of the series have, or a regular expression "
-            "for the names of each structure",
+            "a structure name that occurs in at least half of the series, or to be told which "
+            "names to use: only the commonest, or all of these together as one structure called "
+            "roi",
             f"structures: {json.dumps({commonest[0]: None}, ensure_ascii=False)}",
             f"structures: {json.dumps({'roi': '|'.join(map(re.escape, commonest))})}",
         )

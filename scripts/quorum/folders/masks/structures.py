@@ -53,7 +53,8 @@ def require_zero_background(files: Mapping[str, MaskValues], ignored: Collection
             raise OpenQuestionError(
                 f"{count} of {len(files)} masks have {format_label(label)} in all their corners, "
                 "so this label may be their background",
-                "0 as the background",
+                "0 as the background, or to be told which label is the background (and which "
+                "label, if any, marks unlabelled voxels to ignore)",
                 *_ignore_line_if_scribbled(label, varied),
                 f"background: {yaml_label(label)}",
                 "background: 0",
@@ -65,8 +66,8 @@ def require_zero_background(files: Mapping[str, MaskValues], ignored: Collection
                 raise OpenQuestionError(
                     f"the mask {Path(path).name} has {format_label(file.corner_label)} in all its "
                     "corners, as if it were inverted",
-                    "the same background in all masks (correct this file, unless it is right as "
-                    "it is)",
+                    "the same background label in all masks, so either correct this file or "
+                    "confirm which label is the background",
                     *_ignore_line_if_scribbled(file.corner_label, [file]),
                     "background: 0",
                 )
@@ -76,7 +77,8 @@ def require_zero_background(files: Mapping[str, MaskValues], ignored: Collection
         if always_fills and (ignore_line := _ignore_line_if_scribbled(label, with_label)):
             raise OpenQuestionError(
                 f"the label {format_label(label)} fills whole slices in {len(with_label)} masks",
-                "to be told whether this label marks unlabelled slices",
+                "to be told whether this label marks unlabelled slices (the line with ignore), or "
+                "is a real structure (background: 0)",
                 *ignore_line,
                 "background: 0",
             )
@@ -103,7 +105,12 @@ def find_structures(files: Mapping[str, MaskValues], legend: Legend) -> tuple[St
     merged, separate = _settling_lines(labels)
     if len(labels) > MAX_STRUCTURES:
         what = f"the masks have {len(labels)} different labels"
-        raise OpenQuestionError(what, f"at most {MAX_STRUCTURES} structures", merged)
+        raise OpenQuestionError(
+            what,
+            f"at most {MAX_STRUCTURES} structures, or to be told to treat all labels as one "
+            "structure",
+            merged,
+        )
     for label in labels:
         if (label < 0 or label in _FULL_VALUES) and labels[-1] < FIRST_COLOUR:
             example = next(
@@ -119,7 +126,8 @@ def find_structures(files: Mapping[str, MaskValues], legend: Legend) -> tuple[St
                 answers.reverse()
             raise OpenQuestionError(
                 f"the masks have the label {label} beside {others}, for example {example}",
-                f"to be told whether {label} is a structure, or marks voxels to ignore",
+                f"to be told whether {label} is a structure to segment, or marks voxels that "
+                "training and scoring should ignore",
                 *answers,
             )
     return tuple(Structure(label_name(label), (label,), label) for label in labels)
@@ -138,7 +146,8 @@ def refuse_void_label(files: Collection[MaskValues], legend: Legend) -> None:
         raise OpenQuestionError(
             f"the masks have the label {void}, which is far from the numbers of their other "
             "objects",
-            f"to be told whether {void} marks voxels to ignore",
+            f"to be told whether {void} marks voxels that training and scoring should ignore, or "
+            "is an ordinary object (ignore: [])",
             f"ignore: {void}",
             "ignore: []",
         )
@@ -162,8 +171,9 @@ def require_shared_labels(
     ):
         named = ", ".join(map(format_label, labels[:_MAX_NAMED]))
         raise OpenQuestionError(
-            f"the readers use different labels among {named}",
-            "the same label for a structure from all readers",
+            f"the readers use different labels among {named} in their masks",
+            "all readers to use the same label for the same structure, or to be told whether "
+            "these labels are one structure (the line with null) or different structures",
             *_settling_lines(labels),
         )
 
@@ -188,7 +198,8 @@ def require_complete_readers(
             raise OpenQuestionError(
                 f"the reader {reader} never uses {label_name(label)}, although other readers use "
                 f"it in {count} of the same cases",
-                "to be told whether this reader didn't label that structure, or found it absent",
+                "to be told whether this reader wasn't labelling that structure (not_drawn), or "
+                "looked for it and found it absent (absent)",
                 "missing: not_drawn",
                 "missing: absent",
             )
@@ -215,7 +226,9 @@ def require_binary_files(
             raise OpenQuestionError(
                 f"{Path(source.path).name} should be a mask of {source.structure} alone, but has "
                 f"the labels {', '.join(map(format_label, labels[:_MAX_NAMED]))}",
-                "a separate file for each structure, or to be told what these labels mean",
+                "a separate file for each structure, or to be told what these labels mean: one "
+                "structure (the line with structures), voxels to leave out (ignore), separate "
+                "objects (instances) or, if offered, probabilities (scale_of)",
                 *answers,
             )
 
@@ -249,7 +262,12 @@ def with_reader_labels(legend: Legend, rules: Mapping[str, StructureRule]) -> Le
         return legend
     by_name = {structure.name: structure for structure in legend.structures}
     for name, rule in rules.items():
-        check_name(name, by_name, "structure", "correct `structures_of`")
+        check_name(
+            name,
+            by_name,
+            "structure",
+            "correct that name under `structures_of` in the file quorum.yaml in your data folder",
+        )
         if isinstance(rule, tuple):
             by_name[name] = replace(by_name[name], values=rule)
     return replace(legend, structures=tuple(by_name.values()))
@@ -280,8 +298,9 @@ def split_label_map(
         return [replace(source, structure=first.name)]
     if labels and not all(structure.values for structure in legend.structures):
         detail = (
-            f"{source.path} doesn't name its labels; give each structure's label in the setting "
-            "`structures`"
+            f"{source.path} doesn't name its labels; say which label is which structure, with a "
+            "line such as `structures: {liver: 1, tumour: 2}` in the file quorum.yaml in your "
+            "data folder"
         )
         raise Dropped("unknown labels", detail)
     require_known_labels(source.path, file.labels, legend)

@@ -61,7 +61,8 @@ def read_xml(path: Path) -> ElementTree.Element:
     text = read_text(path, _MAX_FILE_MB, "utf-8-sig")
     if "<!DOCTYPE" in text:
         raise ValueError(
-            "it declares a document type (DOCTYPE), which Quorum refuses for security reasons"
+            "the XML file declares a document type (DOCTYPE), which Quorum refuses for security "
+            "reasons; delete the line with <!DOCTYPE"
         )
     try:
         return ElementTree.fromstring(text)
@@ -73,7 +74,9 @@ def read_voc(path: Path) -> ImageBoxes:
     """Return the boxes in an XML file of Pascal VOC. A box is xmax - xmin wide."""
     root = read_xml(path)
     if root.tag != "annotation":
-        raise ValueError("it isn't in Pascal VOC's format")
+        raise ValueError(
+            "the XML file isn't in Pascal VOC's format, which starts with <annotation>"
+        )
     boxes = []
     for item in root.findall("object"):
         _require_upright(item.findtext("attributes/attribute[name='rotation']/value"))
@@ -87,7 +90,10 @@ def read_yolo_boxes(path: Path, names: Mapping[str, str]) -> ImageBoxes:
     """Return the box of each shape in a text file of YOLO, given the classes' names if any."""
     shapes = read_yolo(path)
     if names and (unnamed := {name for name, _ in shapes} - names.keys()):
-        raise ValueError(f"the class {min(unnamed)} has no name")
+        raise ValueError(
+            f"the class {min(unnamed)} has no name in YOLO's list of classes (data.yaml or "
+            "classes.txt)"
+        )
     return ImageBoxes([_around(names.get(name, name), xy) for name, xy in shapes], "fractions")
 
 
@@ -125,13 +131,20 @@ def read_yolo_declaration(path: Path) -> YoloDeclaration:
     Raises:
         InputError: If it is damaged.
     """
-    with reading(path, "YOLO's classes", "correct it", (OSError, yaml.YAMLError, *MALFORMED)):
+    with reading(
+        path,
+        "the class names of a YOLO data set: a data.yaml with `names`, or a text file with one "
+        "name per line",
+        "open the file and correct the fault in the brackets, or export the data set again with "
+        "boxes or polygons",
+        (OSError, yaml.YAMLError, *MALFORMED),
+    ):
         if path.suffix in (".yaml", ".yml"):
             content = load_yaml(path)
         else:
             content = {"names": read_text(path, _MAX_FILE_MB, "utf-8-sig").strip().splitlines()}
         if "kpt_shape" in content:
-            raise ValueError("its labels are keypoints, which Quorum doesn't learn")
+            raise ValueError("the data set's labels are keypoints, which Quorum doesn't learn")
         names = content["names"]
         pairs = names.items() if isinstance(names, dict) else enumerate(names)
         test = content.get("test") or []
@@ -162,4 +175,6 @@ def _own_end(path: str, training_path: str) -> str:
 def _require_upright(rotation_degrees: str | float | None) -> None:
     """CVAT exports a rotated box as it was before, with the angle as an attribute."""
     if float(rotation_degrees or 0) % 180:
-        raise ValueError("a box is rotated")
+        raise ValueError(
+            "a box is rotated, but Quorum only reads boxes that are parallel to the image's edges"
+        )

@@ -63,13 +63,21 @@ def read_declaration(root: Path) -> Declaration:
     ignored = labels.pop("ignore", ())
     background = labels.pop("background", (0,))
     structures = {name: values for name, values in labels.items() if values != background}
-    with reading(path, "nnU-Net's format", "correct it", MALFORMED):
+    with reading(
+        path,
+        "a dataset.json in nnU-Net's format",
+        "open the file, and correct its entries `channel_names` and `regions_class_order`",
+        MALFORMED,
+    ):
         # Version 1 and nnDetection call them modalities.
         modalities = content.get("modality") or content.get("modalities")
         channels = dict(content.get("channel_names") or modalities or {})
         class_order = tuple(map(int, content.get("regions_class_order") or ()))
         if len(class_order) not in (0, len(structures)):
-            raise ValueError("regions_class_order needs one label per region")
+            raise ValueError(
+                "regions_class_order needs one label per region, that is, one for each entry of "
+                "`labels` except background and ignore"
+            )
     return Declaration(
         structures=structures,
         class_order=class_order,
@@ -98,14 +106,19 @@ def instances_file(mask: Path) -> Path:
 
 def read_json_object(path: Path) -> Block:
     """Return the object in a JSON file; raises an `InputError` for anything else."""
-    with reading(path, "a JSON object", "correct it", (OSError, ValueError, RecursionError)):
+    with reading(
+        path,
+        'valid JSON of the form {"key": value, ...}',
+        "correct the file in a text editor, or export it again from the program that wrote it",
+        (OSError, ValueError, RecursionError),
+    ):
         text = read_text(path, _MAX_FILE_MB, "utf-8-sig")
         content = json.loads(text)
         if _ESCAPED_SURROGATE.search(text):
             # Raises for half of a pair, which is no character, and can't be written anywhere.
             json.dumps(content, ensure_ascii=False).encode()
         if not isinstance(content, dict):
-            raise ValueError("its content is not an object")
+            raise ValueError("the file's content is not an object in curly brackets")
     return content
 
 
@@ -114,10 +127,18 @@ def _parse_labels(labels: object, path: Path) -> dict[str, tuple[int, ...]]:
 
     Version 1 has {"1": "liver"}, version 2 {"liver": 1}, and for a region {"liver": [1, 2]}.
     """
-    expected = '{"background": 0, "liver": 1} or, of version 1, {"0": "background", "1": "liver"}'
-    with reading(f"the labels of {path}", expected, "correct them", MALFORMED):
+    expected = (
+        '{"background": 0, "liver": 1} or, as in nnU-Net version 1, {"0": "background", '
+        '"1": "liver"}'
+    )
+    with reading(
+        f"the labels of {path}",
+        expected,
+        "write the entry `labels` of that file in one of these forms",
+        MALFORMED,
+    ):
         if not isinstance(labels, dict):
-            raise TypeError("they aren't a JSON object")
+            raise TypeError("the labels aren't a JSON object in curly brackets")
         if all(str(key).isdigit() for key in labels):
             return {str(name): (int(value),) for value, name in labels.items()}
         return {
@@ -141,7 +162,11 @@ def _read_class_names(path: Path) -> Declaration:
     """Return what labelme's export to Pascal VOC's layout declares, if the file is from it."""
     if not path.is_file():
         return Declaration()
-    with reading(path, "labelme's list of classes", "correct it"):
+    with reading(
+        path,
+        "labelme's list of classes: a text file with one class name per line",
+        "save it as UTF-8 text, or export the data set from labelme again",
+    ):
         names = read_text(path, _MAX_FILE_MB).strip().splitlines()
     if names[:1] != ["_background_"]:
         return Declaration()
@@ -150,7 +175,11 @@ def _read_class_names(path: Path) -> Declaration:
 
 
 def _read_labelmap(path: Path) -> Declaration:
-    with reading(path, "CVAT's list of colours", "correct it"):
+    with reading(
+        path,
+        "CVAT's list of the classes and their colours in the masks",
+        "export the data set from CVAT again, as 'Segmentation mask 1.1'",
+    ):
         lines = _LABELMAP_LINE.findall(read_text(path, _MAX_FILE_MB))
     labels = {name: colour_label(*map(int, colour)) for name, *colour in lines}
     background = labels.get("background", 0)

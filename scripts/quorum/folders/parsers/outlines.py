@@ -164,7 +164,10 @@ def read_yolo(path: Path) -> list[tuple[str, FloatArray]]:
     for line in filter(str.strip, read_text(path, _MAX_YOLO_MB, "utf-8-sig").splitlines()):
         number, *values = map(float, line.split())
         if len(values) < 4 or len(values) % 2:
-            raise ValueError("a line has neither a box nor a polygon")
+            raise ValueError(
+                "a line of the YOLO file has neither a box nor a polygon; each line needs a class "
+                "number, and then four numbers for a box or x y pairs for a polygon"
+            )
         points = np.reshape(values, (-1, 2))
         if len(points) == 2:
             center, size = points
@@ -199,8 +202,8 @@ def _draw_yolo(path: Path, shape: Sequence[int], is_numbered: bool) -> Outlines:
     if not shape:
         raise Dropped(
             "no image",
-            f"the outlines in {path} can't be drawn, because the file doesn't state the size of "
-            "its image",
+            f"the outlines in {path} can't be drawn without their image, because a YOLO file "
+            "doesn't state the size of its image",
         )
     height, width = shape[-2:]
     by_category = defaultdict(list)
@@ -217,7 +220,11 @@ def _draw_coco(
     check_size((max(len(by_category), 1), *shape))
     for name, annotations in by_category.items():
         if not all(annotation.get("segmentation") for annotation in annotations):
-            raise Dropped("no outline", f"a {name} only has a box, and no outline")
+            raise Dropped(
+                "no outline",
+                f"a {name} only has a box in the COCO file, and no outline from which a mask "
+                "could be made",
+            )
     by_layer = [[entry["segmentation"] for entry in group] for group in by_category.values()]
     _check_outlines([polygon for group in by_layer for polygon in _coco_polygons(group)], shape)
 
@@ -246,7 +253,7 @@ def _number_objects(objects: Iterable[tuple[str, _Pixels]], is_ignored: BoolArra
         index = next(free, len(layers))
         num_covered += len(pixels[0])
         if index == _MAX_LAYERS or num_covered > _MAX_COVERED_PIXELS:
-            raise ValueError("too many objects lie on top of each other")
+            raise ValueError("too many objects lie on top of each other in one image's annotations")
         if index == len(layers):
             check_size((index + 1, *is_ignored.shape))
             layers.append(np.zeros_like(layers[0]))
@@ -309,12 +316,15 @@ def _decode_runs(
     encodings = [entry for entry in segmentations if not isinstance(entry, list)]
     for encoding in (*encodings, *_encode_polygons(_coco_polygons(segmentations), shape)):
         if tuple(encoding["size"]) != shape:
-            raise ValueError("a mask has another size than its image")
+            raise ValueError("a mask in the COCO file has another size than its image")
         counts = encoding["counts"]
         if not isinstance(counts, list):
             counts = _decompress_counts(counts.encode() if isinstance(counts, str) else counts)
         if sum(counts) != num_pixels or any(count < 0 or count % 1 for count in counts):
-            raise ValueError(f"a run-length encoding doesn't cover the {num_pixels} pixels once")
+            raise ValueError(
+                "a mask in the COCO file is damaged: its run-length encoding doesn't cover the "
+                f"{num_pixels} pixels once"
+            )
         # The runs are outside and inside in turn.
         ends: IntArray = np.cumsum(counts, dtype=np.int64)
         yield ends[0:-1:2], ends[1::2]
@@ -327,7 +337,10 @@ def _decompress_counts(text: bytes) -> list[int]:
     for character in text:
         bits = character - ord("0")
         if not 0 <= bits < 64 or num_characters == _MAX_CHARACTERS_PER_COUNT:
-            raise ValueError("a run-length encoding is damaged")
+            raise ValueError(
+                "a mask in the COCO file can't be decoded, because its run-length encoding is "
+                "damaged"
+            )
         count |= (bits & 0b11111) << (5 * num_characters)
         num_characters += 1
         is_continued, is_negative = bits & 0b100000, bits & 0b10000
@@ -339,7 +352,9 @@ def _decompress_counts(text: bytes) -> list[int]:
         counts.append(count + counts[-2] if len(counts) > 2 else count)
         count = num_characters = 0
     if num_characters:
-        raise ValueError("a run-length encoding is cut off")
+        raise ValueError(
+            "a mask in the COCO file can't be decoded, because its run-length encoding is cut off"
+        )
     return counts
 
 
@@ -349,7 +364,10 @@ def _draw_labelme(content: Block, is_numbered: bool) -> Outlines:
     shapes = content["shapes"]
     outlines = [np.array(shape["points"], float).reshape(-1, 2) for shape in shapes]
     if sum(map(len, outlines)) > _MAX_LABELME_POINTS:
-        raise ValueError(f"the shapes have more than {_MAX_LABELME_POINTS:,} points")
+        raise ValueError(
+            f"the shapes have more than {_MAX_LABELME_POINTS:,} points, which is the limit for "
+            "one labelme file"
+        )
     _check_outlines(outlines, image_shape)
     names = sorted({str(shape["label"]) for shape in shapes} - _RESERVED_LABELS.keys())
     segments = tuple(NamedLabel(name, 0, value) for value, name in enumerate(names, start=1))
@@ -358,7 +376,10 @@ def _draw_labelme(content: Block, is_numbered: bool) -> Outlines:
     canvas = Image.new("1", image_shape[::-1])
     boxes = [_box_of(shape, canvas.size) for shape in shapes]
     if sum((x1 - x0) * (y1 - y0) for x0, y0, x1, y1 in boxes) > _MAX_COVERED_PIXELS:
-        raise ValueError(f"the shapes cover more than {_MAX_COVERED_PIXELS:,} pixels")
+        raise ValueError(
+            f"the shapes cover more than {_MAX_COVERED_PIXELS:,} pixels, which is the limit for "
+            "one labelme file"
+        )
     labels = np.zeros(image_shape, np.int32)
     painted = []
     for shape, (x0, y0, x1, y1) in zip(shapes, boxes, strict=True):
@@ -386,7 +407,11 @@ def _labelme_objects(
     for index, shape in enumerate(shapes):
         name, group = str(shape["label"]), shape.get("group_id")
         if shape.get("shape_type") in POINT_SHAPES:
-            raise Dropped("no outline", f"a {name} is only marked with a point")
+            raise Dropped(
+                "no outline",
+                f"a {name} is only marked with a point in the labelme file, and has no outline "
+                "from which a mask could be made",
+            )
         if name not in _RESERVED_LABELS:
             groups[name, index if group is None else str(group)].append(index)
     for (name, _), members in groups.items():
@@ -433,7 +458,10 @@ def _draw_shape(shape: Block, canvas: Image.Image) -> None:
             is_inside = Image.fromarray(np.asarray(patch.convert("L")) > 0)
         canvas.paste(is_inside, (int(x0), int(y0)))
     else:
-        raise ValueError(f"unknown shape {kind}")
+        raise ValueError(
+            f"the labelme file has the unknown shape {kind}; draw polygons, rectangles, circles "
+            "or lines instead"
+        )
 
 
 def _checked_shape(height: float, width: float) -> tuple[int, int]:
@@ -441,8 +469,8 @@ def _checked_shape(height: float, width: float) -> tuple[int, int]:
     shape = (int(height), int(width))
     if min(shape) < 1 or max(shape) > _MAX_SIDE_PX or math.prod(shape) > _MAX_PIXELS:
         raise ValueError(
-            f"it claims an image of {width} x {height} pixels, which is empty or too large (the "
-            f"limit is {_MAX_PIXELS:,} pixels)"
+            f"the annotation file claims an image of {width} x {height} pixels, which is empty or "
+            f"too large (the limit is {_MAX_PIXELS:,} pixels)"
         )
     return shape
 
@@ -453,7 +481,11 @@ def _check_outlines(outlines: Sequence[FloatArray], shape: tuple[int, int]) -> N
         (xy.max(axis=0) < 0).any() or (xy.min(axis=0) > shape[::-1]).any() for xy in outlines
     ]
     if sum(outside) > _MAX_SHARE_OUTSIDE * len(outlines):
-        raise Dropped("other position", f"{sum(outside)} outlines are outside their image")
+        raise Dropped(
+            "other position",
+            f"{sum(outside)} outlines are outside their image; check that the annotations were "
+            "drawn on this image, at this size",
+        )
     length_px = 0.0
     for points in outlines:
         # Written so that nan fails too.
@@ -462,4 +494,7 @@ def _check_outlines(outlines: Sequence[FloatArray], shape: tuple[int, int]) -> N
         steps_px = np.abs(points - np.roll(points, 1, axis=0)).max(axis=1)
         length_px += np.maximum(steps_px, 1).sum()
         if length_px > _MAX_LENGTH_PX:
-            raise ValueError(f"the outlines are longer than {_MAX_LENGTH_PX:,} pixels")
+            raise ValueError(
+                f"the outlines are longer than {_MAX_LENGTH_PX:,} pixels in total, which is the "
+                "limit for one image"
+            )

@@ -108,18 +108,30 @@ def parse_pattern(entry: PatternEntry) -> Pattern:
     text = str(options.pop("pattern", "")).removeprefix("./")
     merges = str(options.pop("merge", False)).lower() == "true"
     if not text:
-        raise ValueError("the pattern is missing; put it in quotes if it starts with a brace")
+        raise ValueError(
+            "the pattern is missing; in YAML, put a file pattern in quotes if it starts with a "
+            "brace, as in images: '{case}.png'"
+        )
     if len(text) > _MAX_LENGTH:
-        raise ValueError(f"a pattern may have at most {_MAX_LENGTH} characters")
+        raise ValueError(
+            f"a file pattern, such as 'images/{{case}}.png', may have at most {_MAX_LENGTH} "
+            "characters"
+        )
     if text.startswith(("/", "~")) or ".." in text.split("/"):
-        raise ValueError("a pattern must be a path inside the folder, relative to it")
+        raise ValueError(
+            "a file pattern must be a path inside the folder of your data, such as "
+            "'images/{case}.png', so it can't start with / or ~, or contain .."
+        )
     for name in options:
         _require_wildcard(name)
 
     tokens = list(_SYNTAX.finditer(text))
     literal = _SYNTAX.sub("", _EXTENSION.sub("", text))
     if "{" in literal or "}" in literal:
-        raise ValueError("a brace is not closed")
+        raise ValueError(
+            "a brace is not closed in the file pattern; write each wildcard with both braces, as "
+            "in 'images/{case}.png'"
+        )
     return Pattern(
         text=text,
         regex=_compile(text, tokens),
@@ -193,4 +205,7 @@ def _compile(text: str, tokens: list[re.Match[str]]) -> re.Pattern[str]:
 
 def _require_wildcard(name: str) -> None:
     if name not in WILDCARDS:
-        raise ValueError(f"{name} isn't a wildcard; try {suggest_name(name, list(WILDCARDS))}")
+        raise ValueError(
+            f"{name} isn't a wildcard that file patterns can use; try "
+            f"{suggest_name(name, list(WILDCARDS))}"
+        )

@@ -57,7 +57,13 @@ class CsvFile:
         """
         errors = (OSError, ValueError, csv.Error, pd.errors.ParserWarning)
         with (
-            reading(self.path, "a CSV", "correct it", errors),
+            reading(
+                self.path,
+                "a CSV file with one row of different column names, and no row with more cells "
+                "than that",
+                "open the file in a spreadsheet program, correct it, and save it as CSV (UTF-8)",
+                errors,
+            ),
             # pandas only warns as it drops the cells that have no column.
             warnings.catch_warnings(action="error", category=pd.errors.ParserWarning),
         ):
@@ -98,7 +104,11 @@ class Worksheet:
         Raises:
             InputError: If two columns have the same name.
         """
-        with reading(self.path, "a table", "correct it"):
+        with reading(
+            self.path,
+            "a sheet whose first row has a different name for each column",
+            "open the workbook, and rename or delete the columns whose names repeat",
+        ):
             return _tidy(self._cells)
 
 
@@ -178,13 +188,15 @@ def _read_workbook(path: Path) -> dict[str, pd.DataFrame]:
     """Return all cells of each sheet as text, by the sheet's title."""
     with (
         # openpyxl has no exception of its own for damaged content.
-        reading(path, "an Excel workbook", "save it as CSV", Exception),
+        reading(path, "an Excel workbook", "open the file in Excel, and save it as CSV", Exception),
         # It warns of styles and other features that have nothing to do with the cells.
         warnings.catch_warnings(action="ignore", category=UserWarning),
     ):
         with zipfile.ZipFile(path) as archive:
             if sum(member.file_size for member in archive.infolist()) > _MAX_MB << 20:
-                raise ValueError(f"it has more than {_MAX_MB} MB when unpacked")
+                raise ValueError(
+                    f"the workbook has more than {_MAX_MB} MB when unpacked, which is too large"
+                )
         with pd.ExcelFile(path, engine="openpyxl") as workbook:
             for sheet in workbook.book.worksheets:
                 sheet.reset_dimensions()
@@ -200,13 +212,16 @@ def _check_size(rows: Iterable[Sized]) -> None:
     for num_rows, row in enumerate(rows, start=1):
         num_columns = max(num_columns, len(row))
         if num_columns > _MAX_COLUMNS or num_rows * num_columns > _MAX_CELLS:
-            raise ValueError(f"it has more than {_MAX_COLUMNS:,} columns or {_MAX_CELLS:,} cells")
+            raise ValueError(
+                f"the table has more than {_MAX_COLUMNS:,} columns or {_MAX_CELLS:,} cells, which "
+                "is too large"
+            )
 
 
 def _tidy(table: pd.DataFrame) -> pd.DataFrame:
     table = table.rename(columns=column_name)
     if table.columns.has_duplicates:
-        raise ValueError("two columns have the same name")
+        raise ValueError("two columns have the same name in the table's header")
     table = table.map(lambda cell: unquote_formula(cell.strip())).astype(str)
     # Spreadsheets leave empty rows at the end.
     return table[(table != "").any(axis=1)]

@@ -154,8 +154,9 @@ class BoxTable:
         layout = self.settings.box_anchor if self.layout == "unclear" else self.layout
         if layout is None:
             raise OpenQuestionError(
-                f"{self.file.name} doesn't say whether {self.axes[0][0]} and {self.axes[1][0]} are "
-                "a box's upper left corner or its centre",
+                f"the table of bounding boxes {self.file.name} doesn't say whether "
+                f"{self.axes[0][0]} and {self.axes[1][0]} are a box's upper left corner or its "
+                "centre",
                 "to be told which of the two they are, or to leave the boxes out",
                 "box_anchor: corner",
                 "box_anchor: centre",
@@ -195,7 +196,7 @@ class BoxTable:
         raise OpenQuestionError(
             f"the coordinates in {self.file.name} range from {values.min(initial=np.inf):g} to "
             f"{values.max(initial=-np.inf):g}, so they may not be in {pixels}",
-            "to be told the unit of all positions and sizes",
+            "to be told the unit of the bounding boxes' positions and sizes in that table",
             *(f"box_units: {units}" for units in (others if says_mm else [pixels, *others])),
         )
 

@@ -43,8 +43,10 @@ def positive_last(classes: list[str], positive_class: str | None) -> list[str]:
     elif len(classes) != 2 or positive_class not in classes:
         raise InputError(
             f"the positive class is {positive_class}, but the classes are {', '.join(classes)}",
-            "exactly two classes, one of which is the positive class",
-            "correct or remove positive_class",
+            "exactly two classes, one of which is the positive class (the one whose detection is "
+            "measured as sensitivity)",
+            "set `positive_class` in the file quorum.yaml in your data folder to one of the two "
+            "classes, or remove that line",
         )
     return sorted(classes, key=lambda name: name == positive_class)
 

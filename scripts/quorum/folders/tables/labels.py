@@ -134,8 +134,9 @@ def _only_class_column(columns: Columns, table: FileTable) -> str | None:
     if boxes and len(find_columns(columns, CLINICAL_COLUMNS)) == len(columns):
         raise InputError(
             f"the folder's only labels are in the column {boxes[0]}, but {_NO_BOXES}",
-            "a row per box, with a column per coordinate",
-            "split it into columns such as xmin, ymin, xmax and ymax",
+            "a spreadsheet with one row for each bounding box, and a separate column for each "
+            "coordinate",
+            "split that column into columns such as xmin, ymin, xmax and ymax",
         )
     if boxes:
         table.label_facts.append(Fact("warning", _NO_BOXES, f"the column {boxes[0]}"))
@@ -147,12 +148,19 @@ def _only_class_column(columns: Columns, table: FileTable) -> str | None:
             # No other column can be meant, so this one is refused as regression.
             return quantities[0]
         doubt += f"; predicting {joined(quantities)} is regression, which Quorum doesn't do"
-    table.label_facts.append(Fact("warning", doubt, "name it with `class_column`"))
+    advice = f"name it with `class_column` in {SETTINGS_FILE}"
+    table.label_facts.append(Fact("warning", doubt, advice))
     return None
 
 
 def _require_column(name: str, columns: Collection[str], setting: str) -> str:
-    check_name(column_name(name), columns, "column", f"correct `{setting}` in {SETTINGS_FILE}")
+    check_name(
+        column_name(name),
+        columns,
+        "column",
+        f"set `{setting}` in the file {SETTINGS_FILE} in your data folder to a column header of "
+        "your spreadsheet",
+    )
     return column_name(name)
 
 
@@ -172,11 +180,15 @@ def _assign_findings(
         if not name:
             continue
         if name in table.findings:
-            what = f"two findings are called {name}"
+            what = (
+                f"two findings are called {name}, after the columns of your spreadsheet were "
+                "renamed"
+            )
             raise InputError(
                 what,
                 "a different name for each finding's column",
-                "correct the setting `rename_classes`",
+                "give the two columns different names under `rename_classes` in the file "
+                f"{SETTINGS_FILE} in your data folder",
             )
         meanings = _ambiguous_marks(set(marks), settings, table_has_zeros=table_has_zeros)
         for row, mark in zip(rows, marks, strict=True):
@@ -191,10 +203,11 @@ def _marks_of_cases(name: str, cells: Sequence[str], rows: Sequence[FileRow]) ->
     mark_of = read_marks(cells)
     if mark_of is None:
         raise InputError(
-            f"the column {name} is read as a finding, but has the cells "
-            f"{joined(sorted(set(cells) - {''}))}",
+            f"the spreadsheet's column {name} is read as a finding (present or absent in each "
+            f"image), but has the cells {joined(sorted(set(cells) - {''}))}",
             "1, 0, -1, yes, no or a blank in each cell",
-            "correct these cells, or remove the column from the setting `findings`",
+            "correct these cells, or remove the column from the list `findings` in the file "
+            f"{SETTINGS_FILE} in your data folder",
         )
     return [
         mark_of[cell] if name in (row.cells or {}) else "unknown"
@@ -301,9 +314,9 @@ def _refuse_regression(cells: Sequence[str], table: FileTable) -> None:
     if not table.with_role("mask"):
         raise InputError(
             what,
-            "classes, or a few grades",
-            "write a class's name into each cell, such as `under 50`, or choose another column "
-            f"with `class_column` in {SETTINGS_FILE}",
+            "a spreadsheet column with class names, or with a few grades",
+            "group the numbers into classes, such as `under 50` and `50 or over`, or choose "
+            f"another column with `class_column` in the file {SETTINGS_FILE} in your data folder",
         )
     table.label_facts.append(Fact("warning", what, "only the masks are learned"))
 

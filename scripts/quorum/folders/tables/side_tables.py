@@ -144,7 +144,10 @@ def _label_facts(join: Join, used: Sequence[str]) -> Iterator[Fact]:
             "labels"
         )
         has_classes = any(row.category for row in join.cases.values())
-        advice = f"to learn them, add `class_column: {unused[0]}`, or list them as `findings`"
+        advice = (
+            f"to learn them, add `class_column: {unused[0]}` to quorum.yaml, or list them there "
+            "as `findings`"
+        )
         yield Fact("warning" if has_classes else "unused labels", what, advice)
     classes = (
         [join.cases[case].category, row.get("class", "")] for case, row in join.cells.items()
@@ -193,7 +196,8 @@ def _require_same_labels(first: Join, second: Join) -> None:
             raise OpenQuestionError(
                 f"the tables {first.name} and {second.name} disagree: the {column} of {case} is "
                 + " or ".join(cell or "blank" for cell in cells),
-                "to be told which table to ignore",
+                "tables that agree, or to be told which table to ignore (null means that a table "
+                "is ignored)",
                 *(join_line(join.name, None, join.settings) for join in pair),
             )
 
@@ -209,6 +213,7 @@ def _unused_tables(joins: Sequence[Join], table: FileTable, query: FolderQuery) 
     paths = (path for path in query.paths if path.lower().endswith(_TABLE_SUFFIXES))
     if unused := [path for path in paths if path not in used]:
         advice = (
-            "a CSV or .xlsx directly in the folder can be used with `join_by` or `class_column`"
+            "a CSV or .xlsx directly in the data folder can be used with `join_by` or "
+            "`class_column` in quorum.yaml"
         )
         yield Fact("unused tables", f"{len(unused)}, such as {joined(unused)}", advice)

@@ -39,7 +39,7 @@ _MAX_KEYS = 3
 # their own row's number in their path. Others match by chance, as ages do (choice).
 _LONG_NUMBER = re.compile(r"\d{4}|\d+\D\d+\D\d+")
 _MIN_AGREEING_SHARE = 0.1
-_UNCLEAR_ORDER = "in the dates of the column {} or of the files, day or month may be first"
+_UNCLEAR_ORDER = "in the dates of the column {} or of the file names, day or month may be first"
 
 
 @dataclass(frozen=True, eq=False)
@@ -181,7 +181,7 @@ def find_join(
         key = agreed_key(keys)
         if key is None:
             why = (
-                "its IDs disagree"
+                "its IDs disagree, because they can be matched to the images in conflicting ways"
                 if keys
                 else "no column has the images' or patients' whole names, such as P007"
             )
@@ -495,7 +495,8 @@ def _question(join: Join, why: str, candidates: Sequence[Join]) -> UnclearJoinEr
         answers.append(printable(f"{line}  # joins {offer.extent}{caution}"))
     return UnclearJoinError(
         f"it is unclear which row of {join.name} belongs to which image: {why}",
-        "a column `image` with the files' names, or to be told how to match the rows to the images",
+        "a column `image` with the image files' names, or to be told which column of the table "
+        "identifies the images",
         *answers,
         printable(f"{join_line(join.name, None, join.settings)}  # ignores the table"),
     )

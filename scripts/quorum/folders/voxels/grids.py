@@ -178,8 +178,8 @@ def channels_on_grid(
         max_share = min(1, _volume_mm3(geometry) / _volume_mm3(grid)) if is_aligned else 1
         if share < _MIN_SHARED_VOLUME * max_share:
             detail = (
-                f"its channels share only {share:.0%} of the first one's volume; register them to "
-                "each other"
+                f"the image's channels share only {share:.0%} of the first one's volume, so they "
+                "don't seem to show the same region; register them to each other"
             )
             raise Dropped("channels apart", detail) from None
         return np.stack(channels), share

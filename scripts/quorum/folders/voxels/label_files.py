@@ -74,7 +74,10 @@ class NeedsThreshold(Dropped):
             )
         else:
             reason, what = "unclear mask", f"soft {value_range}, not labels"
-        advice = "if they are probabilities, declare their scale with `scale_of`"
+        advice = (
+            "if they are probabilities, say which value means a probability of 1, with a line "
+            "such as `scale_of: {my_model: 100}` in quorum.yaml"
+        )
         super().__init__(reason, f"{path} has {what}; {advice}")
         self.soft_values = soft_values
 
@@ -188,7 +191,11 @@ def _slicer_segments(path: Path, num_layers: int) -> tuple[NamedLabel, ...]:
         layer = fields.get(f"Segment{index}_Layer", str(index))
         value = fields.get(f"Segment{index}_LabelValue", "1")
         if not (layer.isdecimal() and value.isdecimal() and int(layer) < num_layers):
-            raise Dropped("unreadable", f"{path}: its segment {name} has no layer or label")
+            raise Dropped(
+                "unreadable",
+                f"{path}: its segment {name} has no layer or label in the file's header; save the "
+                "segmentation again in 3D Slicer",
+            )
         segments.append(NamedLabel(name, int(layer), int(value)))
     return tuple(segments)
 
@@ -287,7 +294,7 @@ def _apply_threshold(
         raise Dropped(
             "unclear mask",
             f"the values of {path} reach {values.max():.4g}, unlike those of the other masks "
-            f"({threshold})",
+            f"({threshold}); save all probability masks on the same scale",
         )
     layers = threshold.apply(values)
     channels = range(len(layers)) if len(layers) > 1 else ()
@@ -326,10 +333,13 @@ def _by_colour(colours: Array, path: str) -> Array:
     )
     if _is_lossy(path) or num_colours > _MAX_COLOURS or has_blends:
         advice = (
-            "save it as PNG without smoothing, or add `instances: true` if each object has its own "
-            "colour"
+            "save it as PNG without smoothing or, if each object has its own colour, add "
+            "`instances: true` to the file quorum.yaml in your data folder"
         )
-        raise Dropped("coloured mask", f"{path} has blended colours; {advice}")
+        raise Dropped(
+            "coloured mask",
+            f"the mask {path} has blended colours, so its labels can't be told apart; {advice}",
+        )
     return labels
 
 

@@ -275,8 +275,8 @@ def read_channels(case: FolderCase, root: Path, scans: Sequence[Scan] = ()) -> C
         channels.append(on_grid)
         if share < _MIN_COVERED_SHARE:
             LOG.warning(
-                "warning: the channel %s covers only %.0f %% of %s; elsewhere, it is filled with "
-                "its lowest value",
+                "warning: the channel %s covers only %.0f %% of %s, because its field of view "
+                "differs from that of another channel; the rest is filled with its lowest value",
                 names[number] if len(names) == len(files) else number,
                 100 * share,
                 case.name,
@@ -381,7 +381,8 @@ def require_known_labels(path: str, labels: Sequence[int], legend: Legend) -> No
         expected = ", ".join(map(format_label, sorted(known)))
         raise Dropped(
             "unknown labels",
-            f"{path} has the labels [{listed}], but the known labels are [{expected}] ({names})",
+            f"the mask {path} has the labels [{listed}], but the known labels are [{expected}] "
+            f"({names})",
         )
 
 

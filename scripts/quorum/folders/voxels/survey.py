@@ -129,7 +129,10 @@ class ChannelValues:
         if is_float:
             values = values[np.isfinite(values)]
         if not values.size:
-            raise Dropped("empty image", "the image has no usable values")
+            raise Dropped(
+                "empty image",
+                "the image has no usable values: all of its voxels are NaN or infinite",
+            )
         has_air = np.count_nonzero(values < _AIR_HU) >= _MIN_AIR_SHARE * values.size
         has_fat = has_air or np.count_nonzero(values < FAT_HU) >= _MIN_FAT_SHARE * values.size
         lacks_intercept = has_air and _lacks_intercept(values)
@@ -365,8 +368,10 @@ class MaskSurveyor:
         are_signed = any(file.are_signed for file in files)
         choices: Sequence[Scale] = ["logits"] if are_signed else usual or [round(high + low)]
         return OpenQuestionError(
-            f"the masks of {model} have soft values from {low:.4g} to {high:.4g}",
-            "whole-number labels, or to be told which value stands for a probability of 1",
+            f"the masks of {model} have soft values from {low:.4g} to {high:.4g}, which look like "
+            "probabilities or logits rather than labels",
+            "whole-number labels, or to be told the values' scale (the value that stands for a "
+            "probability of 1, or logits), so that they can be thresholded",
             *(f"scale_of: {json.dumps({**self.scales, model: scale})}" for scale in choices),
         )
 
@@ -559,7 +564,7 @@ def _refuse_frames(case: FolderCase, survey: CaseSurvey) -> None:
             raise Dropped(
                 "time series",
                 f"{path} and its image both have {file.num_frames} frames, so they seem to be a "
-                "time series",
+                "time series; save each frame as a separate image and mask",
             )
 
 

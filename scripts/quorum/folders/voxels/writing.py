@@ -75,7 +75,11 @@ class MaskWriter:
                 _require_highdicom()
                 self._headers = scan_headers(scan)
             except InputError as error:
-                LOG.warning("warning: %s is written as NIfTI, because %s", name, error.what)
+                LOG.warning(
+                    "warning: the mask of %s is written as NIfTI instead of DICOM, because %s",
+                    name,
+                    error.what,
+                )
                 self._format = ".nii.gz"
 
     def write_masks(self, folder: Path, masks: Iterable[NewMask], method: str) -> None:

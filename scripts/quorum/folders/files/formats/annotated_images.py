@@ -88,7 +88,8 @@ class AnnotatedImages:
             if file.annotations and file.boxed_categories:
                 boxed = ", ".join(sorted(file.boxed_categories))
                 LOG.warning(
-                    "warning: %s has no outlines of %s, only boxes, so these aren't used",
+                    "warning: the COCO file %s has no outlines of %s, only boxes, so these "
+                    "classes aren't used for segmentation",
                     path,
                     boxed,
                 )
@@ -99,10 +100,11 @@ class AnnotatedImages:
         if not self.box_formats:
             raise InputError(
                 f"{self._query.root} has no boxes that are named like its images, although the "
-                "setting `boxes` asks for boxes",
+                "setting `boxes: true` asks for a detector to be trained on bounding boxes",
                 "boxes in the format of Pascal VOC, YOLO, COCO or labelme, or a CSV with image, "
                 "xmin, ymin, xmax and ymax",
-                "add the files with the boxes, or remove the setting `boxes`",
+                "add annotation files that are named like the images (001.xml for 001.png), or "
+                "remove the line `boxes: true` from the file quorum.yaml in your data folder",
             )
         formats = self._masks_by_format(are_boxes=True)
         if self._tables:
@@ -181,7 +183,8 @@ class AnnotatedImages:
                         f"the files {joined(nearest)} disagree about YOLO's classes: "
                         f"{number} is {names[number]} in one and {name} in another",
                         "one name for each of YOLO's classes",
-                        "keep only the file that belongs to these labels in the folder",
+                        "keep only the list of class names that belongs to your YOLO label files, "
+                        "and move the others out of the data folder",
                     )
         return names
 
@@ -332,7 +335,12 @@ class AnnotatedImages:
         for end in test_sets:
             lists |= {path: "test" for path in self._query.paths if f"/{path}".endswith(f"/{end}")}
         for path, part in sorted(lists.items(), key=lambda item: item[1] == "test"):
-            with reading(root / path, "a list of images", "correct it"):
+            with reading(
+                root / path,
+                "a text file that lists the images of the training, validation or test set, one "
+                "per line",
+                "check that the file can be opened, and save it as UTF-8 text",
+            ):
                 lines = read_text(root / path, _MAX_LIST_MB, "utf-8-sig").splitlines()
             yield from ((line.strip().replace("\\", "/"), part, path) for line in lines)
         for end, origin in test_sets.items():

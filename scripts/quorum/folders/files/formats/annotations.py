@@ -137,7 +137,12 @@ def find_coco_files(query: FolderQuery) -> dict[str, CocoFile]:
         if _LABELME.search(read_head(query.root / path)):
             continue
         if {"images", "annotations", "categories"} <= read_json_object(query.root / path).keys():
-            with reading(query.root / path, "COCO's format", "export it again", MALFORMED):
+            with reading(
+                query.root / path,
+                "annotations in COCO's JSON format",
+                "export the file again from your annotation tool",
+                MALFORMED,
+            ):
                 files[path] = read_coco(query.root / path)
     return _without_repeated_files(files)
 
@@ -179,7 +184,8 @@ def refuse_foreign_format(query: FolderQuery) -> None:
         raise InputError(
             f"{query.root / path} is in {known.name}, which Quorum doesn't read",
             "masks as images, SEG or RTSTRUCT; COCO, labelme, YOLO or VOC; or a CSV of boxes",
-            f"{known.fix}; or, if the folder has masks too, name them with --images and --masks",
+            f"{known.fix}; or, if the folder also has ordinary mask files, say where the images "
+            "and masks are, as in --images 'images/{case}.png' --masks 'masks/{case}.png'",
         )
 
 

@@ -110,16 +110,22 @@ def refuse_chosen_labels(cases: Sequence[FolderCase], structures: Sequence[Struc
     chosen = {cell for cell in cells if isinstance(cell, int | float) and not np.isnan(cell)}
     if len(labels) < 2 or not chosen or not chosen <= labels:
         return
-    remedy = "save each mask with only its row's label, as 1"
+    remedy = (
+        "save each mask again with only the label that its row names, and give that label the "
+        "value 1"
+    )
     if len(chosen) == 1:
         background = [0, *sorted(labels - chosen)]
         lines = f"`structures: {{roi: {int(min(chosen))}}}` and `background: {background}`"
-        remedy = f"add the lines {lines} to {SETTINGS_FILE} in the folder"
+        remedy = (
+            f"to use only that label, add the lines {lines} to the file {SETTINGS_FILE} in your "
+            "data folder"
+        )
     raise InputError(
         f"the table's column 'label' seems to say which of the masks' {len(labels)} labels to use "
         "in each row, which Quorum doesn't support",
-        "the same structures for all masks",
-        f"{remedy}; or rename the column, to use all labels",
+        "each label to mean the same structure in all masks",
+        f"{remedy}; or, to use all labels in the masks, give the column 'label' another name",
     )
 
 
@@ -217,7 +223,10 @@ def _join_tables(tables: dict[Spreadsheet, pd.DataFrame], index: "_FileIndex") -
         if len(parts) < len(tables):
             both = f"{file.name} and {other_files[0].name}"
             raise InputError(
-                f"there are two tables of images, {both}", "a single table", "merge the tables"
+                f"the data folder has two tables of images, {both}, and it is unclear which to use",
+                "a single table that lists the images, or tables that are named after the sets of "
+                "a split, such as train.csv and test.csv",
+                "merge the tables into one, or move one of them out of the folder",
             )
         table = pd.concat(tables[sheet].assign(part=part) for sheet, part in parts.items())
         # A column that one part lacks is unknown there, whatever a blank cell means.
@@ -236,17 +245,20 @@ def _check_rows(table: pd.DataFrame, path: Path) -> None:
             raise InputError(
                 f"the table {path} has the patient {num_parts.idxmax()} in several parts of the "
                 "split, such as training and test",
-                "each patient in one part, so that test patients are unseen in training",
-                "correct the column `part`, or remove that column",
+                "all images of a patient in the same set, so that test patients are unseen in "
+                "training",
+                "give all rows of that patient the same value in the table's column `part` (or "
+                "`split`), or remove that column and let Quorum split the patients",
             )
     num_without_image = (table["image"] == "").sum()
     num_repeated = table["image"].duplicated().sum()
     if table.empty or num_without_image or num_repeated:
         raise InputError(
-            f"{path} has {len(table)} rows, of which {num_without_image} name no image and "
-            f"{num_repeated} repeat an earlier row's image",
-            "one row per image, with a column mask_<reader> for each of several masks",
-            "correct the table",
+            f"the table of images {path} has {len(table)} rows, of which {num_without_image} name "
+            f"no image and {num_repeated} repeat an earlier row's image",
+            "exactly one row for each image",
+            "fill in or delete the rows without an image. If an image has masks by several "
+            "readers, put them into one row, in columns such as mask_ann and mask_bob",
         )
 
 

@@ -26,7 +26,13 @@ def list_files(query: FolderQuery) -> FileTable | None:
     entries = [(entry, part) for part in _PARTS for entry in _entries(content, part)]
     expected = 'entries such as {"image": "a.nii", "label": "a_seg.nii"}'
     errors = (TypeError, LookupError)
-    with reading(f"the data list in {query.root}", expected, "correct it", errors):
+    with reading(
+        f"the data list in {query.root}",
+        expected,
+        "open the JSON file in that folder that lists the images and labels, and write each entry "
+        "in that form",
+        errors,
+    ):
         images = [_image_paths(entry) for entry, _ in entries]
         names = [image_stem(paths[0]) for paths in images]
     if len(set(names)) < len(names):

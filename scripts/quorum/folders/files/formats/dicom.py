@@ -218,8 +218,8 @@ def _require_several_patient_ids(images: pd.DataFrame, root: Path) -> None:
         raise OpenQuestionError(
             f"all {num_studies} examinations in {root} have the PatientID {patient_ids[0]}, so "
             "their patients can't be told apart",
-            "a different ID for each patient, or a pattern that finds the patient in the paths, "
-            "such as the first folder",
+            "a different PatientID for each patient, or a regular expression that finds the "
+            "patient in each file's path (the suggested one takes the name of the first subfolder)",
             "patient: '^[^/]+'",
         )
 

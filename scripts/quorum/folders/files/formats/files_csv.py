@@ -36,7 +36,13 @@ def list_files(query: FolderQuery) -> FileTable | None:
     rows = []
     for line, values in zip(table.index, cells, strict=True):
         role: Role = values["role"] or "unused"
-        check_name(role, typing.get_args(Role), "role", f"correct line {line} of {file.path}")
+        check_name(
+            role,
+            typing.get_args(Role),
+            "role",
+            f"correct the column `role`, which says what each file is, in line {line} of "
+            f"{file.path}",
+        )
         row = FileRow(values["path"].replace("\\", "/"), role, segment=values["segment"])
         for name in WILDCARDS:
             setattr(row, "category" if name == "class" else name, values[name])
@@ -54,8 +60,9 @@ def list_files(query: FolderQuery) -> FileTable | None:
         if (counts > 1).any():
             raise InputError(
                 f"the rows of the case {counts.idxmax()} in {file.path} differ in their {name}",
-                f"one {name} for each case",
-                "correct these rows, or give the cases different names",
+                f"the same {name} in all rows of a case (an image and its masks)",
+                f"write the same value into the column `{name}` of these rows or, if they are "
+                "different cases, give them different names in the column `case`",
             )
     has_dicom = any(row.role != "unused" and may_be_dicom(row.path) for row in rows)
     return FileTable(rows, f"your table {file.name}", has_dicom=has_dicom, listed_in=[file.name])
@@ -68,9 +75,11 @@ def _find_table(query: FolderQuery) -> Spreadsheet | None:
     file = sniff_csv(path)
     if file is None or not _lists_files(file):
         raise InputError(
-            f"{path} is not a table of files",
-            "a CSV with the columns path and role, as `quorum inspect` writes it",
-            "correct the setting `files`",
+            f"the setting `files` names {path}, which is not a table of files",
+            "a CSV that lists your images and masks in the columns path and role, like the "
+            "files.csv that `quorum inspect` writes",
+            "correct the path after `files:` in the file quorum.yaml in your data folder, or "
+            "remove that line",
         )
     return file
 

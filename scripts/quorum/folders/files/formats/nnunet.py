@@ -32,8 +32,8 @@ def list_files(query: FolderQuery) -> FileTable | None:
         raise InputError(
             f"{query.root} is only a subfolder of an nnDetection task, and lacks the task's "
             f"{DATASET_JSON}",
-            "the task's folder, which also names the classes",
-            f"pass {root.parent} instead",
+            "the nnDetection task's top folder, whose dataset.json names the classes",
+            f"pass {root.parent} instead, as your data folder",
         )
     ending = read_declaration(query.root).file_ending or ".*"
     # Next to labelsTr itself, labelsTr_old is more likely a backup than a reader.
