@@ -67,9 +67,11 @@ class PathVariables(Settings):
                 path = path.replace(variable, value)
         if any(variable in path for variable in values):
             raise InputError(
-                f"the path variables refer to each other in a circle ({self.to_dict()})",
+                "the folder paths under `pathvars` in your config refer to each other in a circle "
+                f"({self.to_dict()})",
                 "paths that don't depend on themselves",
-                "correct the block pathvars",
+                "under `pathvars`, replace one of the references in angle brackets, such as "
+                "<results>, with a real path",
             )
         return path
 
@@ -207,11 +209,15 @@ class StudyConfig(Settings):
 
     def _read_experiment(self, name: str, inheriting: tuple[str, ...] = ()) -> Experiment:
         if name in inheriting:
-            what = f"recipe_of forms a cycle: {' -> '.join([*inheriting, name])}"
+            what = (
+                f"recipe_of forms a cycle: {' -> '.join([*inheriting, name])}. With that setting, "
+                "an experiment copies the network and hyperparameters of another, so these "
+                "experiments copy from each other"
+            )
             raise InputError(
                 what,
-                "a chain of recipe_of that ends at an experiment with a recipe of its own",
-                "remove recipe_of from one of these experiments",
+                "at least one of them to have settings of its own",
+                "remove the line recipe_of from the YAML file of one of these experiments",
             )
         file = ExperimentFile.find(name)
         changes = file.changes_of(name)
@@ -262,66 +268,78 @@ class StudyConfig(Settings):
     def _require_lesions_for_auto_cubes(self) -> None:
         if self.make_samples.shape_vox == "auto" and self.source.kind != "folder":
             raise InputError(
-                f"make_samples.shape_vox is auto, but the source is {self.source.kind}",
-                "a size in voxels, since `auto` only works for cubes around the lesions in your "
-                "own CTs",
-                "set it, for example to [40, 80, 80]",
+                f"make_samples.shape_vox is auto, but the source is {self.source.kind}, and the "
+                "size of the training images can only be chosen automatically for crops around "
+                "the lesions in a folder of your own CTs",
+                "a size in voxels along z, y and x",
+                "set make_samples.shape_vox in your config file, for example to [40, 80, 80]",
             )
 
     def _require_existing_folds(self) -> None:
         num_folds = self.split_patients.num_folds
         if missing_folds := [fold for fold in self.run_folds if fold >= num_folds]:
             raise InputError(
-                f"run_folds names folds that don't exist: {missing_folds}",
-                f"folds from 0 to {num_folds - 1}",
-                "correct run_folds, or raise split_patients.num_folds",
+                f"the setting run_folds names folds that don't exist: {missing_folds}",
+                f"folds from 0 to {num_folds - 1}, since the patients are split into {num_folds} "
+                "cross-validation folds",
+                "remove these numbers from run_folds in your config, or raise "
+                "split_patients.num_folds",
             )
 
     def _require_folds_for_comparisons(self) -> None:
         compares = self.judge_fifth_reader.opens_test_set or self.train_nnunet.schedules
         if (compares or self.imported_models) and not self.run_folds:
             raise InputError(
-                "run_folds is empty (the default when there are few patients), so no fold is held "
-                "out and nothing is scored",
-                "at least one held-out fold, which judge_fifth_reader.opens_test_set, "
-                "train_nnunet and external_models need",
-                "add --config 'run_folds=[0]', or name all folds",
+                "run_folds is empty (the default when there are few patients), so the model "
+                "trains on all patients and no fold is held out for scoring",
+                "at least one held-out fold, because your config asks for a test-set evaluation "
+                "(judge_fifth_reader.opens_test_set), an nnU-Net baseline (train_nnunet) or a "
+                "comparison with other models (external_models)",
+                "add --config 'run_folds=[0]' to your command, to hold out the first fold",
             )
 
     def _require_reading_sessions(self) -> None:
         if self.group_annotations.method == "by_reader" and not self.read_annotations.xml:
             raise InputError(
-                "group_annotations.method is by_reader but read_annotations.xml is empty",
+                "your config groups LIDC-IDRI's annotations into nodules by reader "
+                "(group_annotations.method is by_reader), but read_annotations.xml is empty",
                 "LIDC-IDRI's XML files as the source of annotations, because only they say which "
                 "reader made which annotation",
-                "set read_annotations.xml, or set group_annotations.method to pylidc",
+                "set read_annotations.xml to the location of these XML files, or set "
+                "group_annotations.method to pylidc",
             )
 
     def _keep_external_models_from_a_test_set(self) -> None:
         if self.tested_models and self.uses_folds:
             raise InputError(
-                "a model file in external_models is scored on all nodules, which would expose the "
-                "test set of this study's experiments",
-                "a study with only model files, or a study with only experiments and folders of "
-                "masks",
-                "set experiments to [], or give the model's masks of each fold instead",
+                "your config both trains models (`experiments`) and names a model file in "
+                "external_models, but such a file is scored on all nodules, which would expose "
+                "the test set of the models that you train",
+                "model files and training in separate config files",
+                "set `experiments: []` to score only the model file, or replace its path in "
+                "external_models with a folder of its predicted masks (fold0, fold1 and so on)",
             )
 
     def _require_cubes_for_external_models(self) -> None:
         if self.tested_models and self.make_samples.shape_vox is None:
             raise InputError(
-                "a model file in external_models can only be scored on cubes, but this study uses "
-                "whole images",
-                "cubes around nodules",
-                "give the model's masks of each fold instead, or use `quorum evaluate`",
+                "a model file in external_models can only be scored on cubes (small crops around "
+                "nodules), but your config uses whole images",
+                "a folder of the model's predicted masks instead of its .pt file",
+                "replace the file's path in external_models with such a folder (with subfolders "
+                "fold0, fold1 and so on), or score the model separately with `quorum evaluate`",
             )
 
     def _require_distinct_names(self) -> None:
         taken = {"readers", *self.experiments, *self.train_nnunet.variants()}
         if shared := taken.intersection(self.external_models):
-            what = f"external_models has the name {min(shared)}, which this study already uses"
+            what = (
+                f"a model under external_models has the name {min(shared)}, which is already used "
+                "for other results of this run"
+            )
             raise InputError(
                 what,
-                "a different name for each external model and experiment",
-                "rename the external model",
+                "a name that differs from those of the experiments, of the nnU-Net baselines, and "
+                "from `readers`",
+                "rename that model under external_models in your config file",
             )

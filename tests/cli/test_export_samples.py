@@ -209,7 +209,7 @@ def test_an_image_with_an_unlabelled_structure_is_not_trained_on(tmp_path):
 def test_a_study_without_masks_is_refused(tmp_path):
     save_labelled(tmp_path / "data", {"class": ["a", "b", "a", "b"]})
     study_of_folder(tmp_path)
-    with pytest.raises(InputError, match="expected a study with"):
+    with pytest.raises(InputError, match="expected at least one training image"):
         exported(tmp_path)
 
 

@@ -72,7 +72,7 @@ def test_each_bundled_experiment_is_valid():
         ({"run_folds": [5]}, ["[5]", "folds from 0 to 4"]),
         (
             {"experiments": ["ball"], "judge_fifth_reader": {"opens_test_set": True}},
-            ["names unet as the network to be judged", "experiments ball"],
+            ["names unet as the network to be judged", "in your config: ball"],
         ),
         ({"select_nodules": {"min_annotations": 5}}, ["min_annotations is 5"]),
         (

@@ -134,7 +134,7 @@ def test_an_image_for_which_memory_runs_out_is_named_and_the_others_are_predicte
         save_imagej(tmp_path / f"images/{name}.tif", values)
     results, excluded = predict_folder(predictor_with(), tmp_path / "images")
     assert sorted(result.name for result in results) == ["a", "c"]
-    assert "memory ran out; split it" in excluded["b"].detail
+    assert "memory ran out while the image was being predicted; split it" in excluded["b"].detail
 
 
 def test_an_image_that_is_too_large_to_read_does_not_stop_the_listing(tmp_path, monkeypatch):

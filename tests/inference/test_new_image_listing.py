@@ -74,7 +74,7 @@ def test_numbered_channels_are_named_and_can_be_declared_in_another_order(tmp_pa
     assert channel_sources(cases["t1_first"], tmp_path, model) == (
         "CT1 = t1_first_0000.png, T1 = t1_first_0001.png"
     )
-    assert "it has 0000, but the model needs CT1, T1" in cases["t1_only"].dropped.detail
+    assert "has 0000, but the model needs CT1, T1" in cases["t1_only"].dropped.detail
 
     caplog.clear()
     (tmp_path / "quorum.yaml").write_text("channels: {T1: relative, CT1: relative}")
@@ -223,7 +223,7 @@ def test_a_declared_order_never_overrides_a_name(tmp_path):
     write(tmp_path, "p1/T1post.png", "p1/T2.png")
     (tmp_path / "quorum.yaml").write_text("channels: {T2: relative, T1: relative}")
     (case,) = list_images(tmp_path, model_of("T2", "T1"), ["{case}/{channel}.png"])
-    assert "it has T1post, T2, but the model needs T2, T1" in case.dropped.detail
+    assert "has T1post, T2, but the model needs T2, T1" in case.dropped.detail
 
 
 def test_one_file_with_another_order_of_channels_is_excluded_in_any_letter_case(tmp_path):

@@ -214,7 +214,7 @@ def test_more_air_or_less_of_the_body_hardly_changes_the_probabilities(study):
     more = predictor.predict(as_image(np.hstack([values, air]), direction, spacing_mm))
     np.testing.assert_allclose(more.probabilities[0, :, 6:30], expected[:, 6:30], atol=0.01)
     (warning,) = more.warnings
-    assert "it measures 396 mm" in warning
+    assert "the image measures 396 mm" in warning
 
 
 def test_training_and_prediction_see_all_patients_alike(study, tmp_path):

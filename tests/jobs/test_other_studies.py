@@ -47,7 +47,7 @@ def test_missing_results_name_the_studies_to_run_first(started_by, command, monk
 
 
 def test_a_missing_file_of_no_bundled_study_names_no_command():
-    with pytest.raises(SystemExit, match="correct the setting"):
+    with pytest.raises(SystemExit, match="correct that path"):
         existing_files(["results/studies/my_folder/model.pt"])
 
 

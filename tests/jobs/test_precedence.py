@@ -203,4 +203,4 @@ def test_snakemake_and_quorum_follow_the_same_rules(project, folder):
     assert "train_model:mine" not in planned_jobs(other)
     forced = quorum(project, "train", "-n", "--configfile", "config/config.yaml", "--data", folder)
     assert forced.returncode
-    assert "leave that file out" in forced.stdout
+    assert "without naming config/config.yaml" in forced.stdout

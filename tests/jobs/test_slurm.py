@@ -42,7 +42,7 @@ def workflow_of(executor: str, shared=SHARED):
 def test_the_test_set_is_not_opened_where_the_access_would_not_be_logged():
     opening = Study.from_config({"judge_fifth_reader": {"opens_test_set": True}})
     without_shared_disk = workflow_of("kubernetes", shared=frozenset())
-    with pytest.raises(InputError, match="this access to the test set would not be logged"):
+    with pytest.raises(InputError, match="this use of the test set would not be logged"):
         check_test_set_is_logged(without_shared_disk, opening)
     check_test_set_is_logged(without_shared_disk, Study.from_config({}))
     check_test_set_is_logged(workflow_of("local"), opening)

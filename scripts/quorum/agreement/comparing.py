@@ -62,8 +62,9 @@ def compare(
     if folder is None and (models or not ratings):
         raise InputError(
             "no folder of readers' masks was named",
-            "that folder, which you can only leave out if you compare nothing but ratings",
-            "name the folder that holds the readers' masks",
+            "a folder with the masks to compare, unless you only compare a table of ratings "
+            "(--ratings)",
+            "name the folder that holds the readers' masks, as in: quorum compare my_folder",
         )
     model_folders = {name: model_folder(Path(path)) for name, path in (models or {}).items()}
     _check_folders([Path(folder), *model_folders.values()] if folder else [], out_folder)
@@ -110,7 +111,10 @@ def _check_folders(folders: list[Path], out_folder: str | Path | None) -> None:
                 else "correct its path"
             )
             if folder.suffix == ".csv":
-                fix = "pass it as --ratings or, if it lists boxes, name its folder"
+                fix = (
+                    "if this CSV has the readers' ratings, pass it as --ratings; if it lists "
+                    "bounding boxes, name the folder that contains it"
+                )
             raise InputError(f"{folder} isn't a folder", "a folder of masks", fix)
         if out_folder and Path(out_folder).resolve().is_relative_to(folder.resolve()):
             raise InputError(

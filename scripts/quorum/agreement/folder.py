@@ -152,7 +152,12 @@ class ComparedFolder:
             try:
                 image = read_channels(case, self.root, scans).values if case.images else None
             except Dropped as dropped:
-                LOG.warning("warning: %s is shown without its image: %s", name, dropped)
+                LOG.warning(
+                    "warning: in the report, the masks of %s are shown without the image, which "
+                    "can't be used: %s",
+                    name,
+                    dropped,
+                )
                 image = None
             return case, masks, image
 
@@ -196,7 +201,11 @@ class ComparedFolder:
         if case.dropped:
             raise Dropped(*case.dropped)
         if all(mask.reader in self.models for mask in case.masks):
-            raise Dropped("no mask", "no reader annotated this case")
+            raise Dropped(
+                "no mask",
+                "no reader annotated this case, so the model's mask has nothing to be compared "
+                "with",
+            )
         masks = read_masks(case, self.root)
         repairs = masks.scan.repairs if masks.scan else None
         if repairs:
@@ -204,8 +213,8 @@ class ComparedFolder:
         if masks.without(self.models).is_sparse:
             raise Dropped(
                 "sparse masks",
-                "only some of its voxels are labelled, and on those alone any two masks would "
-                "seem to agree",
+                "only some of this case's voxels are labelled (scribbles, or every few slices), "
+                "and on those alone any two masks would seem to agree",
             )
         for file in masks.unusable:
             detail = None if self.letters else file.detail

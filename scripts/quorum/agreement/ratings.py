@@ -47,8 +47,9 @@ def read_ratings(path: Path) -> pd.DataFrame:
     if table.empty or table.columns.difference(_KEYS).empty:
         raise InputError(
             f"{path} has no ratings",
-            "a column per class or rating",
-            "add such a column to the table",
+            "a CSV with the columns case and reader, at least one further column of ratings (such "
+            "as malignancy), and a row for each case and reader",
+            "add the ratings to that file, or leave out --ratings",
         )
     table = table.apply(lambda column: column.str.strip())
     table = table.mask(table == "")
@@ -120,7 +121,10 @@ def compare_ratings(
                 "can't be measured"
             )
             raise InputError(
-                what, "cases that two readers have rated", "remove that column from the table"
+                what,
+                "cases that two readers have rated",
+                "add a second reader's ratings to that column, or remove the column from the CSV "
+                "that you passed as --ratings",
             )
         rows += rating_rows
     return rows

@@ -71,7 +71,13 @@ def read_scales(
     choices = {"site": _GROUP}
     for text in stated:
         name, _, choices[name] = text.partition("=")
-        check_name(name, list(columns), "column of the ratings", "write --scale COLUMN=SCALE")
+        check_name(
+            name,
+            list(columns),
+            "column of the ratings",
+            "write --scale COLUMN=SCALE with a column header of your --ratings file, as in "
+            "--scale malignancy=ordinal",
+        )
     groups = [name for name in columns if choices.get(name) == _GROUP]
     ratings = columns.drop(columns=groups).items()
     return {name: _read_scale(texts, readers, choices.get(name)) for name, texts in ratings}, groups
@@ -139,6 +145,7 @@ def _unclear(column: pd.Series, what: str) -> InputError:
     return InputError(
         f"the column {name} of the ratings {what}",
         "numbers, or classes that all readers spell alike, and empty cells for missing values",
-        f"correct those cells, or state its scale: --scale {name}=nominal, or its classes in "
-        f"order, as in --scale {name}=low,medium,high",
+        "correct those cells in your --ratings file, or say what kind of values the column has: "
+        f"--scale {name}=nominal for classes without an order, or the classes from lowest to "
+        f"highest, as in --scale {name}=low,medium,high",
     )

@@ -35,7 +35,9 @@ def read_case_columns(path: Path) -> pd.DataFrame:
     if columns.index.has_duplicates:
         case = columns.index[columns.index.duplicated()][0]
         raise InputError(
-            f"{path} has several lines for {case}", "one line per case", "remove the extra lines"
+            f"the table of subgroups {path} has several lines for {case}",
+            "one line per case",
+            "remove the extra lines",
         )
     return columns
 

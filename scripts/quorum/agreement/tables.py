@@ -152,7 +152,8 @@ def summarize(
         raise InputError(
             f"all cases were skipped, so there is nothing to compare (for example, {example})",
             "at least one case with usable masks",
-            "correct the masks of the skipped cases",
+            "correct the masks for the reason given, and run `quorum inspect FOLDER` to see how "
+            "Quorum reads them",
         )
     cases = tables["cases"].drop_duplicates("case").set_index("case")
     covariates = cases.filter(like=COVARIATE_PREFIX)
@@ -166,7 +167,8 @@ def summarize(
             raise InputError(
                 "the table of subgroups names no case that is being compared",
                 expected,
-                "correct the case names in that table",
+                "write the cases' names in that form into the column `case` of the CSV that you "
+                "passed as --subgroups",
             )
         if unlisted := names.difference(case_columns.index):
             LOG.warning(
@@ -177,7 +179,12 @@ def summarize(
         subgroups |= list_subgroups(case_columns[case_columns.index.isin(names)])
     structures = list(tables["cases"]["structure"].unique())
     for name in config.lesions:
-        check_name(name, ["auto", "all", "none", *structures], "structure", "correct --lesions")
+        check_name(
+            name,
+            ["auto", "all", "none", *structures],
+            "structure",
+            "after --lesions, name structures that your masks contain, or write all, none or auto",
+        )
     declared = (*lesions.names, "none") if lesions.is_declared else ("auto",)
     config = config.replace(lesions=config.lesions or declared)
     named = {*config.lesions, *(lesions.names if "auto" in config.lesions else ())}

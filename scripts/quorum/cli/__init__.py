@@ -164,7 +164,8 @@ def _run(name: str, flags: list[str]) -> None:
             raise InputError(
                 f"quorum {name} needs the package {error.name}, which is not installed",
                 "an installation of Quorum with the optional packages for this command",
-                f'run in a clone of Quorum: pip install ".[{subcommand.extra or "train"}]"',
+                "go to your clone of Quorum's repository, and run: pip install "
+                f'".[{subcommand.extra or "train"}]"',
             ) from error
 
 

@@ -66,7 +66,11 @@ def clean_dicom(
     warn_of_outside_files(images, names)
     paths = sorted(images / name for name in names)
     if not paths:
-        raise InputError(f"{images} has no files", "a folder of images", "correct --images")
+        raise InputError(
+            f"{images} has no files to de-identify",
+            "a folder of DICOM files",
+            "check the path after --images",
+        )
 
     key_file = key_file or out_removed.with_name("pseudonyms.key")
     for private in (images, key_file, out_removed, out_held_back):
@@ -81,8 +85,15 @@ def clean_dicom(
                 "move it out of that folder, or choose another --out-folder",
             )
     if out_folder.resolve().is_relative_to(images.resolve()):
-        what = f"{out_folder} is inside {images}, so the next export would copy it too"
-        raise InputError(what, "separate folders", "choose another --out-folder")
+        what = (
+            f"the output folder {out_folder} is inside {images}, so the next export would copy it "
+            "too"
+        )
+        raise InputError(
+            what,
+            "an output folder outside the folder of the original DICOM files",
+            "choose another --out-folder",
+        )
 
     pseudonyms = Pseudonyms(key_file)
     num_files: Counter[str] = Counter()

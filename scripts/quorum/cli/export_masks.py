@@ -96,8 +96,9 @@ def export_masks(
     run = RunMasks(predictions, samples, consensus)
     if kind := run.cubes.legend.object_kind:
         raise InputError(
-            f"this study predicts {kind}, but this command only exports plain masks",
-            "a study that predicts segmentation masks",
+            f"the models in {results} predict {kind}, but `quorum export masks` only exports "
+            "plain masks",
+            "the results of a model that predicts segmentation masks, rather than separate objects",
             f"write the predicted objects with this command instead: {advice.command('predict')}",
         )
     listing = results / "list_samples"
@@ -106,10 +107,14 @@ def export_masks(
     ):
         if (format, grid) != ("nifti", "series"):
             what = (
-                "this study uses whole images, which are always exported on the grid and in the "
-                "format of their masks"
+                f"the models in {results} were trained on whole images, whose predictions are "
+                "always exported on the grid and in the format of your own masks"
             )
-            raise InputError(what, "neither --format nor --grid", "leave out these two flags")
+            raise InputError(
+                what,
+                "neither --format nor --grid",
+                "run `quorum export masks` again without these two flags",
+            )
         with fill_folder(out_folder) as folder:
             export_cases(run, run.select(nodules), consensus, listing, folder)
         return
@@ -118,9 +123,11 @@ def export_masks(
         slices = read_tables(results_folder.shards("check_images", ".parquet"), "series_slices")
     elif (format, grid) != ("nifti", "cube"):
         raise InputError(
-            f"{results} has samples, but not the original series that they were cut from",
-            "the results of the rule check_images, which list those series",
-            "export the masks on the samples' own grid, with --format nifti --grid cube",
+            f"{results} has the preprocessed images, but not the original series that they were "
+            "cut from, so the masks can't be placed in those series",
+            "a subfolder check_images, which lists the original DICOM series",
+            "export the masks on the grid of the preprocessed images instead, with --format nifti "
+            "--grid cube",
         )
     headers = None
     if format == "dicom":
@@ -167,7 +174,11 @@ def _write_dicom(
     series_uid = run.series_uid(nodules[0].name)
     failures = write_dicom(series_headers(headers, series_uid), run.subjects, nodules, folder)
     if failures:
-        raise InputError(failures[0], "a series with valid headers", "pass --format nifti")
+        raise InputError(
+            failures[0],
+            "a source series with valid DICOM headers, which a DICOM export has to refer to",
+            "export the masks as NIfTI instead, with --format nifti",
+        )
 
 
 def _write_nifti(run: RunMasks, nodules: Sequence[NoduleMasks], grid: Grid, folder: Path) -> None:
@@ -200,9 +211,11 @@ def _series_volumes(nodule: NoduleMasks) -> dict[str, Array]:
     geometry = nodule.scan.geometry
     if not geometry.axes[0].is_even:
         raise InputError(
-            f"the slices of {nodule.name} are unevenly spaced",
+            f"the slices of {nodule.name} are unevenly spaced, so its masks can't be exported as "
+            "NIfTI on the grid of the original series",
             "evenly spaced slices, which NIfTI needs",
-            "pass --grid cube or --format dicom",
+            "pass --format dicom, or pass --grid cube to export them on the resampled crop around "
+            "the nodule",
         )
     return {
         name: paste(mask.astype(np.uint8), nodule.start, geometry.shape)

@@ -82,9 +82,9 @@ def _record_digest(folder: Path) -> str:
     path = folder / "record.json"
     if not path.is_file():
         raise InputError(
-            f"{folder} has no record.json",
-            "the folder of one training run, as the rule train_model writes it",
-            "name the run's folder",
+            f"{folder} has no record.json, so it isn't the folder of a finished training",
+            "the folder of one trained model, such as results/train_model/unet/fold0_seed0",
+            "pass such a folder as --runs",
         )
     return sha256_file(path)
 

@@ -53,7 +53,7 @@ def export_model(
             f"the network of {experiment} takes a separate encoder's features as an extra input, "
             "so it can't be exported",
             "a network that needs only the image",
-            "export an experiment that doesn't start from an encoder",
+            "choose a model that was trained without a separate encoder, with --experiment NAME",
         )
     if isinstance(model.settings.network, UserClass):
         raise InputError(
@@ -78,6 +78,6 @@ def _require_same_code(record: RunRecord) -> None:
             "the model was trained with different code than is installed now (the code's hash was "
             f"{trained_digest}, and is now {current_digest})",
             "the code that trained the model, so that its network is the same",
-            "pass --other-code True if the network's code hasn't changed, or else train it again "
-            "with --forcerun train_model",
+            "if the network's code hasn't changed, export it all the same by adding --other-code "
+            "True. Otherwise, repeat your training command with --forcerun train_model",
         )

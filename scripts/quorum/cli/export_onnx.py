@@ -79,7 +79,11 @@ def _export(models: list[Path], folder: Path) -> Iterator[tuple[Path, str]]:
                 if not is_for_ct_reader(model):
                     continue
                 if reason := "needs a CRF" if needs_crf(model) else why_unsuitable(model):
-                    LOG.warning("warning: quorum read can't use %s: it %s", path, reason)
+                    LOG.warning(
+                        "warning: quorum read can't use %s to analyse chest CTs: it %s",
+                        path,
+                        reason,
+                    )
                     continue
             role = metadata_class(model).role
             if role not in by_role:
@@ -101,7 +105,8 @@ def _export(models: list[Path], folder: Path) -> Iterator[tuple[Path, str]]:
         raise InputError(
             f"{', '.join(map(str, models))} holds no network that can be exported",
             "a network for nodules, or one that segments or classifies whole images",
-            "name another folder of results, or a model.pt",
+            "pass the results folder of a finished training, or one of its model.pt files, as "
+            "--models",
         )
 
 

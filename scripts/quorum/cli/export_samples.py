@@ -49,11 +49,14 @@ def export_samples(
     """
     samples = ResultsFolder(results).open_samples()
     if objects := samples.legend.object_kind:
-        what = f"nnU-Net's format has plain masks, but this study has {objects}"
+        what = (
+            f"nnU-Net's format has plain masks, but the data set in {results} has {objects} "
+            "(separate objects), so it can't be exported"
+        )
         raise InputError(
             what,
-            "a study with plain segmentation masks",
-            "pass the results folder of such a study as --results",
+            "a data set with ordinary segmentation masks",
+            "pass the results folder of a training on such masks as --results",
         )
 
     splits = read_table(results / "split_patients" / "splits.csv", "splits")
@@ -63,11 +66,15 @@ def export_samples(
     unlabelled = [index for index in outside_test if not samples.drawn_by[index].all()]
     test = samples_of(samples, splits, [TEST_PART]) if TEST_PART in set(splits["part"]) else []
     if not labelled:
-        what = f"no sample in {results} has a mask of every structure, outside the test set"
+        what = (
+            f"no sample in {results} has a mask of every structure, outside the test set, so "
+            "nnU-Net would have nothing to train on"
+        )
         raise InputError(
             what,
-            "a study with labelled samples outside the test set",
-            "pass the results folder of such a study as --results",
+            "at least one training image in which all structures are labelled",
+            "label all structures in some images and run the pipeline again, or pass another "
+            "results folder as --results",
         )
 
     inputs = _WholeSamples(samples, consensus or samples.stored_rule)

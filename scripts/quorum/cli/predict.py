@@ -138,13 +138,14 @@ def _check_points(ensemble: ShownEnsemble, *, has_points: bool) -> None:
         raise InputError(
             f"no points were given, and {NO_DETECTION}",
             "a CSV with the columns image, x_lps_mm, y_lps_mm and z_lps_mm",
-            "pass it as --points; to find lesions, train on whole images, without --study cubes",
+            "list a point inside each lesion in such a CSV, and pass it as --points. For a model "
+            "that finds lesions by itself, train on whole images, without --study cubes",
         )
     if has_points and not (ensemble.needs_points or ensemble.is_for_nodules):
         what = "you gave points, but this model was trained on whole images and doesn't use them"
         raise InputError(
             what,
-            "a model that was trained on cubes around lesions or nodules",
+            "points only for a model that was trained on small crops around lesions or nodules",
             "remove --points or --point-lps-mm",
         )
 

@@ -98,7 +98,8 @@ def read_scan(
                 f"{image} contains scans of several patients",
                 "scans of one patient, because you gave earlier scans, points, boxes or risk "
                 "factors, which belong to one person",
-                "name that patient's folder, or pass a series' UID as --series-uid",
+                "pass the folder of that one patient, or choose one series with --series-uid and "
+                "its SeriesInstanceUID",
             )
         reader = reading.ScanReader(load_models(models, threads), config)
         read_patients(image, reader, out_folder or _new_folder(image), whole_scan=whole_scan)

@@ -169,9 +169,9 @@ def _progress_lines(folder: Path) -> list[str]:
     files = sorted((folder / RUNS_FOLDER).glob("*.jsonl"), key=lambda path: path.stat().st_mtime)
     if not files:
         raise InputError(
-            f"no run was ever started in {folder.resolve()}",
-            "a folder in which Snakemake has run",
-            f"start a run with: {advice.command('train')}",
+            f"no run was ever started in {folder.resolve()}, so there is no progress to show",
+            "the directory in which you started Quorum's pipeline",
+            f"pass that directory as --folder, or start a run with: {advice.command('train')}",
         )
     active_names = {run.name for run in active_runs(folder)}
     shown_files = [path for path in files if path.stem in active_names] or files[-1:]
@@ -179,8 +179,9 @@ def _progress_lines(folder: Path) -> list[str]:
     if not runs:
         raise InputError(
             f"the newest run in {folder.resolve()} didn't record its progress",
-            "a run with Quorum's logger",
-            "read .snakemake/log, and next time use: snakemake --logger quorum",
+            "a run that was started with Snakemake's option --logger quorum",
+            "read Snakemake's own log in the folder .snakemake/log instead, and next time start "
+            "the run with: snakemake --logger quorum",
         )
     lines = []
     for run in runs:

@@ -112,8 +112,10 @@ class Batch:
                 raise InputError(
                     f"0 of {len(self.cases)} images can be used by this model: "
                     f"{'; '.join(count_reasons(excluded))}",
-                    "images like those that the model was trained on",
-                    "convert the images to match, or choose another model",
+                    "images like those that the model was trained on: the same modality and "
+                    "channels, and a similar voxel size",
+                    "correct the images for the reasons given, or pass a model that was trained "
+                    "on such images as --models",
                 )
             _warn_of_repeats(new, kept)
             self._write_overview(kept | new, page, output.staging)
@@ -136,8 +138,10 @@ class Batch:
                 raise InputError(
                     f"the output folder {output.path} already has a prediction for another image "
                     f"called {case.name}, made from {', '.join(record.sources)}",
-                    "a new name, or the same image with the same clinical data and points",
-                    f"rename the new image, pass the folder that holds both images, {START_ANEW}",
+                    "a new name for a new image, or the same image as before (with the same "
+                    "clinical data and points, if the model uses any)",
+                    "rename the new image, run the prediction on a folder that holds both images, "
+                    f"{START_ANEW}",
                 )
             if record.excluded or not record.files.keys() <= output.own_files.keys():
                 del records[case.name]
@@ -270,7 +274,10 @@ def _reason_for(error: Exception) -> DropReason | None:
     """Return why an image is excluded; None for an error that isn't the image's fault."""
     if is_out_of_memory(error):
         remedy = "split it into smaller images, or predict it with more memory"
-        return DropReason(TOO_LARGE, f"this machine's memory ran out; {remedy}")
+        return DropReason(
+            TOO_LARGE,
+            f"this machine's memory ran out while the image was being predicted; {remedy}",
+        )
     if isinstance(error, Dropped):
         return DropReason(error.reason, error.detail)
     if isinstance(error, InputError):
@@ -291,7 +298,10 @@ def _warn_of_repeats(new: Mapping[str, CaseRecord], kept: Mapping[str, CaseRecor
         if record.image_digest and record.image_digest in earlier_name_of
     ]
     if repeats:
-        message = "warning: the folder also has %d of these images under another name, such as %s"
+        message = (
+            "warning: the output folder also has %d of these images under another name, such as "
+            "%s, so it now holds two predictions for each of them"
+        )
         LOG.warning(message, len(repeats), repeats[0])
 
 
@@ -316,9 +326,14 @@ def _stage(
         path = output.staging / name
         # On macOS, names that differ only in case are the same.
         if name in kept_files or path.exists():
-            what = f"two images would be written to {output.path / name}"
+            what = (
+                f"the predictions for two images would be written to {output.path / name}, "
+                "because the images have the same name"
+            )
             raise InputError(
-                what, "a separate output file for each image", f"rename {record.sources[0]}"
+                what,
+                "a separate output file for each image",
+                f"rename {record.sources[0]}, and run the prediction again",
             )
         path.parent.mkdir(parents=True, exist_ok=True)
         try:

@@ -56,19 +56,25 @@ class ClassifierEnsemble(NamedTuple):
         if not isinstance(threshold, Mapping):
             if len(classes) > 1:
                 what = (
-                    f"the model has several classes, but the threshold {threshold} names no class"
+                    f"the model has several classes, but the threshold {threshold} names no class "
+                    "to which it applies"
                 )
                 raise InputError(what, f"a threshold for one of {', '.join(classes)}", fix)
             threshold = {classes[0]: threshold}
         for name, value in threshold.items():
             check_name(name, classes, "threshold's class", fix)
             if not 0 <= value <= 1:
-                raise InputError(f"the threshold is {value}", "a probability from 0 to 1", fix)
+                raise InputError(
+                    f"the classifier's decision threshold is {value}",
+                    "a probability from 0 to 1",
+                    fix,
+                )
         if self.model.is_exclusive and len(threshold) > 1:
             raise InputError(
-                f"the classes {', '.join(threshold)} exclude each other, but each has a threshold",
+                f"you gave a threshold for each of {', '.join(threshold)}, but these classes "
+                "exclude each other: the model assigns each image to only one class",
                 "a threshold for only one of them",
-                "remove the other thresholds",
+                "pass --threshold only once, for the class that you want to detect",
             )
         return self._replace(user_thresholds=dict(threshold))
 
@@ -222,7 +228,7 @@ def parse_thresholds(flags: Sequence[str]) -> Threshold | None:
     error = InputError(
         f"--threshold is {', '.join(flags)}, which can't be understood",
         expected,
-        "write it in one of these forms",
+        "write it as --threshold 0.3, or as --threshold malignant=0.3 with the name of your class",
     )
     pairs = (flag.rpartition("=") for flag in flags)
     try:

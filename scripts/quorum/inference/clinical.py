@@ -32,7 +32,8 @@ def with_clinical_data(
     files = [file for file in query.spreadsheets if set(names) <= set(file.columns)]
     if not files:
         raise InputError(
-            f"the model needs clinical data, but no table in {root} has {', '.join(names)}",
+            f"the model needs clinical data besides the images, but no table in {root} has "
+            f"{', '.join(names)}",
             f"a CSV with the columns image, {', '.join(names)}",
             "add such a table to that folder, and leave a cell empty if its value is unknown",
         )
@@ -73,12 +74,18 @@ def clinical_columns(case: FolderCase, model: ModelDescription) -> dict[str, Arr
             text = "" if is_missing(text) else plain_number(text)
         if categories:
             if text and text not in categories:
-                detail = f"its {name} is {text}, but the model only knows {', '.join(categories)}"
+                detail = (
+                    f"in the table of clinical data, this image's {name} is {text}, but the model "
+                    f"only knows {', '.join(categories)}"
+                )
                 raise Dropped("other clinical data", detail)
             columns[name] = np.array([text])
             continue
         try:
             columns[name] = np.array([float(text or "nan")])
         except ValueError as error:
-            raise Dropped("other clinical data", f"its {name} is {text}, not a number") from error
+            raise Dropped(
+                "other clinical data",
+                f"in the table of clinical data, this image's {name} is {text}, not a number",
+            ) from error
     return columns

@@ -100,7 +100,10 @@ class ModelDescription(Settings):
     @model_validator(mode="after")
     def _require_plausible_input(self) -> Self:
         if (self.num_channels + len(self.clinical)) * math.prod(self.crop_vox) > _MAX_CROP_VALUES:
-            raise ValueError("the network's input is too large")
+            raise ValueError(
+                "the network's input is too large, according to the settings stored in the model "
+                "file; the file is probably damaged"
+            )
         return self
 
     @model_validator(mode="after")
@@ -109,16 +112,23 @@ class ModelDescription(Settings):
         labels = [*legend.background, *(structure.label for structure in legend.structures)]
         if not legend.background or max(map(abs, labels)) > _MAX_LABEL:
             raise ValueError(
-                "the model's description needs a background, and labels that fit into 32 bits"
+                "the settings stored in the model file need a background label, and labels that "
+                "fit into 32 bits"
             )
         sizes = [
             *(channel.magnitude for channel in legend.channels),
             *(legend.common_size_px or ()),
         ]
         if not all(0 < size < math.inf for size in sizes):
-            raise ValueError("the magnitudes and sizes in the model's description must be above 0")
+            raise ValueError(
+                "the intensity magnitudes and image sizes that are stored in the model file must "
+                "be above 0"
+            )
         if len(legend.channels) not in (0, self.num_channels):
-            raise ValueError("the model's description has other channels than the network")
+            raise ValueError(
+                "the model file is inconsistent: it lists other channels than its network takes "
+                "as input"
+            )
         return self
 
 
@@ -188,9 +198,14 @@ class SegmenterDescription(ModelDescription):
         if self.thresholds is not None:
             _require_shape(self.thresholds, self.num_runs, len(self.structures))
         if len(self.legend.structures) not in (0, len(self.structures)):
-            raise ValueError("the model's description has other structures than the network")
+            raise ValueError(
+                "the model file is inconsistent: it lists other structures than its network "
+                "segments"
+            )
         if self.legend.object_kind and len(self.legend.lesions) != len(self.structures):
-            raise ValueError("the model's description doesn't list the classes of its objects")
+            raise ValueError(
+                "the model file is incomplete: it doesn't list the classes of its objects"
+            )
         return self
 
 
@@ -207,7 +222,10 @@ class PointSegmenterDescription(SegmenterDescription):
     @model_validator(mode="after")
     def _require_a_rule_per_run(self) -> Self:
         if len(self.rules) != self.num_runs or self.num_outputs > 1:
-            raise ValueError("the model needs one structure, and one rule per run")
+            raise ValueError(
+                "the model file is inconsistent: a model that segments at given points needs one "
+                "structure, and one rule per run (the post-processing of each network)"
+            )
         return self
 
 
@@ -227,7 +245,10 @@ class ClassifierDescription(ModelDescription):
     def _require_a_threshold_per_output(self) -> Self:
         _require_shape(self.thresholds, self.num_runs, len(self.classes))
         if self.negative_class and len(self.classes) > 1:
-            raise ValueError("only a model with a single output can have a negative class")
+            raise ValueError(
+                "the model file is inconsistent: only a model with a single output can have a "
+                "negative class"
+            )
         return self
 
 
@@ -249,4 +270,6 @@ def clinical_constants(columns: Mapping[str, Array], model: ModelDescription) ->
 
 def _require_shape(thresholds: tuple[tuple[float, ...], ...], num_runs: int, length: int) -> None:
     if len(thresholds) != num_runs or any(len(row) != length for row in thresholds):
-        raise ValueError("each run needs one threshold per output")
+        raise ValueError(
+            "the model file is inconsistent: each of its networks needs one threshold per output"
+        )

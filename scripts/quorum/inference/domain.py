@@ -232,8 +232,8 @@ def _tilt_warnings(domain: TrainingDomain, legend: Legend, grid: Geometry) -> It
     tilt_deg = _tilt_deg(grid, legend.planes)
     if legend.has_spacing is not False and tilt_deg > domain.max_tilt_deg + _MAX_EXTRA_TILT_DEG:
         yield (
-            f"its axes are tilted by {tilt_deg:.0f} degrees against the model's, but those of the "
-            f"usual training images by at most {domain.max_tilt_deg:.0f}"
+            f"the image's axes are tilted by {tilt_deg:.0f} degrees against the model's, but "
+            f"those of the usual training images by at most {domain.max_tilt_deg:.0f}"
         )
 
 
@@ -252,7 +252,7 @@ def _extent_warnings(
     for axis, length, shortest, longest in sides:
         if not shortest / max_ratio < length < longest * max_ratio:
             yield (
-                f"it measures {_format_number(length)} {unit} {axis}, but {trained} "
+                f"the image measures {_format_number(length)} {unit} {axis}, but {trained} "
                 f"{_format_range(shortest, longest)}{remark}"
             )
 
@@ -261,7 +261,7 @@ def _spacing_warnings(grid: Geometry, native: Geometry) -> Iterator[str]:
     ratios = np.where(np.greater(native.shape, 1), np.divide(native.spacing_mm, grid.spacing_mm), 0)
     if ratios.max() >= _MAX_SPACING_RATIO:
         axis = _AXES[ratios.argmax()]
-        yield f"its resolution {axis} is {ratios.max():.1f} times as coarse as the model's"
+        yield f"the image's resolution {axis} is {ratios.max():.1f} times as coarse as the model's"
 
 
 def _intensity_warnings(domain: TrainingDomain, legend: Legend, image: Array) -> Iterator[str]:
@@ -277,8 +277,8 @@ def _intensity_warnings(domain: TrainingDomain, legend: Legend, image: Array) ->
         for kind, (value, (lowest, highest)) in compared.items():
             if not lowest - margin <= value <= highest + margin:
                 yield (
-                    f"its {kind} intensity{where} is {value:.0f} on the model's scale, but that "
-                    f"of the training images is {_format_range(lowest, highest)}"
+                    f"the image's {kind} intensity{where} is {value:.0f} on the model's scale, "
+                    f"but that of the training images is {_format_range(lowest, highest)}"
                 )
 
 

@@ -58,7 +58,10 @@ def from_itk(image: sitk.Image) -> InMemoryImage:
     """
     num_components = image.GetNumberOfComponentsPerPixel()
     with reading(
-        "the image", "an image with two to four axes", "pass one image at a time", BadFile
+        "the SimpleITK image that you passed to predict",
+        "an image with two to four axes",
+        "pass one image at a time",
+        BadFile,
     ):
         num_channels, geometry = describe_itk(image, num_components)
         if image.GetDimension() > 2 and all(map(image.HasMetaDataKey, FORM_FIELDS)):
@@ -79,12 +82,24 @@ def from_nibabel(image: "SpatialImage") -> InMemoryImage:
     """
     if not 2 <= image.ndim <= 4:
         raise InputError(
-            f"the image has {image.ndim} axes", "two to four axes", "pass one image at a time"
+            f"the image has {image.ndim} axes, so predict can't use it",
+            "two or three spatial axes, and at most one further axis of channels",
+            "pass one image at a time",
         )
-    with reading("the image", "a complete file", "load it again", (OSError, EOFError, ValueError)):
+    with reading(
+        "the nibabel image that you passed to predict",
+        "an image whose file is still there and complete",
+        "check that the file isn't damaged, and load it again with nibabel.load",
+        (OSError, EOFError, ValueError),
+    ):
         values = _as_numbers(np.asarray(image.dataobj).T)
     shape = (*image.shape, 1)[:3][::-1]
-    with reading("the image", "a grid with perpendicular axes", "correct its affine", BadFile):
+    with reading(
+        "the nibabel image that you passed to predict",
+        "an affine matrix whose three axes are perpendicular",
+        "correct the image's affine, or resample the image to a grid without shear",
+        BadFile,
+    ):
         geometry = nifti_geometry(_header_if_saved(image), shape)
     warn_of_conflict("the image's header", geometry)
     return InMemoryImage(
@@ -118,7 +133,8 @@ def from_array(
             f"the array has the shape {array.shape}, and the spacing {spacing_mm}",
             "an array of the shape (z, y, x) or (y, x) with a spacing for each of these axes, and "
             "at most one further axis of channels",
-            "pass one image at a time, with its spacing_mm",
+            "call predict with one image at a time and one voxel size for each spatial axis, as "
+            "in predict(array, spacing_mm=(2.5, 0.7, 0.7))",
         )
 
     if array.ndim == num_axes:
@@ -128,7 +144,8 @@ def from_array(
             f"the array has the shape {array.shape}, so its first or its last axis may hold the "
             f"model's {num_channels} channels",
             "only one axis that can hold the channels",
-            "pass a path, or a SimpleITK or nibabel image",
+            "pass predict the path of the image file, or a SimpleITK or nibabel image, instead of "
+            "an array",
         )
     elif array.shape[0] != num_channels or array.shape[-1] == num_channels:
         array = np.moveaxis(array, -1, 0)
@@ -148,9 +165,10 @@ def spacing_zyx_mm(spacing_mm: Sequence[float]) -> tuple[float, float, float]:
     """
     if np.shape(spacing_mm) not in ((2,), (3,)) or not all(0 < mm < np.inf for mm in spacing_mm):
         raise InputError(
-            f"the spacing is {spacing_mm}",
+            f"the spacing is {spacing_mm} in your call of predict",
             "two or three voxel sizes above 0, in mm",
-            "correct spacing_mm",
+            "pass the voxel size along z, y and x, as in spacing_mm=(2.5, 0.7, 0.7), or along y "
+            "and x for a 2D image",
         )
     *_, z_mm, y_mm, x_mm = 1.0, *map(float, spacing_mm)
     return z_mm, y_mm, x_mm
@@ -206,7 +224,8 @@ def _as_numbers(values: Array) -> Array:
         raise InputError(
             f"the image has values of the type {values.dtype}",
             "real numbers",
-            "convert it to integers or floating-point numbers",
+            "convert it to integers or floating-point numbers before you call predict, for "
+            "example with array.astype('float32')",
         )
     dtype = np.float32 if values.dtype == np.float16 else values.dtype.newbyteorder("=")
     return np.array(values, dtype, order="C")

@@ -48,18 +48,27 @@ from quorum.images.suffixes import IMAGE_SUFFIXES
 from quorum.inference.description import ModelDescription
 
 _EXPECTED = f"an image file ({', '.join(IMAGE_SUFFIXES)}), DICOM, or a folder of them"
-_FIX = "correct the path of the images"
+_FIX = "check the path that you gave for the images to predict"
 _MASK = "mask"
 # ASSUME: files that are numbered beyond this are a series of 2D images, not channels (choice).
 _MAX_NUMBERED_CHANNELS = 8
 _BY_NUMBERS = (
-    "unlike in training, its files don't name their channels, so their numbers decide which "
-    "channel each is"
+    "unlike in training, this image's files don't name their channels, so their numbers decide "
+    "which channel each is"
 )
 _DETAIL_BY_REASON = {
-    _MASK: "its name and its values, or the folder's layout, say that it is a mask",
-    OTHER_CHANNELS: "the model doesn't use a channel of this name; to use it, give a --pattern",
-    NO_ROLE: "the pattern of the images doesn't match it; give another with --pattern",
+    _MASK: (
+        "this file is skipped, because its name and its values, or the folder's layout, say that "
+        "it is a mask"
+    ),
+    OTHER_CHANNELS: (
+        "the model doesn't use a channel of this name; to use this file all the same, choose it "
+        "with a file pattern after --pattern"
+    ),
+    NO_ROLE: (
+        "the file pattern of the images doesn't match this file; to predict it, pass another, as "
+        "in --pattern 'scans/{case}.nii.gz'"
+    ),
 }
 
 
@@ -169,13 +178,16 @@ def require_same_channels(first: ModelDescription, second: ModelDescription) -> 
     if not is_unnamed and _folded(names) != _folded(others):
         difference = f"takes {', '.join(names)}, but {second.name} takes {', '.join(others)}"
     elif first.legend.grid_channel.casefold() != second.legend.grid_channel.casefold():
-        difference = f"works on the grid of another channel than {second.name}"
+        difference = (
+            f"resamples all channels to the grid of another channel than {second.name} does"
+        )
     else:
         return
     raise InputError(
         f"the model {first.name} {difference}",
-        "models with the same channels, in the same order and on the same grid",
-        "apply one model at a time",
+        "models that take the same image channels, in the same order and on the same grid, if "
+        "they are applied together",
+        "run the command once for each model, with only that model after --models",
     )
 
 
@@ -183,7 +195,11 @@ def _why_masks_are_elsewhere(labelled: FolderCase, image: FolderCase) -> DropRea
     paths = {mask.path for mask in labelled.masks if mask.is_dicom}
     if all(segmented_series(labelled, path) in image.images for path in paths):
         return None
-    return DropReason(OTHER_CHANNELS, "its masks belong to a series that the model doesn't use")
+    return DropReason(
+        OTHER_CHANNELS,
+        "this case's masks belong to a series that the model doesn't use, so its prediction can't "
+        "be scored",
+    )
 
 
 def _folded(names: Sequence[str]) -> list[str]:
@@ -235,7 +251,8 @@ def _flag_possible_channels(cases: Sequence[FolderCase]) -> list[FolderCase]:
         if {0, 1} <= by_number.keys() and max(by_number) < _MAX_NUMBERED_CHANNELS:
             warning = (
                 f"{stem}_0000 and {stem}_0001 may be channels of one image, but the model takes "
-                "only one, so each is predicted by itself; choose with --pattern"
+                "only one, so each is predicted by itself; to predict only one channel, choose "
+                "its files with --pattern"
             )
             flagged |= {
                 member.name: replace(member, assumptions=(warning,))
@@ -264,9 +281,10 @@ def _table_by_training_patterns(query: FolderQuery, model: ModelDescription) -> 
         return None
     if any(WITHHELD_REGEX in text for text in patterns):
         LOG.warning(
-            "warning: the training images were chosen by a regular expression, which isn't stored "
-            "in the model because it may name patients. If this folder has other kinds of images "
-            "too, choose the right ones with --pattern"
+            "warning: the model's training images were chosen by a regular expression on their "
+            "file names, which isn't stored in the model because it may name patients. So the "
+            "same choice can't be made here: if your folder has other kinds of images too, choose "
+            "the right ones with a file pattern, as in --pattern '{case}_t1.nii.gz'"
         )
     rows = _without_masks(rows, query.root, _named_after_others(rows))
     return FileTable(rows, "the training's patterns")
@@ -372,8 +390,8 @@ def _match_channels(rows: Sequence[FileRow], names: Sequence[str], declared: Seq
         if stored != needed and sorted(stored) == sorted(needed):
             _exclude(
                 rows,
-                f"its file has the channels in the order {', '.join(declared)}; store them in the "
-                f"order {', '.join(names)}",
+                f"the image's file has the channels in the order {', '.join(declared)}, unlike in "
+                f"training; store them in the order {', '.join(names)}",
             )
         return False
 
@@ -424,8 +442,8 @@ def _why_unclear(name: str, num_files: int, channels: Sequence[str], names: Sequ
             "--pattern"
         )
     return (
-        f"it has {', '.join(channels)}, but the model needs {', '.join(names)}; name its files or "
-        "folders after these channels, or describe them with --pattern"
+        f"the image has {', '.join(channels)}, but the model needs {', '.join(names)}; name its "
+        "files or folders after these channels, or describe them with --pattern"
     )
 
 
@@ -454,7 +472,10 @@ def _skipped_files(table: FileTable, query: FolderQuery) -> Iterator[FolderCase]
     reason_of = {row.path: row.reason for row in table.with_role("unused")}
     for path in query.paths:
         if path.lower().endswith(UNSUPPORTED_SUFFIXES):
-            dropped = DropReason("unsupported format", "convert it to PNG or NIfTI")
+            dropped = DropReason(
+                "unsupported format",
+                "Quorum can't read this file's format; convert it to PNG or NIfTI",
+            )
         elif path.lower().endswith(IMAGE_SUFFIXES) and path not in used:
             reason = reason_of.get(path, NO_ROLE)
             dropped = DropReason(reason, _DETAIL_BY_REASON.get(reason, table.origin))

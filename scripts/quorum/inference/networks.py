@@ -45,7 +45,9 @@ def require_finite(probabilities: FloatArray) -> None:
     """Raise an `InputError` if a network's output, of any shape, has a nan or an infinity."""
     if not np.isfinite(probabilities).all():
         raise InputError(
-            "the model's output is not a probability (nan)",
+            "the model's output is not a probability (nan), which may mean that its training "
+            "diverged",
             "numbers from 0 to 1",
-            "train the model again (the run's history.csv shows whether its training diverged)",
+            "look for a loss of nan in history.csv, next to the model's model.pt, and train the "
+            "model again, for example with a lower learning rate",
         )

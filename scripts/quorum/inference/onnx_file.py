@@ -49,8 +49,14 @@ FORMAT_VERSION = 1
 # Protocol Buffers' own limit.
 _MAX_FILE_BYTES = 1 << 31
 _MAX_MESSAGE_LENGTH = 200
-_EXPECTED = "an <experiment>_ensemble.onnx of a segmenter, or of a classifier of whole images"
-_EXPORT_AGAIN = "copy or export the file again, or pass the study's results as the model"
+_EXPECTED = (
+    "a model file as `quorum export onnx` writes it, such as unet_ensemble.onnx, for segmentation "
+    "or for the classification of whole images"
+)
+_EXPORT_AGAIN = (
+    "copy or export the file again, or pass the results folder of the model's training as "
+    "--models instead"
+)
 
 # The numbers of the fields in onnx.proto.
 _MODEL_GRAPH, _MODEL_METADATA, _MODEL_FUNCTIONS = 7, 14, 25
@@ -85,7 +91,10 @@ class ModelMetadata(Settings):
     @model_validator(mode="after")
     def _require_one_task(self) -> Self:
         if sum(map(bool, (self.segmenter, self.point_segmenter, self.classifier))) != 1:
-            raise ValueError("a model file must either segment or classify")
+            raise ValueError(
+                "a model file must either segment or classify, but the settings stored in this "
+                "one say both or neither"
+            )
         return self
 
 
@@ -98,9 +107,11 @@ def onnx_predictor(files: Sequence["OnnxNetworks"]) -> Predictor:
     for file in files:
         if file.metadata.point_segmenter:
             raise InputError(
-                f"the model {file.path} segments lesions at given points",
+                f"the model {file.path} segments lesions at given points, so it can't be applied "
+                "in this way",
                 "a model that segments or classifies whole images",
-                "apply this file alone, with quorum predict --points",
+                "apply this file alone, with `quorum predict --points points.csv`, where the CSV "
+                "lists a point inside each lesion",
             )
     segmenters = [
         Segmenter(file.metadata.segmenter, file) for file in files if file.metadata.segmenter
@@ -115,7 +126,7 @@ def onnx_predictor(files: Sequence["OnnxNetworks"]) -> Predictor:
             "too many models of one kind were given: "
             f"{', '.join(file.path.name for file in files)}",
             "at most one model that segments, and one that classifies",
-            "name the files that you want",
+            "list only the ONNX files that you want to apply after --models",
         )
     files = sorted(files, key=lambda file: file.metadata.segmenter is None)
     return Predictor(
@@ -148,13 +159,15 @@ class OnnxNetworks(Networks):
         self.path = path
         with reading(f"the model {path}", _EXPECTED, _EXPORT_AGAIN, Exception):
             if not path.is_file() or path.stat().st_size > _MAX_FILE_BYTES:
-                raise ValueError("there is no such file of at most 2 GB")
+                raise ValueError("there is no such file, or it is larger than 2 GB")
             content = path.read_bytes()
             self.metadata = _read_checked_metadata(content)
             self._session = open_session(content, threads)
             outputs = {output.name for output in self._session.get_outputs()}
             if not outputs.issuperset(run_outputs(self.metadata.model.num_runs)):
-                raise ValueError("its ONNX graph lacks the output of one of its training runs")
+                raise ValueError(
+                    "the file's ONNX graph lacks the output of one of the networks in its ensemble"
+                )
         require_requested_device(self._session)
         self.has_heat_maps = CLASS_MAPS_OUTPUT in outputs
 
@@ -175,7 +188,9 @@ class OnnxNetworks(Networks):
                 run_outputs(model.num_runs), {"image": crops}
             )
             if any(output.shape != shape or output.dtype != np.float32 for output in outputs):
-                raise ValueError(f"its output isn't an array of {list(shape)} probabilities")
+                raise ValueError(
+                    f"the ONNX file's output isn't an array of {list(shape)} probabilities"
+                )
         return iter(outputs)
 
     def heat_map(self, crop: FloatArray, output: int) -> FloatArray:
@@ -212,22 +227,31 @@ def _read_checked_metadata(content: bytes) -> ModelMetadata:
     }
     text = entries.get(METADATA_KEY.encode())
     if text is None:
-        raise ValueError("it doesn't say how to prepare an image")
+        raise ValueError(
+            "the ONNX file doesn't say how to prepare an image, so it probably wasn't exported by "
+            "Quorum"
+        )
     # Of a message that is given twice, the fields are joined.
     graph = b"".join(file.values(_MODEL_GRAPH))
     if entries.get(CHECKSUM_KEY.encode()) != checksum(graph, text).encode():
-        raise ValueError("it was damaged or changed after its export")
+        raise ValueError("the ONNX file was damaged or changed after its export")
     if file.values(_MODEL_FUNCTIONS):
-        raise ValueError("it defines ONNX operators of its own, which Quorum doesn't run")
+        raise ValueError(
+            "the file defines ONNX operators of its own, which Quorum doesn't run for security "
+            "reasons"
+        )
     _require_safe_graph(_Message(graph))
 
     fields = json.loads(text)
     if fields["version"] != FORMAT_VERSION:
         raise ValueError(
-            f"another version of Quorum wrote it, so it isn't in format {FORMAT_VERSION}"
+            "another version of Quorum wrote the ONNX file, so it isn't in format "
+            f"{FORMAT_VERSION}, which this version reads"
         )
     if fields["card"]["versions"]["quorum"].startswith("1."):
-        raise ValueError("a version of Quorum before 2.0 exported it")
+        raise ValueError(
+            "a version of Quorum before 2.0 exported the ONNX file, and this version can't read it"
+        )
     try:
         return ModelMetadata.model_validate(fields)
     except ValidationError as error:
@@ -241,12 +265,18 @@ def _require_safe_graph(graph: _Message) -> None:
     _require_embedded_weights(graph, _GRAPH_WEIGHTS, _GRAPH_SPARSE_WEIGHTS)
     for node in graph.messages(_GRAPH_NODES):
         if any(node.values(_NODE_DOMAIN)):
-            raise ValueError("it has an operator outside ONNX's standard")
+            raise ValueError(
+                "the file has an operator outside ONNX's standard, which Quorum doesn't run for "
+                "security reasons"
+            )
         for attribute in node.messages(_NODE_ATTRIBUTES):
             _require_embedded_weights(attribute, _ATTRIBUTE_TENSOR, _ATTRIBUTE_SPARSE_TENSOR)
             for branch in attribute.messages(_ATTRIBUTE_GRAPH):
                 if node.values(_NODE_OPERATOR) != [b"If"]:
-                    raise ValueError("it has a loop in its ONNX graph, which Quorum doesn't run")
+                    raise ValueError(
+                        "the file has a loop in its ONNX graph, which Quorum doesn't run for "
+                        "security reasons"
+                    )
                 _require_safe_graph(branch)
 
 
@@ -255,4 +285,7 @@ def _require_embedded_weights(owner: _Message, dense_field: int, sparse_field: i
         tensor.values(_TENSOR_EXTERNAL_DATA) for tensor in owner.messages(dense_field)
     )
     if is_external or owner.values(sparse_field):
-        raise ValueError("it has weights that are sparse, or in another file")
+        raise ValueError(
+            "the ONNX file has weights that are sparse, or in another file, which Quorum doesn't "
+            "load for security reasons"
+        )

@@ -44,14 +44,18 @@ def with_points(
     usable = [case for case in cases if not case.dropped]
     if clicks_lps_mm and (table or len(usable) > 1):
         raise InputError(
-            f"--point-lps-mm was given {'with --points' if table else 'for several scans'}",
-            "points that each belong to one scan",
-            "name a single scan, or list all points in a table and pass it as --points",
+            f"--point-lps-mm was given {'with --points' if table else 'for several scans'}, but "
+            "it can only mark a lesion in a single scan",
+            "either --point-lps-mm with one scan, or --points with a table",
+            "name a single scan, or list all points in a CSV with the columns image, x_lps_mm, "
+            "y_lps_mm and z_lps_mm, and pass only that as --points",
         )
     if table is None:
         return [replace(case, points_lps_mm=tuple(clicks_lps_mm)) for case in cases]
     points_of = _read_points(table, cases, root)
-    no_points = DropReason(NO_POINTS, f"{table.name} has no usable row for it")
+    no_points = DropReason(
+        NO_POINTS, f"the table of lesion positions, {table.name}, has no usable row for this image"
+    )
     return [
         replace(case, points_lps_mm=tuple(points_of[case.name]))
         if case.name in points_of
@@ -63,7 +67,11 @@ def with_points(
 def _read_points(path: Path, cases: Sequence[FolderCase], root: Path) -> dict[str, list[Point]]:
     file = sniff_csv(path)
     if file is None:
-        raise InputError(f"{path} can't be read as a CSV", _EXPECTED, "correct --points")
+        raise InputError(
+            f"{path} can't be read as a CSV",
+            _EXPECTED,
+            "check the path after --points, and that the file is a CSV with a header row",
+        )
     image_column = find_column(file.columns, (*IMAGE_COLUMNS, "case"))
     if image_column is None:
         what = f"{path} has the columns {joined(file.columns)}, and none names the scan"
@@ -96,13 +104,19 @@ def _read_points(path: Path, cases: Sequence[FolderCase], root: Path) -> dict[st
         faults = "".join(f"; {reason}: {joined(rows)}" for reason, rows in left_out.items())
         scans = joined(case.name for case in cases)
         raise InputError(
-            f"{path} has no usable point{faults}",
-            f"rows with three numbers, and an image such as {scans}",
-            "correct the table",
+            f"the table of lesion positions {path} has no usable point{faults}",
+            f"rows with three coordinates in mm, and the name of an image such as {scans}",
+            "correct these rows in the CSV that you passed as --points",
         )
     for reason, rows in left_out.items():
         count = format_count(len(rows), "row")
-        LOG.warning("warning: %s of %s left out (%s): %s", count, path, reason, ", ".join(rows))
+        LOG.warning(
+            "warning: %s of %s left out (%s): %s. No lesion is segmented at these points",
+            count,
+            path,
+            reason,
+            ", ".join(rows),
+        )
     return points_of
 
 
@@ -116,8 +130,9 @@ def _coordinate_columns(path: Path, columns: Collection[str]) -> tuple[Sequence[
     raise InputError(
         f"the columns of {path} don't say whether its points are in LPS, in RAS or in voxels",
         "patient coordinates in mm",
-        f"name them {', '.join(_LPS_COLUMNS)} if they are those of DICOM and ITK, or "
-        f"{', '.join(_RAS_COLUMNS)} if they are those of NIfTI and 3D Slicer's display",
+        f"rename the three columns to {', '.join(_LPS_COLUMNS)} if the coordinates are those of "
+        f"DICOM and ITK, or to {', '.join(_RAS_COLUMNS)} if they are those of NIfTI and 3D "
+        "Slicer's display",
     )
 
 

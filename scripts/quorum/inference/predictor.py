@@ -144,7 +144,12 @@ class Result:
         Raises:
             InputError: If the model has no such structure.
         """
-        check_name(structure, self.names if self._segmented else (), "structure", "correct it")
+        check_name(
+            structure,
+            self.names if self._segmented else (),
+            "structure",
+            "pass mask() the name of a structure that the model segments",
+        )
         mask = self._with_masks().masks.mask(self.names.index(structure))
         return self._axes.arrange(mask.to_array())
 
@@ -203,7 +208,8 @@ class Result:
             raise InputError(
                 what,
                 "a model that was trained on masks",
-                "use the boxes in the result's `objects` instead",
+                "read the predicted bounding boxes from the attribute `objects` of the result of "
+                "predict() instead",
             )
         return self._segmented
 
@@ -212,8 +218,8 @@ class Result:
             raise InputError(
                 "the probabilities weren't kept, because predict was called with "
                 "probabilities=False",
-                "a result of predict(image)",
-                "remove probabilities=False",
+                "a prediction that has kept its probability maps",
+                "call predict(image) again, without probabilities=False",
             )
         return self._with_masks()
 
@@ -282,7 +288,11 @@ class Predictor:
         if threshold is not None:
             if classifier is None:
                 what = "a threshold was given, but no model classifies these images"
-                raise InputError(what, "a threshold only for a classifier", "remove the threshold")
+                raise InputError(
+                    what,
+                    "a decision threshold only together with a classification model",
+                    "remove --threshold, or the argument `threshold` in Python",
+                )
             classifier = classifier.with_threshold(threshold)
         return replace(self, segmenter=segmenter, classifier=classifier)
 
@@ -332,7 +342,8 @@ class Predictor:
             raise InputError(
                 f"the image can't be used ({error})",
                 "an image like those that the model was trained on",
-                "convert it, pass its spacing_mm if it has none, or choose another model",
+                "convert the image to match the training images, call predict with spacing_mm if "
+                "the image has no voxel size, or choose another model",
             ) from error
         return Result(prepared[0].original.geometry, warnings, segmented, classified, axes)
 
@@ -410,7 +421,8 @@ class Predictor:
             raise InputError(
                 f"{path} holds {len(usable)} images, such as {usable[0].name} and {usable[1].name}",
                 "one image or DICOM series",
-                "pass one of them, or run quorum predict on the folder",
+                "pass predict() the path of a single image, or run `quorum predict` in a shell to "
+                "predict the whole folder",
             )
         case = replace(usable[0], labels=blank.labels)
         if spacing_mm is not None:
@@ -443,7 +455,8 @@ class Predictor:
             raise InputError(
                 f"the clinical data that you gave are [{', '.join(sorted(clinical))}]",
                 f"the clinical data that the model was trained on, [{', '.join(names)}]",
-                "pass these as clinical={name: value}, with nan for what is unknown",
+                "pass exactly these to predict, as in clinical={'age': 63}, with float('nan') for "
+                "a value that is unknown",
             )
         return dict(clinical)
 
@@ -464,7 +477,8 @@ def _from_memory(
         f"the image is a {type(image).__name__}{'' if spacing_mm is None else ' with spacing_mm'}",
         "a path, a NumPy array with its spacing_mm, or a SimpleITK or nibabel image without "
         "spacing_mm",
-        "convert it to one of these",
+        "pass predict a file's path or one of these types, and give spacing_mm only with an array "
+        "or a path",
     )
 
 

@@ -138,8 +138,8 @@ def check_image(
         original = original._replace(values=original.values[:1])
     if len(original.values) != model.num_channels:
         detail = (
-            f"its number of channels is {len(original.values)}, but the model was trained on "
-            f"{model.num_channels}"
+            f"the image's number of channels is {len(original.values)}, but the model was trained "
+            f"on {model.num_channels}"
         )
         raise Dropped("other channels", detail)
     if not model.legend.channels and original.values.dtype == np.uint8:
@@ -168,7 +168,11 @@ def prepare_image(
     scaled = to_network_scale(original.values, original.coverage, case.legend.channels)
     grid = sample_grid(native, model.spacing_zyx_mm)
     if len(scaled) * math.prod(grid.shape) > MAX_VALUES:
-        raise Dropped("too large", f"at the model's spacing, it would have {grid.shape} voxels")
+        raise Dropped(
+            "too large",
+            f"resampled to the model's spacing, the image would have {grid.shape} voxels, which "
+            "is too many; crop it, or check its voxel size",
+        )
     image = image_to_grid(orientation.apply(scaled), native, grid)
     coverage = coverage_to_grid(orientation.apply(original.coverage), native, grid)
     warnings = (*case.assumptions, *identical_channel_warnings(original.values, model.legend))
@@ -216,8 +220,15 @@ def _require_similar_spacing(
         return
     trained = f"the model was trained on voxels of {model.spacing_zyx_mm} mm"
     if model.legend.has_spacing and not _is_spacing_known(case, stored):
-        remedy = f"add the line `spacing_mm: [z, y, x]` to {SETTINGS_FILE} in the folder"
-        raise Dropped("no spacing", f"{trained}; {remedy}")
+        remedy = (
+            "add the line `spacing_mm: [z, y, x]`, with the voxel size in mm, to a file "
+            f"{SETTINGS_FILE} in the images' folder"
+        )
+        raise Dropped("no spacing", f"the image's file has no voxel size, but {trained}; {remedy}")
     ratios = np.divide(reoriented.spacing_mm, model.spacing_zyx_mm)[np.greater(reoriented.shape, 1)]
     if (np.maximum(ratios, 1 / ratios) > _MAX_SPACING_RATIO).any():
-        raise Dropped("other spacing", f"its voxels have {reoriented.spacing_mm} mm, but {trained}")
+        raise Dropped(
+            "other spacing",
+            f"the image's voxels have {reoriented.spacing_mm} mm, but {trained}; check the voxel "
+            "size in its header",
+        )

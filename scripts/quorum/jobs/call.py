@@ -164,7 +164,11 @@ class SnakemakeCall:
         for assignment in known.config:
             key, _, value = assignment.partition("=")
             with reading(
-                f"--config {assignment}", "key=value in YAML", "correct it", yaml.YAMLError
+                f"--config {assignment}",
+                "key=value, where the value is valid YAML",
+                "check its brackets and quotes; a nested setting is written as --config "
+                "'train_model={max_steps: 100}'",
+                yaml.YAMLError,
             ):
                 setting = {key: parse_yaml(value)}
             content = merge(content, setting)
@@ -229,8 +233,10 @@ def failure_message(exit_status: int, output: str) -> str:
         return quorum_errors[-1]
     if is_lock_error(output):
         return (
-            "error: another run has locked this study's files; expected no lock; to fix it, run "
-            "again once the other runs in this folder have ended. A stale lock is then freed."
+            "error: another run has locked this study's files; expected only one run at a time on "
+            "the same results; to fix it, wait until the other runs in this folder have ended, "
+            "and run your command again. A lock that a crashed run left behind is then removed "
+            "automatically."
         )
     if exit_status == _EXIT_WRONG_FLAG and lines:
         complaint = lines[-1].rpartition("error: ")[2]
@@ -275,7 +281,13 @@ def find_study(name: str) -> Path:
         InputError: If there is none of this name.
     """
     paths = study_paths()
-    check_name(name, paths, "study", "correct the name, or pass your own file with --configfile")
+    check_name(
+        name,
+        paths,
+        "study",
+        "pass the name of one of Quorum's ready-made config files (in config/studies) as --study, "
+        "or pass your own file with --configfile",
+    )
     return paths[name]
 
 
@@ -321,7 +333,8 @@ def _wrong_flag_error(complaint: str) -> InputError:
     return InputError(
         f"the flags are wrong ({complaint})",
         "this command's flags, or Snakemake's, such as --cores, --config and --dry-run",
-        "correct the flags (--help lists those of this command)",
+        "correct the flag that is named in the brackets; add --help to your command to list its "
+        "flags",
     )
 
 

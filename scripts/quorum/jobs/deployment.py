@@ -52,10 +52,11 @@ def _refuse_ignored_edits() -> None:
         if not original.is_file() or read_config_file(copy) != read_config_file(original):
             raise InputError(
                 f"{copy} differs from the installed Quorum's files, so your changes would be "
-                "ignored: a deployed workflow uses the installed files",
-                "an unchanged copy",
-                "delete your copy and put your settings into a study's file, or work in a clone "
-                "of Quorum",
+                "ignored: a workflow that was set up with snakedeploy only reads the installed "
+                "files",
+                "an unchanged copy of that file, or none",
+                "delete your copy, and put your settings into the config file that you run with. "
+                "To edit Quorum's own files, work in a git clone of Quorum instead",
             )
 
 
@@ -63,7 +64,8 @@ def _refuse_mixed_studies(files: list[Path], config: Block) -> None:
     """Stop if a Snakefile with settings of its own has also merged in the default study."""
     if _DEPLOYED_STUDY in files and (len(files) > 1 or has_other_source(config)):
         raise InputError(
-            f"your Snakefile merges the default study, {_DEPLOYED_STUDY}, into another study",
-            "only the settings of the study that you chose",
+            f"your Snakefile merges the default study, {_DEPLOYED_STUDY}, into another study (the "
+            "config that you chose), so the settings of the two would be mixed",
+            "only the settings of the config that you chose",
             f'delete the line `configfile: "{_DEPLOYED_STUDY}"` from your Snakefile',
         )

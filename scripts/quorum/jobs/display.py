@@ -83,7 +83,10 @@ class Warnings:
             if rule and not line.startswith(REPLACING):
                 self._counts[rule] += 1
                 if self._counts[rule] > _MAX_WARNINGS_PER_RULE:
-                    line = f"warning: there are more warnings in the logs of {rule}"
+                    line = (
+                        f"warning: there are more warnings in the logs of {rule}; only the first "
+                        "few of each Snakemake rule are shown here"
+                    )
             if line not in self.shown:
                 say(line, file=sys.stderr)
                 self.shown.add(line)
@@ -139,7 +142,10 @@ def _error_of(job: StartedJob) -> str:
     if errors := [line for line in log_lines if line.startswith("error: ")]:
         return errors[-1]
     ending = f"with {log_lines[-1]!r}" if log_lines else "without a message"
-    error = f"error: {job} ended {ending}; expected a result; to fix it, read its log: {job.log}."
+    error = (
+        f"error: {job} ended {ending}; expected the job to finish and write its output; to fix "
+        f"it, look for the cause at the end of its log: {job.log}."
+    )
     has_traceback = any(line.startswith('File "') for line in log_lines)
     if has_traceback:
         return error

@@ -18,7 +18,7 @@ from quorum.learning.training.records import load_record
 from quorum.learning.training.run_spec import RunSpec
 
 _KEY = "train_model.start_from.study"
-_EXPECTED = "the results of a finished study, such as results/studies/my_folder"
+_EXPECTED = "the results folder of a finished training, such as results/studies/my_folder"
 
 
 @dataclass(frozen=True)
@@ -45,7 +45,13 @@ class EarlierStudy:
         table = results / "list_runs" / "runs.csv"
         folders: dict[str, Path] = {}
         errors = (OSError, KeyError, ValueError, csv.Error)
-        with reading(table, _EXPECTED, f"correct {_KEY}", errors):
+        with reading(
+            table,
+            _EXPECTED,
+            f"set {_KEY} in your config to the results folder of the model that you want to "
+            "fine-tune",
+            errors,
+        ):
             for row in csv.DictReader(table.read_text(encoding="utf-8").splitlines()):
                 if row["method"] == "network":
                     run = f"{row['experiment']}/fold{row['fold']}_seed{row['seed']}"
@@ -55,9 +61,11 @@ class EarlierStudy:
                         folders[row["experiment"]] = folder
         if not folders:
             raise InputError(
-                f"the earlier study in {results} has no trained network to start from",
+                f"you asked to fine-tune a model from {results}, but that folder has no trained "
+                "network to start from",
                 _EXPECTED,
-                f"correct {_KEY}",
+                f"finish the training in that folder first, or set {_KEY} in your config to "
+                "another results folder",
             )
         runs = {folder: load_record(folder / "record.json").run for folder in folders.values()}
         return cls(results, runs)
@@ -145,10 +153,11 @@ class EarlierStudy:
         }
         if not runs:
             raise InputError(
-                f"the earlier study in {self.results} has no network for {task}, which the "
-                f"experiment {experiment.name} learns",
+                f"you asked to fine-tune a model from {self.results}, but that folder has no "
+                f"network for {task}, which is the task of your experiment {experiment.name}",
                 "an earlier model of the same task",
-                f"correct {_KEY}, or remove {experiment.name} from experiments",
+                f"set {_KEY} in your config to the results folder of such a model, or remove "
+                f"{experiment.name} from the list `experiments`",
             )
         same_name_runs = [
             path for path, run in runs.items() if run.experiment.name == experiment.name

@@ -78,7 +78,8 @@ def check_job_packages() -> None:
             f"the Python at {sys.executable} lacks {len(missing)} of the packages that the jobs "
             f"need, such as {', '.join(missing[:_MAX_NAMED])}",
             "an environment that has them",
-            f'add --sdm conda, or install them with: pip install "{PROJECT}[train]"',
+            "add --sdm conda to your snakemake command, so that conda installs them, or install "
+            f'them yourself with: pip install "{PROJECT}[train]"',
         )
 
 
@@ -90,9 +91,10 @@ def check_extension_packages(packages: Sequence[str]) -> None:
     """
     if missing := [name for name in packages if not _is_installed(name)]:
         raise InputError(
-            f"this study needs {' and '.join(missing)}, which the default installation leaves out",
-            "an installation with the extensions' packages",
-            f"run in a clone of Quorum: {install_extra('extensions')}",
+            f"the config that you are running needs {' and '.join(missing)}, which the default "
+            "installation leaves out",
+            "an installation of Quorum with the optional packages for its extensions",
+            f"go to your clone of Quorum's repository, and run: {install_extra('extensions')}",
         )
 
 
@@ -103,8 +105,10 @@ def explaining_missing_packages() -> Iterator[None]:
         yield
     except ModuleNotFoundError as error:
         raise InputError(
-            f"planning this study needs the module {error.name}, which {sys.executable} lacks",
-            "Quorum's basic packages next to Snakemake, even with --sdm conda",
+            "Snakemake can't work out which jobs to run, because that needs the module "
+            f"{error.name}, which {sys.executable} lacks",
+            "Quorum's basic packages in the same Python environment as Snakemake, even if the "
+            "jobs use conda (--sdm conda)",
             f'run: pip install "{PROJECT}"',
         ) from error
 

@@ -112,7 +112,8 @@ def _ask_torch(device: str) -> GpuReport:
         raise InputError(
             f"PyTorch doesn't start ({reason})",
             "a build of PyTorch that works on this machine",
-            f"install it again, and check it with: {advice.command('doctor')}",
+            "reinstall PyTorch (pip install --force-reinstall torch), and check it with: "
+            f"{advice.command('doctor')}",
         )
     return GpuReport.model_validate_json(probe.stdout.splitlines()[-1])
 
@@ -121,8 +122,8 @@ def _refusal(report: GpuReport) -> InputError:
     return InputError(
         f"jobs of this run ask for a GPU, but {report.problem} ({report.software})",
         "a GPU that PyTorch can use",
-        f"{report.remedy}, or use the CPU: give the rules the resource gpu=0, "
-        "or set QUORUM_DEVICE=cpu",
+        f"{report.remedy}, or use the CPU: set QUORUM_DEVICE=cpu as an environment variable, or "
+        "set the resource gpu=0 in your Snakemake profile",
     )
 
 

@@ -188,11 +188,12 @@ def check_test_set_is_logged(workflow: "WorkflowExecutorInterface", study: Study
     shared = {usage.name for usage in workflow.storage_settings.shared_fs_usage}
     if study.config.judge_fifth_reader.opens_test_set and "INPUT_OUTPUT" not in shared:
         raise InputError(
-            "judge_fifth_reader.opens_test_set is true but the jobs share no disk, so this "
-            "access to the test set would not be logged in results/freeze_plan/test_set_accesses",
-            "a shared disk for runs that use the test set",
-            "train the models with this profile, and then evaluate them on the test set in a run "
-            "without it",
+            "you asked for an evaluation on the test set (judge_fifth_reader.opens_test_set is "
+            "true), but with this Snakemake profile the jobs share no disk, so this use of the "
+            "test set would not be logged in results/freeze_plan/test_set_accesses",
+            "a shared disk, because Quorum keeps a log of every use of the test set",
+            "set opens_test_set to false while you train with this profile. Afterwards, set it to "
+            "true and run again without the profile",
         )
 
 
@@ -210,7 +211,8 @@ def _check_reruns_are_noticed(workflow: "WorkflowExecutorInterface", study: Stud
     if ignores_params(workflow) and not is_module(workflow):
         say(
             "warning: without `params` in --rerun-triggers, this run doesn't notice changed "
-            "settings, or images and masks that were added or corrected",
+            "settings, or images and masks that were added or corrected, so it may keep outdated "
+            "results. Add `params` to that Snakemake flag, or leave the flag out",
             file=sys.stderr,
         )
     # Then every job is recorded anew, whether it runs or is only touched.

@@ -151,7 +151,7 @@ def wait_for_leftover_jobs(folder: Path, wait_s: float) -> None:
         if time.monotonic() >= deadline_s:
             raise InputError(
                 f"a job of an earlier run is still writing in {folder.resolve()} (process {pids})",
-                "no active job",
+                "no leftover job, because two jobs that write the same files could damage them",
                 f"wait until it has ended, or stop it with: kill {pids}",
             )
         if not has_announced:
@@ -227,6 +227,7 @@ def _busy_error(what: str, run: Run, record: Path) -> InputError:
         remedy = f"or, if it has crashed, remove {record}"
     return InputError(
         f"{what} ({run}, in {run.folder})",
-        "only one run at a time in that place",
+        "only one run of Quorum at a time in a folder, since two would overwrite each other's "
+        "files",
         f"wait until that run has ended, {remedy}",
     )

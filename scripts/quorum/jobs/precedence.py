@@ -79,9 +79,11 @@ def check_named_files(files: list[Path], content: Block, default_study: Path) ->
     if has_other_source(content) and default_study.resolve() in map(Path.resolve, files):
         raise InputError(
             "config/config.yaml is meant for LIDC-IDRI's nodules, and would impose their voxel "
-            f"size and training steps on the source {content['source']['kind']}",
-            "settings that the planner or your own study's file chooses",
-            "leave that file out of --configfile and --study",
+            "size and training steps on your other data (source.kind is "
+            f"{content['source']['kind']})",
+            "no config file, so that Quorum chooses these settings from your images, or a config "
+            "file of your own",
+            "run the command again without naming config/config.yaml after --configfile or --study",
         )
 
 
@@ -91,8 +93,10 @@ def default_study_warnings(study: Study, command_line: Block) -> list[str]:
     if source.is_lidc_nodules or has_other_source(command_line):
         return []
     return [
-        f"warning: config/config.yaml is for LIDC-IDRI's nodules, so the source {source.kind} uses "
-        "only its blocks source and pathvars. Put other settings into a file for --configfile."
+        "warning: config/config.yaml is for LIDC-IDRI's nodules, but you have set source.kind to "
+        f"{source.kind} in it, so Quorum uses only its blocks source and pathvars and ignores the "
+        "rest. To change other settings, put them into a config file of your own, and pass it "
+        "with --configfile."
     ]
 
 
@@ -104,19 +108,22 @@ def command_line_warnings(study: Study, command_line: Block) -> list[str]:
         for conflict in _conflicts(study, name, command_line):
             experiments_by_conflict[conflict].append(name)
     warnings = [
-        f"warning: --config sets {given}, but the experiment {_some_of(names)} keeps {kept}"
+        f"warning: --config sets {given}, but the experiment {_some_of(names)} keeps {kept}. To "
+        "change that, edit the experiment's own YAML file, which takes precedence over the "
+        "command line"
         for (given, kept), names in experiments_by_conflict.items()
     ]
     methods = {study.experiment(name).settings.method for name in experiments}
     if "train_model" in command_line and "network" not in methods:
         warnings.append(
-            "warning: --config sets train_model, but no experiment trains a network, so this has "
-            "no effect"
+            "warning: --config sets train_model, but no experiment trains a network in this run, "
+            "so these training settings have no effect"
         )
     source = study.config.source
     if not source.listing_tables:
         warnings += [
-            f"warning: --config sets {block}, which doesn't apply to the source {source.kind}"
+            f"warning: --config sets {block}, which doesn't apply to the source {source.kind} "
+            "(the data that you are training on), so it has no effect"
             for block in _BLOCKS_OF_LIDC
             if block in command_line
         ]

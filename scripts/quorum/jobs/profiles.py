@@ -143,7 +143,12 @@ class Profile:
         if path is None:
             return None
         errors = (OSError, TypeError, ValueError, yaml.YAMLError)
-        with reading(f"the profile {path}", "Snakemake's flags in YAML", "correct it", errors):
+        with reading(
+            f"the profile {path}",
+            "a Snakemake profile: a YAML file with a line such as `cores: 4` for each flag",
+            "correct that file in a text editor, or choose another profile",
+            errors,
+        ):
             return cls(path, dict(load_yaml(path) or {}))
 
     @property

@@ -69,7 +69,8 @@ def check_python(*, must_train: bool) -> MachineCheck:
         "Python",
         f"{python} can't run studies without {', '.join(missing)}",
         _level(stops_run=must_train),
-        'run in a clone of Quorum, on Linux or macOS: pip install ".[train]"',
+        "go to your clone of Quorum's repository, on Linux or macOS, and run: pip install "
+        '".[train]"',
     )
 
 
@@ -173,7 +174,7 @@ def check_partitions(profile: Profile, *, is_used: bool) -> list[MachineCheck]:
     if shutil.which("sinfo") is None:
         if not is_used:
             return [MachineCheck("SLURM", "not installed; jobs will run on this machine")]
-        remedy = "log in to the cluster's head node, or run without the profile"
+        remedy = "log in to the cluster's head node, or run without the profile for SLURM"
         return [MachineCheck("SLURM", "the command sinfo was not found", level, remedy)]
     partitions = read_partitions()
     if not partitions:

@@ -38,7 +38,8 @@ def _warnings(rule: str, shards: set[str], results: Path) -> list[str]:
     if len(shards) > _MAX_NAMED:
         names += f" and {len(shards) - _MAX_NAMED} more shards"
     return [
-        f"warning: the code of {rule} has changed since it made {names} in {results}. "
-        "Remaking them would download their images again, so they are kept unless you run "
-        f"their study with: {advice.flags(f'--forcerun {rule}')}"
+        f"warning: the code of {rule} has changed since it made {names} in {results}. These are "
+        "batches of preprocessed images (shards), and remaking them would download their scans "
+        "again, so they are kept. To remake them, repeat the command that made them with: "
+        f"{advice.flags(f'--forcerun {rule}')}"
     ]

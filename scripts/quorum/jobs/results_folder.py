@@ -66,18 +66,19 @@ def refuse_other_results(results: Path, source: SourceConfig) -> None:
                 f"{pattern}, but this run counts each image as a patient",
                 "the same patients in every run, so that no patient is in both training and test "
                 "data",
-                f"add {advice.source_flag('patient', pattern)}, or remove {study / _MARKER}",
+                f"add {advice.source_flag('patient', pattern)}, or remove {study / _MARKER} if "
+                "each image really is from a different patient",
             )
     if not marker.is_file():
         return
     owner = _read_owner(marker)
     if not _is_same_source(owner, source, source.root_digest):
         raise InputError(
-            f"the folder {results} contains results of the source {owner.source()}, "
-            f"but this run uses {ours.source()}",
-            "one results folder per source",
-            "choose another results folder with --config 'pathvars={results: other}', or move "
-            f"that folder away. If both sources are really the same data, remove {marker} instead",
+            f"the folder {results} contains results of the source {owner.source()}, but this run "
+            f"uses {ours.source()}, which is another data set",
+            "a separate results folder for each data set",
+            "choose another results folder with --config 'pathvars={results: other}', or move the "
+            f"existing one away. If both are really the same data, remove {marker} instead",
         )
 
 
@@ -127,11 +128,13 @@ def require_history(results: Path) -> None:
     path = _history_file(results)
     if path and not path.is_file():
         raise InputError(
-            f"the folder .snakemake doesn't record the settings that {results} was made with; "
-            "perhaps it was deleted, or the results were moved",
+            f"the folder .snakemake doesn't record the settings that {results} was made with, so "
+            "Quorum can't tell which results are out of date; perhaps .snakemake was deleted, or "
+            "the results were moved",
             "the results together with the .snakemake folder of the run that made them",
-            f"restore .snakemake, or run once with {advice.flags('--touch --forceall')} and no "
-            "target, which declares that the results match the present settings",
+            "restore .snakemake. Or, if you haven't changed any setting since the results were "
+            f"made, run your command once with {advice.flags('--touch --forceall')} and no "
+            "target, which marks them as up to date",
         )
 
 
@@ -195,7 +198,12 @@ def earlier_split_settings(results: Path, source: SourceConfig) -> Block:
         return {}
     errors = (OSError, KeyError, TypeError, ValueError)
     with reading(
-        paths[0], "the record of how the patients were split", "restore it, or remove it", errors
+        paths[0],
+        "the file in which an earlier run recorded how it split the patients into folds and test "
+        "set",
+        "restore the file from a backup, or remove it, after which the patients may be split "
+        "differently",
+        errors,
     ):
         config = json.loads(paths[0].read_bytes())["config"]
         return {key: config[key] for key in ("test_fraction", "num_folds", "seed")}
@@ -238,7 +246,7 @@ def ignores_found_splits(results: Path, source: FolderSource, from_file: str | N
         raise InputError(
             f"{file.path} disagrees with the split that an earlier run recorded in {paths[0]}, "
             f"for example on {min(disputed)}",
-            "to be told which split to use",
+            "the same folds in every run, or to be told which split to use",
             "keep the recorded split by removing splits_final.json, or with --config "
             "'source={splits: null}'; or use only the file's cases and folds, with "
             + advice.source_flag("splits", str(file.path)),
@@ -257,9 +265,10 @@ def _other_format_error(results: Path) -> InputError:
     return InputError(
         f"another version of Quorum made the results folder {results}, so this version won't "
         "write to it",
-        f"a new folder, or results of version {RESULTS_FORMAT}",
-        f"{make_room}, or choose another with --config 'pathvars={{results: other}}'. Either way, "
-        "scans are downloaded again. Models of version 2.1 still predict, and can be fine-tuned",
+        f"a new folder, or results in format {RESULTS_FORMAT}, which this version writes",
+        f"{make_room}, or choose another results folder with --config 'pathvars={{results: "
+        "other}'. Either way, any downloaded scans are downloaded again. You can still predict "
+        "with the models of version 2.1, and fine-tune them",
     )
 
 
@@ -283,8 +292,13 @@ def _owner_of(source: SourceConfig) -> _Owner:
 
 
 def _read_owner(marker: Path) -> _Owner:
-    expected = "the source that the folder's results were made from"
-    fix = f"remove {marker} if the source is the same, otherwise move the folder away"
+    expected = (
+        "the small JSON file in which Quorum notes which data set a results folder was made from"
+    )
+    fix = (
+        f"remove {marker} if that folder's results are from the data that you are using now; "
+        "otherwise, move the results folder away"
+    )
     with reading(marker, expected, fix):
         return _Owner.model_validate_json(marker.read_bytes())
 

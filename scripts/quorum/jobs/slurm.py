@@ -88,7 +88,8 @@ def check_slurm() -> None:
         raise InputError(
             "the SLURM command sbatch was not found",
             "a machine from which jobs can be submitted",
-            "log in to the cluster's head node, or run without the profile",
+            "log in to the cluster's head node and start the run there or, to run on this "
+            "machine, leave out the flag that selects the SLURM profile",
         )
 
 
@@ -124,9 +125,10 @@ def keep_slurm_conf() -> None:
     parent = Path(".snakemake").absolute()
     if os.pathsep in str(parent):
         raise InputError(
-            f"the path {parent.parent} has a colon, so jobs can't be given SLURM_CONF",
+            f"the path {parent.parent} has a colon, so Quorum can't pass your cluster's "
+            "configuration (the environment variable SLURM_CONF) on to the jobs",
             "a working directory without a colon in its path",
-            "rename that folder",
+            "rename the folder whose name has the colon, or start the run in another directory",
         )
     parent.mkdir(exist_ok=True)
     folder = Path(tempfile.mkdtemp(prefix="slurm_bin_", dir=parent))
@@ -151,9 +153,10 @@ def check_gpu_type(resources: Mapping[str, int | float | str | None]) -> None:
         if "-" in value:
             raise InputError(
                 f"Snakemake's SLURM executor can't request the GPU {value}, because of its hyphen",
-                "a gpu_type or gpu_gres without a hyphen",
-                "leave the type out, and choose these GPUs with gpu_partition, or set "
-                "gpu_constraint to one of the features that `sinfo -o '%P %G %f'` lists",
+                "a GPU name without a hyphen in your SLURM profile's gpu_type or gpu_gres",
+                "remove the GPU's type from the profile. Select these GPUs there with "
+                "gpu_partition instead, or set gpu_constraint to one of the node features that "
+                "`sinfo -o '%P %G %f'` lists",
             )
 
 
@@ -209,7 +212,11 @@ def requeue() -> None:
     """Ask SLURM to end this job, and to put it back into the queue."""
     answer = _run(["scontrol", "requeue", str(OWN_JOB_ID)])
     if answer.returncode > 0:
-        LOG.warning("warning: SLURM didn't requeue this job: %s", answer.stderr.strip())
+        LOG.warning(
+            "warning: SLURM didn't requeue this job: %s. If the training stops, run your command "
+            "again to resume it from its last checkpoint",
+            answer.stderr.strip(),
+        )
 
 
 def read_partitions() -> dict[str, Partition]:
@@ -248,8 +255,9 @@ def _refuse_endless_wait(job: JobStarted) -> None:
         raise InputError(
             f"SLURM can't run {job.rule} with {' '.join(flags)} ({reason})",
             "a partition with suitable nodes and limits",
-            "in the config.yaml of the folder that you pass as --profile, correct the partition "
-            "or set `max_runtime`, both under `default-resources`",
+            "open config.yaml in the folder that you pass as --profile. Under "
+            "`default-resources`, choose another partition, or set `max_runtime` to the "
+            "partition's time limit in minutes",
         )
 
 

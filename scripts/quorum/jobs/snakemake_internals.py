@@ -65,7 +65,8 @@ def check_reruns() -> None:
             f"in a short self-test, Snakemake {version} repeated a finished job, so it might "
             "repeat your downloads and trainings too",
             "a version of Snakemake that keeps finished jobs",
-            f"use Snakemake {_NEWEST_TESTED}, or accept this risk with: touch {passed.absolute()}",
+            f"install the tested version with `pip install snakemake=={_NEWEST_TESTED}`, or "
+            f"accept this risk with: touch {passed.absolute()}",
         )
     passed.touch()
 
@@ -296,8 +297,9 @@ def _cut_dag(dag: Any, rules: list[Any]) -> None:
         if planned.isdisjoint(_with_variants({name}, rules)):
             raise InputError(
                 f"--until names the rule {name}, but this run has no job of that rule",
-                "a rule that the study's targets need",
-                "choose one of the rules that --dry-run lists when you leave out --until",
+                "a Snakemake rule that is part of this run",
+                "run your command with --dry-run instead of --until, and choose one of the rules "
+                "that it lists",
             )
     dag.untilrules = _with_variants(dag.untilrules, rules)
     dag.omitrules = _with_variants(dag.omitrules, rules)

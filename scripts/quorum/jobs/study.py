@@ -218,14 +218,20 @@ class Study:
         Raises:
             InputError: If there is none.
         """
-        check_name(name, self.config.external_models, "external model", "add it to external_models")
+        check_name(
+            name,
+            self.config.external_models,
+            "external model",
+            "add the model's name and path under external_models in your config file",
+        )
         pattern = os.path.expanduser(self.config.external_models[name])
         if files := glob.glob(pattern) or find_own_files(pattern):
             return sorted(map(str, files))
         raise InputError(
-            f"external_models.{name} is {pattern}, which matches no file",
-            "the model.pt files of one or several training runs",
-            "correct that path, or first run the study that trains these models",
+            f"the setting external_models.{name} is {pattern}, which matches no file",
+            "the path of a trained model's model.pt, with a * if there are several",
+            "correct that path in your config file or, if the model doesn't exist yet, train it "
+            "first",
         )
 
     @property
@@ -288,18 +294,20 @@ class Study:
         """Check that a study to start from is named for all experiments, and isn't overwritten."""
         if self.earlier and self.earlier.results.resolve() == self.config.results.resolve():
             raise InputError(
-                f"this study would overwrite {self.config.results}, which holds the earlier study "
-                "that it fine-tunes",
-                "another results folder",
-                "add --config 'pathvars={results: results/studies/tuned}'",
+                f"this run would overwrite {self.config.results}, which holds the earlier model "
+                "that you want to fine-tune (train_model.start_from.study)",
+                "a separate results folder for the fine-tuned model",
+                "add --config 'pathvars={results: results/studies/tuned}' to your command",
             )
         for experiment in self.experiments():
             if experiment.settings.start_from.study != self.config.train_model.start_from.study:
                 raise InputError(
-                    f"the experiment {experiment.name} sets start_from.study in its own file",
-                    "this setting in the study's block train_model, since all experiments of a "
-                    "study share the same samples",
-                    "move the setting to the study's file",
+                    f"the experiment {experiment.name} sets start_from.study (the earlier results "
+                    "to fine-tune) in its own file",
+                    "this setting only in the main config file, because it decides how the images "
+                    "are preprocessed for all experiments",
+                    "remove start_from.study from the experiment's YAML file, and put it under "
+                    "train_model in the main config file",
                 )
 
     def _experiment_conflicts(self) -> list[InputError]:
@@ -343,8 +351,9 @@ class Study:
             raise InputError(
                 f"the task {task.name} needs {', '.join(map(repr, sorted(missing)))} for each "
                 f"sample, which the source {source.kind} doesn't supply",
-                "an experiment that suits the data",
-                "choose other experiments, or another source",
+                "a data set (the setting `source`) that has these labels or values for every image",
+                "remove that experiment from the list `experiments` in your config file, or train "
+                "on a data set that has them",
             )
 
     def _check_crops(self, settings: TrainingConfig) -> None:
@@ -360,10 +369,11 @@ class Study:
         if cube_vox and too_large:
             sizes = " and ".join(f"{key} is {list(crop)}" for key, crop in too_large.items())
             raise InputError(
-                f"{sizes}, but a cube is only {list(cube_vox)} (z, y, x)",
-                "crops that fit into the cube",
-                f"reduce {' and '.join(too_large)} in train_model or in the experiment's file, "
-                "or increase make_samples.shape_vox",
+                f"{sizes}, but a cube is only {list(cube_vox)} (z, y, x). A cube is the volume "
+                "that is cut out around each lesion, and the network's input is cropped from it",
+                "a crop that is no larger than the cube along any axis",
+                f"reduce {' and '.join(too_large)} under train_model in your config file or in "
+                "the experiment's file, or increase the cube's size, make_samples.shape_vox",
             )
 
     def _check_objects(self, experiment: Experiment) -> None:
@@ -375,16 +385,21 @@ class Study:
     def _check_plain_masks(self) -> None:
         if self.config.train_nnunet.schedules and self._has_objects():
             raise InputError(
-                "train_nnunet.schedules is set, but the labels are instances or boxes",
+                "your config asks for an nnU-Net baseline (train_nnunet.schedules is set), but "
+                "the labels are instances or boxes",
                 "plain masks, since nnU-Net doesn't tell objects apart",
-                "remove train_nnunet.schedules",
+                "remove train_nnunet.schedules from your config file",
             )
         if self.config.imported_models and self._has_objects():
-            what = "external_models is set, but the labels are instances or boxes"
+            what = (
+                "your config asks for a comparison with models that were trained elsewhere "
+                "(external_models is set), but the labels are instances or boxes"
+            )
             raise InputError(
                 what,
-                "plain masks for a comparison with external models",
-                "empty external_models, and compare the models with `quorum compare` instead",
+                "ordinary segmentation masks, the only kind of label for which that setting works",
+                "remove external_models from your config file, and compare the models' "
+                "predictions with `quorum compare` instead",
             )
 
     def _has_objects(self) -> bool:
@@ -402,7 +417,9 @@ class Study:
                     f"{experiment.name!r} needs different folds for training, validation and "
                     "scoring",
                     f"at least {MIN_FOLDS_WITH_VALIDATION} folds",
-                    "raise num_folds, or set train_model.has_validation_fold: false",
+                    "in your config file, raise num_folds to at least "
+                    f"{MIN_FOLDS_WITH_VALIDATION}, or set train_model.has_validation_fold: false "
+                    "to train without a validation fold",
                 )
 
     def _check_native_images(self) -> None:
@@ -413,18 +430,22 @@ class Study:
             return
         if source.series_rule is None:
             raise InputError(
-                "train_nnunet.inputs includes native (the original scans), but the source "
-                f"{source.kind} has no series",
-                "a source of LIDC-IDRI's scans, such as idc or local",
-                "use inputs: [cubes]",
+                "train_nnunet.inputs includes native, which trains nnU-Net on the original scans, "
+                f"but your data set (source.kind: {source.kind}) has no series of original DICOM "
+                "scans",
+                "LIDC-IDRI's full CT scans as the data set (source.kind: idc or local)",
+                "set `inputs: [cubes]` under train_nnunet in your config file, to train nnU-Net "
+                "on the preprocessed images instead",
             )
         are_images_kept = source.series_rule == "find_images" or source.keep_dicom
         if not are_images_kept:
             raise InputError(
-                "train_nnunet.inputs includes native (the original scans), but images are deleted "
-                "once their cubes are made",
-                "images that are kept",
-                "set source.keep_dicom: true, or use inputs: [cubes]",
+                "train_nnunet.inputs includes native, which trains nnU-Net on the original scans, "
+                "but the downloaded images are deleted once the crops around their nodules "
+                "(cubes) are made",
+                "the original DICOM files to stay on the disk",
+                "in your config file, set source.keep_dicom: true, or set `inputs: [cubes]` under "
+                "train_nnunet to train nnU-Net on the crops",
             )
 
     def _check_planned_network(self) -> None:
@@ -443,9 +464,10 @@ class Study:
         if names and network not in names:
             raise InputError(
                 f"the analysis plan names {network} as the network to be judged on the test set, "
-                "but this study doesn't run it",
-                f"one of the experiments {', '.join(names)}",
-                f"name one of them as `network` in {ANALYSIS_PLAN}, before the test set is used",
+                "but your config doesn't train or import a model of that name",
+                f"one of the models in your config: {', '.join(names)}",
+                f"set `network` in the analysis plan, {ANALYSIS_PLAN}, to one of these names "
+                "before you evaluate on the test set",
             )
         is_simulated = self.config.source.series_rule == "simulate_images"
         if names and not is_simulated and not self.config.judge_fifth_reader.without_verdict:
@@ -464,8 +486,17 @@ def read_config_file(path: Path) -> Block:
         InputError: If it is missing, or isn't a mapping in YAML.
     """
     errors = (OSError, TypeError, ValueError, yaml.YAMLError)
-    remedy = "correct it" if path.exists() else "name an existing file, or a bundled --study"
-    with reading(f"the configuration {path}", "settings in YAML", remedy, errors):
+    remedy = (
+        "correct it"
+        if path.exists()
+        else "check the file's path, or choose a ready-made config with --study"
+    )
+    with reading(
+        f"the configuration {path}",
+        "a YAML file of settings, with lines such as `key: value`",
+        remedy,
+        errors,
+    ):
         return dict(load_yaml(path) or {})
 
 
@@ -481,8 +512,13 @@ def _planned_min_lesion() -> MinLesionSize:
     # `AnalysisPlan` imports more than the Snakefile may. The steps validate the rest of the file.
     path = find_config_file(ANALYSIS_PLAN)
     plan = read_config_file(path)
-    expected = "a number for `min_lesion_mm`, which can't be negative"
-    with reading(path, expected, "correct it", InputError):
+    expected = (
+        "a number for `min_lesion_mm`, the diameter in mm below which a component isn't counted "
+        "as a lesion, which can't be negative"
+    )
+    with reading(
+        path, expected, "write a line such as `min_lesion_mm: 2` into that file", InputError
+    ):
         return MinLesionSize(diameter_mm=plan.get("min_lesion_mm", MIN_LESION_MM))
 
 
@@ -523,7 +559,8 @@ def _check_network_kind(settings: TrainingConfig) -> None:
             f"the network {network.name} is a {network.kind}, which doesn't suit the task "
             f"{task.name}",
             f"a {task.network_kind}",
-            "choose another network, task or experiment",
+            "in your config file or the experiment's YAML file, set `network` to a "
+            f"{task.network_kind}, or change `task`",
         )
 
 
@@ -538,8 +575,8 @@ def _require_manual_files(source: SourceConfig) -> None:
     raise MissingFilesError(
         f"{entry.title} isn't in {source.root or 'source.root'}, and can't be downloaded by Quorum",
         "the data set's unpacked files in that folder",
-        f"get them at {entry.ask_at} ({entry.licence}), or set source.root to the folder of your "
-        "copy",
+        f"get the files at {entry.ask_at} ({entry.licence}) and unpack them there or, if you "
+        "already have a copy, set source.root in your config to its folder",
     )
 
 
@@ -571,8 +608,9 @@ def _load_paper_study(path: str, copy: Block, config: StudyConfig) -> Study:
     content = merge(_DEFAULT_SOURCE, read_config_file(find_config_file(path)))
     if content.get("papers"):
         raise InputError(
-            f"{path} is the study that reproduces a paper, but it lists papers of its own",
-            "a study that runs by itself",
+            f"{path} is the config file for reproducing one paper, but it lists papers of its own "
+            "to reproduce",
+            "a config file without the setting `papers`",
             "remove the setting `papers` from that file",
         )
     mirror = _shared_mirror(config.source, DATASETS.parse(content["source"]))
@@ -580,9 +618,10 @@ def _load_paper_study(path: str, copy: Block, config: StudyConfig) -> Study:
     study = Study.from_config(merge(content, inherited))
     if study.config.results == config.results:
         raise InputError(
-            f"this study and {path}, which reproduces a paper, both write to {config.results}",
-            "one results folder per study",
-            "set pathvars.results in one of them",
+            f"your config and {path}, which reproduces a paper, both write to {config.results}",
+            "a separate results folder for each config file",
+            "add a line such as `pathvars: {results: results/studies/other}` to one of the two "
+            "files",
         )
     return study
 

@@ -157,7 +157,7 @@ def test_one_changed_key_of_the_network_leaves_the_others_inherited(first):
     [
         (lambda first: {"pathvars": {"results": str(first / "results")}}, "would overwrite"),
         (lambda first: {"experiments": ["classes"]}, "no network for classification"),
-        (lambda first: {"train_model": {"start_from": {"study": str(first)}}}, "finished study"),
+        (lambda first: {"train_model": {"start_from": {"study": str(first)}}}, "finished training"),
     ],
 )
 def test_an_unusable_earlier_study_is_refused(first, settings, message):

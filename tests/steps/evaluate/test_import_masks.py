@@ -349,7 +349,7 @@ def test_of_a_whole_scans_mask_a_cube_gets_only_its_own_lesion(cube, tmp_path):
 @pytest.mark.parametrize(
     ("settings", "message"),
     [
-        ({"external_models": {"unet": "masks"}}, "already uses"),
+        ({"external_models": {"unet": "masks"}}, "already used"),
         ({"external_models": {"mine": "masks"}, "run_folds": []}, "run_folds is empty"),
         ({"external_models": {"a": "masks", "b": "model.pt"}, "experiments": []}, "all nodules"),
     ],

@@ -120,10 +120,11 @@ def method_name(setting: Setting) -> str:
     names = CONSENSUS_METHODS.modules().keys() - _EXAMPLE_BY_METHOD.keys()
     if text not in names:
         raise InputError(
-            f"the consensus {text!r} is unknown",
+            f"the consensus {text!r} is unknown as a method of combining several readers' masks",
             suggest_name(text, [*sorted(names), *_EXAMPLE_BY_METHOD.values()]),
-            "correct the name, or add your own method as a file in the folder consensus/methods "
-            "of an extension (QUORUM_EXTENSIONS lists your extensions)",
+            "correct the value of `consensus` in your config file, or of --consensus. A method of "
+            "your own must be a file in the folder consensus/methods of an extension that the "
+            "environment variable QUORUM_EXTENSIONS lists",
         )
     return text
 

@@ -121,7 +121,8 @@ class ImageReadings:
                 f"the consensus method {method.setting} returned {inside.dtype} values in the "
                 f"shape {inside.shape}",
                 f"bool values in the shape {box_shape}, like one reader's mask",
-                f"correct {type(method).__name__}.combine",
+                f"correct {type(method).__name__}.combine, the method of your class, so that it "
+                "returns a boolean NumPy array of that shape",
             )
         return Mask(shape, box, inside).tightened()
 

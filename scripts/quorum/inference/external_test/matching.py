@@ -125,14 +125,16 @@ def match_object_kind(folder: FolderDescription, model: SegmenterDescription) ->
     of_folder, of_model = folder.legend.object_kind, model.legend.object_kind
     if of_model is None and of_folder == "boxes":
         raise InputError(
-            f"{folder.root} has boxes, but the model predicts plain masks",
+            f"the test folder {folder.root} has boxes, but the model predicts plain masks, which "
+            "can't be scored against bounding boxes",
             "reference masks, with which the predicted masks can be compared",
-            "choose a folder with masks, or a model of boxes or instances",
+            "evaluate on a folder with masks, or evaluate a model that was trained on boxes or on "
+            "separate objects (instances)",
         )
     if of_model and of_folder is None:
         raise InputError(
-            f"the model predicts {of_model}, but the masks in {folder.root} are read as whole "
-            "structures",
+            f"the model predicts {of_model} (separate objects), but the masks in {folder.root} "
+            "are read as whole structures",
             "reference masks that keep separate objects apart",
             "if each number or file is one object, add `instances: true` to that folder's "
             f"{SETTINGS_FILE}",
@@ -146,7 +148,10 @@ def _match_user_rules(
     """Return the names of the outputs that each rule selects, by their names or labels."""
     known = [output.name for output in outputs]
     selected = matching.match_by_rules(rules, known)
-    fix = "correct `structures_of`"
+    fix = (
+        f"correct the names or labels under `structures_of` in the file {SETTINGS_FILE} in the "
+        "test folder"
+    )
     matches: Matches = {}
     for name, rule in rules.items():
         check_name(name, names, "structure", fix)
@@ -156,8 +161,13 @@ def _match_user_rules(
         )
         if rule and len(matches[name]) < max(len(keys), 1):
             listed = joined([f"{output.name} = {output.label}" for output in outputs])
-            what = f"the rule for {name} asks for a structure that the model doesn't have"
-            raise InputError(what, f"some of {listed}", fix)
+            what = (
+                f"the entry for {name} under `structures_of` asks for a structure that the model "
+                "doesn't have"
+            )
+            raise InputError(
+                what, f"some of the model's structures, by name or by label: {listed}", fix
+            )
     return matches
 
 
@@ -244,8 +254,8 @@ def _similarity(first: str, second: str) -> float:
 
 def _mismatch(names: Sequence[str], known: Sequence[str], line: str, hint: str = "") -> InputError:
     return InputError(
-        f"the folder has the labels {joined(names)}, which don't match the model's",
+        f"the test folder has the labels {joined(names)}, which don't match the model's",
         f"the model's labels: {joined(known)}",
-        f"check that the line `{line}` pairs the labels correctly, and add it to {SETTINGS_FILE} "
-        f"in the folder{hint}",
+        f"check that the line `{line}` pairs your labels with the model's correctly, and add it "
+        f"to the file {SETTINGS_FILE} in the test folder{hint}",
     )

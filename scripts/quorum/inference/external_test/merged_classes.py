@@ -18,7 +18,11 @@ from quorum.inference.diagnostic_measures import ALL_CLASSES
 from quorum.inference.networks import Networks
 from quorum.inference.predictor import Predictor
 
-_FIX = f"correct `merged_classes` in the folder's {SETTINGS_FILE}"
+_FIX = (
+    f"correct `merged_classes` in the test folder's {SETTINGS_FILE}; for example, "
+    "`merged_classes: {other: [normal, benign]}` scores the model's classes normal and benign "
+    "together as other"
+)
 
 
 def with_merged_classes(predictor: Predictor, folder: FolderDescription) -> Predictor:
@@ -77,14 +81,17 @@ def _new_names(model: ClassifierDescription, groups: Mapping[str, Sequence[str]]
             "the model's classes can't be merged, because the probabilities of "
             f"{joined(model.classes)} can't be added",
             "a model of three or more classes that exclude each other",
-            f"remove `merged_classes` from the folder's {SETTINGS_FILE}",
+            f"remove the line `merged_classes` from the file {SETTINGS_FILE} in the test folder",
         )
     group_of: dict[str, str] = {}
     for group, members in groups.items():
         for member in members:
             check_name(member, model.classes, "model's class", _FIX)
             if group_of.setdefault(member, group) != group:
-                what = f"{member} is part of both {group_of[member]} and {group}"
+                what = (
+                    f"the model's class {member} is part of both {group_of[member]} and {group} "
+                    "in the setting `merged_classes`"
+                )
                 raise InputError(
                     what, "each of the model's classes in at most one merged class", _FIX
                 )

@@ -94,14 +94,17 @@ class Scorer:
         if masks and masks.is_sparse:
             raise Dropped(
                 "sparse masks",
-                "only some of its voxels are labelled, and a Dice on those alone says little",
+                "only some of this image's voxels are labelled (scribbles, or every few slices), "
+                "and a Dice on those alone says little",
             )
         matches = self.structures.values()
         if masks and not any(self._readers(case, masks, each.references) for each in matches):
             masks = None
         if not (true_classes or masks):
             raise Dropped(
-                "no reference", "it has no reference for any of the labels that the model predicts"
+                "no reference",
+                "this image has no reference mask or class for any of the labels that the model "
+                "predicts, so it can't be scored",
             )
         return lambda folder: self._score(case, root, predict(folder), true_classes, masks)
 
@@ -121,7 +124,11 @@ class Scorer:
             and true_classes
             and (sum(target) != 1 or len(known) < len(model.classes))
         ):
-            raise Dropped("unclear class", "the model expects exactly one class for each image")
+            raise Dropped(
+                "unclear class",
+                "the model expects exactly one class for each image, but this image's labels "
+                "don't single out one of the model's classes",
+            )
         return true_classes
 
     def _readers(self, case: FolderCase, masks: CaseMasks, parts: Sequence[str]) -> list[str]:
@@ -256,7 +263,8 @@ class Scorer:
             if any_contour().shape != masks.geometry.shape:
                 raise Dropped(
                     "other grid",
-                    "its masks were drawn on another series than that of the model's first channel",
+                    "this case's reference masks were drawn on another series than that of the "
+                    "model's first channel, so they don't line up with the prediction",
                 )
             if self.object_kind:
                 scored = self._score_objects(case, root, masks, predicted, self.object_kind)

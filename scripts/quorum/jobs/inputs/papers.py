@@ -91,9 +91,10 @@ class PaperRuleInputs:
             return self._study.paper_studies.ready[paper].config.results
         with one_line_errors():
             raise InputError(
-                f"the paper {paper} needs a study to be run, but isn't among the papers to run",
-                "the paper's name in the setting `papers`",
-                f"add --config 'papers=[{paper}]'",
+                f"you asked for the reproduction of the paper {paper}, which needs a training run "
+                "of its own, but the paper isn't among the papers to run",
+                "the paper's name in the setting `papers`, which lists the papers to reproduce",
+                f"add --config 'papers=[{paper}]' to your command",
             )
 
     def _require_pylidc(self, paper: str) -> None:
@@ -103,8 +104,9 @@ class PaperRuleInputs:
         """
         if self._config.read_annotations.xml:
             raise InputError(
-                f"the paper {paper} is reproduced from pylidc's annotations, but "
-                "read_annotations.xml is set, which selects other ones",
-                "pylidc's annotations and groups",
-                "run reproduce_papers without this setting",
+                f"the paper {paper} is reproduced from pylidc's annotations of LIDC-IDRI, but "
+                "your config sets read_annotations.xml, which reads the annotations from "
+                "LIDC-IDRI's XML files instead",
+                "the annotations of the package pylidc, which are the default",
+                "remove read_annotations.xml from your config, and run reproduce_papers again",
             )

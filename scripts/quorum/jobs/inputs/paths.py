@@ -36,9 +36,13 @@ def existing_files(paths: Iterable[str | Path | None]) -> list[str]:
         return files
     studies = dict.fromkeys(filter(None, map(study_of, missing)))
     commands = " && ".join(advice.study_command(project_file(study)) for study in studies)
-    fix = f"first run `{commands}`" if commands else "correct the setting that names it"
+    fix = f"first run `{commands}`" if commands else "correct that path in your config file"
     with one_line_errors():
-        raise InputError(f"{missing[0]} doesn't exist", "a file that this study reads", fix)
+        raise InputError(
+            f"{missing[0]} doesn't exist",
+            "a file that your config names as an input, such as a trained model",
+            fix,
+        )
 
 
 def study_of(path: str | Path) -> Path | None:

@@ -341,10 +341,12 @@ class RunInputs:
         with one_line_errors():
             if not os.path.isdir(folder):
                 raise InputError(
-                    f"the external model {wildcards.model} has no folder {folder}",
-                    "a folder of the model's masks for each fold in run_folds, and for the test "
-                    "set if that is evaluated",
-                    "write the masks there, or correct external_models or run_folds",
+                    f"the external model {wildcards.model} has no folder {folder} with its "
+                    "predicted masks",
+                    "a subfolder of masks (fold0, fold1 and so on) for each fold in the setting "
+                    "run_folds, and a subfolder test if the test set is evaluated",
+                    "save the model's masks there, or edit your config file: correct the model's "
+                    "path under external_models, or remove that fold from run_folds",
                 )
         return folder
 

@@ -37,7 +37,8 @@ class OneReader(ConsensusMethod):
                 f"the setting `consensus: {self.setting}` takes one reader's masks as the "
                 f"reference, but a case has only the masks of {present}",
                 "that reader's masks of every labelled structure",
-                "choose another consensus, or leave out the cases that this reader didn't label",
+                "set `consensus: majority` in your config file to use whichever readers a case "
+                "has, or leave out the cases that this reader didn't label",
             )
         return [self._number - 1]
 
