@@ -50,7 +50,7 @@ def test_a_second_round_learns_from_a_predicted_mask_and_from_skipped_slices(pro
 
     printed = train(project, data)
     assert "every image (5)" in printed
-    assert "Sparse masks can't give a score" in printed
+    assert "such as scribbles, can't give a score" in printed
     assert "Dice" not in printed
     assert len(read_table(results / "split_patients/splits.csv", "splits")) == 5
     assert model.read_bytes() != first_model

@@ -68,7 +68,7 @@ def test_a_reduced_network_is_marked_in_the_table_on_the_console_and_in_the_figu
     tables["runs"].loc[2, "architecture"] = NETWORKS.parse({"name": "segresnet"}).display_name()
     (answer,) = MainResults(ReportInputs(tables=tables)).answers()
     (table,) = answer.shown_tables
-    assert "A reduced network is smaller" in table.note
+    assert "network was made smaller" in table.note
     for text in (answer.latex(table, ""), "".join(answer.console_lines("")), answer.figure.body):
         assert "third (reduced)" in text
         assert "fourth (reduced)" not in text

@@ -150,7 +150,7 @@ def _ranking_verdict(ensemble: Ensemble) -> str:
             rankings = read_table(path, "rankings")
             if set(rankings["models_sha256"]) == {ensemble_digest(ensemble.files)}:
                 return describe_ranking(rankings)
-    verdict = "How well that works wasn't measured for these runs."
+    verdict = "How well that ranking works wasn't measured for these models."
     if ensemble.kind != "masses" and not ensemble.run.legend.object_kind:
         verdict += " A study measures it with the setting judge_fifth_reader.opens_test_set."
     return verdict

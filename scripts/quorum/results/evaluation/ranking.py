@@ -69,7 +69,7 @@ def describe_ranking(rankings: pd.DataFrame) -> str:
     """Return in a few sentences whether the ranking works, from one experiment's `rankings`."""
     rows = rankings.set_index("ranking")
     row = rows.loc[AGREEMENT]
-    cases = f"{row['num_cases']} test cases that no fold learned from"
+    cases = f"{row['num_cases']} test cases that none of the models learned from"
     if row["num_patients"] < MIN_PATIENTS:
         return f"The ranking can't be judged: the test set has fewer than {MIN_PATIENTS} patients."
     if row["num_worst"] == 0:

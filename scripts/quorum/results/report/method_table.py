@@ -13,8 +13,8 @@ from quorum.results.report.tables import Heading, ReportTable, make_table
 
 _ALL_STRUCTURES = "whole"
 _REDUCED_NOTE = (
-    "A reduced network is smaller than the published one, so its score doesn’t show how good the "
-    "published one is."
+    "A “reduced” network was made smaller than the published one, so that a CPU can train it. "
+    "Its score doesn’t show how good the published one is."
 )
 MAX_NAMED_STRUCTURES = 3
 
@@ -65,10 +65,13 @@ def describe_test_scope(inputs: ReportInputs) -> str:
     """Return whether the paired tests are about methods or trained models; "" without tests."""
     pairs = [pair for pair in inputs.pairs if pair.get("p_value") is not None]
     of_models = [pair["experiment_a"] for pair in pairs if pair["test"] == MODEL_TEST]
-    included = f"include the variance between {inputs.terms.patients} and between trainings."
+    included = (
+        f"include the variance between {inputs.terms.patients} and between repeated trainings."
+    )
     excluded = (
-        "compare only these trained models, not the methods, so no difference is called "
-        "significant. To compare the methods, train both with several folds or several seeds."
+        "compare only these trained models, not the methods: training again could change the "
+        "result, so no difference is called significant. To compare the methods, train both with "
+        "several folds or several seeds."
     )
     if not pairs:
         return ""

@@ -37,8 +37,8 @@ class NoScore(Section):
         labelled = "labelled"
         if samples is not None and samples.is_sparse.any():
             outcome += (
-                " Sparse masks can't give a score, because any model looks good on the few "
-                "labelled voxels."
+                " Sparse masks, such as scribbles, can't give a score, because any model looks "
+                "good on the few labelled voxels."
             )
             labelled = "fully labelled"
         elif len(scorable) < MIN_PATIENTS * num_folds:

@@ -78,5 +78,6 @@ class ObjectSummary(Summary):
             return ""
         return (
             "The reference consists of the objects that at least half of the readers marked. "
-            f"There is no fifth-reader verdict for {self.terms.object_kind} yet."
+            f"For {self.terms.object_kind}, Quorum can't yet test whether a model is as good as a "
+            "reader, so there is no fifth-reader verdict."
         )

@@ -29,8 +29,9 @@ from quorum.results.report.summary import (
 # The experiments that segment a nodule by a simple rule.
 _RULES = ("threshold", "ball")
 _ABSENT = (
-    "These means leave out the images that no reader marked. "
-    "The fifth-reader test also counts false positives there, so its figures can differ."
+    "These means leave out the images in which no reader marked anything. The test of whether "
+    "the model is as good as a reader (the fifth-reader test) also counts false positives in "
+    "those images, so its figures can differ."
 )
 
 
@@ -131,8 +132,9 @@ class SegmentationSummary(Summary):
                 ResultRow(f"a {reader}", human, estimate_in(by_measure.loc["dice_difference"])),
                 *self._other_models(dice, experiment),
             ],
-            note=f"One {reader} at a time is left out. That {reader} and the model are both "
-            f"compared with the majority of the others. {self._verdict(experiment)}".strip(),
+            note=f"To compare them fairly, each {reader} is left out in turn. That {reader} and "
+            "the model are then both scored against the majority of the other readers. "
+            f"{self._verdict(experiment)}".strip(),
             num_samples=model["num_samples"],
             num_patients=model["num_patients"],
             is_beside_reader=True,
