@@ -169,8 +169,10 @@ def _refuse_test_set(scores: pd.DataFrame) -> None:
     if (scores["part"] == TEST_PART).any():
         raise InputError(
             "--scores contains scores of the test set",
-            "scores of cross-validation only; judge_fifth_reader handles the test set",
-            "pass only the scores of the cross-validation folds as --scores",
+            "scores of the cross-validation folds only, because models mustn't be chosen on the "
+            "test set",
+            "remove the test set's files from --scores (the script judge_fifth_reader.py "
+            "evaluates those)",
         )
 
 

@@ -97,11 +97,14 @@ def explain_predictions(
     samples = open_shards(shards, consensus_files)
     (trained,) = load_models([model], planned, samples.data_kind, planned.settings.task.name)
     if trained.is_baseline:
-        what = f"{planned.name} is not a network"
+        what = (
+            f"heat maps were requested for {planned.name}, which is a simple baseline method, not "
+            "a network"
+        )
         raise InputError(
             what,
-            "an experiment that trains a network, since heat maps can't be made for a baseline",
-            "choose another experiment to explain",
+            "a trained neural network, since a heat map shows where a network looks",
+            "pass the files of a network, such as unet, as --model and --experiment",
         )
     add_positions(samples, planned.settings, slices)
     add_features(samples, features)

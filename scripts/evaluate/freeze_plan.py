@@ -46,8 +46,8 @@ def freeze_plan(
         earlier = plan.replace(network=reference)
         if set(accesses["plan_sha256"]) == {earlier.sha256}:
             LOG.warning(
-                "warning: %s stays the reference model of the analysis plan, because the test set "
-                "has already been used with it",
+                "warning: %s stays the reference model (the one that the other models are tested "
+                "against), because it had that role when the test set was first used",
                 reference,
             )
             plan = earlier
@@ -55,12 +55,13 @@ def freeze_plan(
     if len(under_other_plans):
         first = under_other_plans.iloc[0]
         raise InputError(
+            "the analysis plan, which fixes how models are judged on the test set, has changed: "
             f"the test set has already been used {len(under_other_plans)} times under another "
-            f"analysis plan (first at {first['time_utc']}, under the plan "
+            f"analysis plan (first at {first['time_utc']}, when its checksum was "
             f"{first['plan_sha256'][:12]})",
             "the analysis plan to stay as it was when the test set was first used",
-            "restore config/analysis_plan.yaml; or start a new results folder, and say in your "
-            "publication that the plan changed",
+            "undo your changes to config/analysis_plan.yaml; or start a new results folder, and "
+            "say in your publication that the plan changed",
         )
     frozen = FrozenPlan(
         plan=plan,

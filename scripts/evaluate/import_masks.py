@@ -110,10 +110,14 @@ def import_masks(
     files = _list_masks(masks, part, part_of.to_dict(), case_of_stem)
     sample_ids = samples.sample_id[scored].tolist()
     if not scored:
-        fix = "label some of its cases fully"
+        fix = (
+            "add complete reference masks for some of those cases, not just scribbles or single "
+            "slices"
+        )
         raise InputError(
-            f"{part} has no fully labelled case",
-            "at least one fully labelled case to score the model's masks on",
+            f"the external model's masks in {masks} can't be scored, because {part} has no fully "
+            "labelled case",
+            "at least one case with a complete reference mask",
             fix,
         )
     names = [each if each in files else case_of.get(each, each) for each in sample_ids]
@@ -121,7 +125,7 @@ def import_masks(
         raise InputError(
             f"the folder {masks} lacks {len(missing)} of {len(set(names))} masks, such as "
             f"{missing[0]}.nii.gz",
-            f"a mask of every labelled case of {part}",
+            f"one predicted mask for every labelled case of {part}, named after the case",
             "add the missing masks or correct their names; if the model found nothing in a case, "
             "write an empty mask",
         )
@@ -143,8 +147,8 @@ def import_masks(
             are_all_empty &= not predicted.values.any()
     if are_all_empty:
         LOG.warning(
-            "warning: all masks of %s in %s are empty; check that their label values are the ones "
-            "that your readers used",
+            "warning: all masks that the model %s predicted in %s are empty; check that they use "
+            "the same label values as your reference masks",
             name,
             masks,
         )
@@ -189,16 +193,17 @@ def _list_masks(
         if other := path_of.get((name, word)):
             raise InputError(
                 f"both {other} and {path} exist, and they are masks of the same case",
-                "one mask per case and structure",
+                "one predicted mask per case and structure",
                 "remove one of the two files",
             )
         if part_of[name] != part:
             raise InputError(
-                f"{path} is a case of {part_of[name]}, so the model that made it seems to have "
-                "been trained on another split",
+                f"the predicted mask {path} is in the folder for {part}, but it is a case of "
+                f"{part_of[name]}, so the model that made it seems to have been trained on "
+                "another split of the patients",
                 f"only cases of {part}, from a model that never trained on them",
-                "train that model on this study's folds, which are listed in "
-                f"split_patients/{SPLITS_FILE}",
+                "train that model on the same folds as Quorum, which are listed in "
+                f"split_patients/{SPLITS_FILE} in the results folder",
             )
         path_of[name, word] = path
         if sources := mask_sources(path, word):
@@ -208,7 +213,11 @@ def _list_masks(
 
 def _match_names(folder: Path, aliases: Mapping[str, str]) -> dict[Path, tuple[str, str]]:
     """Return the case of each file or folder, and any further word in its name."""
-    with reading(folder, "a folder of masks", "check its permissions"):
+    with reading(
+        folder,
+        "a folder with the masks that your external model predicted",
+        "check that the folder exists, and that you have permission to read it",
+    ):
         paths = sorted(folder.iterdir())
     stems = {path: path.name if path.is_dir() else image_stem(path) for path in paths}
     stems = {path: stem for path, stem in stems.items() if stem and not is_hidden(stem)}
@@ -218,7 +227,10 @@ def _match_names(folder: Path, aliases: Mapping[str, str]) -> dict[Path, tuple[s
         # Beside whole names, c2_post would rather be another image than a part of c2.
         matches = {path: match for path in names if (match := find_case(path.name, aliases))}
     if unknown := [name for path, name in names.items() if path not in matches]:
-        message = "warning: %d masks in %s match no case in this study and are ignored, such as %s"
+        message = (
+            "warning: %d masks in %s match no case in this study by their file names, so they "
+            "are ignored (such as %s)"
+        )
         LOG.warning(message, len(unknown), folder, unknown[0])
     return matches
 

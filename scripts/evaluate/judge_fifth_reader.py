@@ -182,15 +182,17 @@ def _read_part(paths: list[Path], part: str, cohort: pd.DataFrame) -> pd.DataFra
     expects_test_set = part == TEST_PART
     if (is_of_test_set != expects_test_set).any():
         raise InputError(
-            f"scores of {', '.join(scores['part'].unique())} were given for {part}",
-            "cross-validation scores in --scores, test set scores in --test-scores",
-            "correct the two flags",
+            "scores of cross-validation and of the test set are mixed up: scores of "
+            f"{', '.join(scores['part'].unique())} were given for {part}",
+            "the two kinds of scores under separate flags",
+            "pass the scores of the folds as --scores, and those of the test set as --test-scores",
         )
     if foreign := sorted(set(scores["sample_id"]) - set(cohort["sample_id"])):
         raise InputError(
-            f"the scores contain {len(foreign)} samples outside the cohort, such as {foreign[0]}",
-            "only scores of this study's samples",
-            "run the rule score_segmentations again",
+            f"the tables of scores contain {len(foreign)} samples outside the cohort that is "
+            f"being evaluated, such as {foreign[0]}",
+            "scores that were computed for the current selection of cases",
+            "compute the scores again, by running Snakemake with --forcerun score_segmentations",
         )
     require_same_cohort(scores)
     return scores
@@ -204,10 +206,11 @@ def _runs_of(experiment: str, folds: pd.DataFrame) -> pd.DataFrame:
     runs = folds.loc[folds["experiment"] == experiment, ["fold", "seed"]].drop_duplicates()
     if runs.empty:
         raise InputError(
-            f"the experiment {experiment} has scores for the test set, but none for folds",
-            "also the cross-validation scores of each run in the ensemble, from which its seeds "
-            "are counted",
-            "add those scores to --scores",
+            f"the model {experiment} has scores for the test set, but none for folds of the "
+            "cross-validation",
+            "its cross-validation scores too, since they show how many random seeds it was "
+            "trained with",
+            "add its tables of cross-validation scores to --scores",
         )
     return runs
 

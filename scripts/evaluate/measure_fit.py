@@ -80,10 +80,11 @@ def measure_fit(
     run = trained.run
     if not (samples.is_whole and list(run.structures) == samples.structures):
         raise InputError(
-            f"the model {model} doesn't segment whole images, or its structures aren't those of "
-            "the given shards",
-            "a model that segments whole images, and the shards that it was trained on",
-            "pass a model and shards from the same study",
+            f"the model {model} can't be scored on its own training cases: it doesn't segment "
+            "whole images, or it segments other structures than those labelled in --shards",
+            "a model that segments whole images, and the preprocessed images (HDF5 shards) that "
+            "it was trained on",
+            "take --model and --shards from the same results folder",
         )
     parts = run_samples(
         samples,

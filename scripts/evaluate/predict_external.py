@@ -96,21 +96,25 @@ def predict_external(
 def _require_fit(model: TrainedModel, samples: SampleSet) -> None:
     """Raise an InputError unless the samples are nodules' cubes that the model can segment."""
     if samples.is_whole:
-        fix = "use a data set of nodules, or empty external_models"
+        fix = (
+            "remove these models from external_models in your config file, or use a data set of "
+            "nodules"
+        )
         raise InputError(
-            "the models in external_models need cubes around nodules, but this study's samples "
-            "are whole images",
-            "a study of cubes around nodules",
+            "the models in the setting external_models need small CT crops (cubes) around "
+            "nodules, but your data set consists of whole images",
+            "the kind of images that those models were trained on",
             fix,
         )
     require_suitable(model)
     model.check_data_kind(samples.data_kind)
     if not np.allclose(model.run.spacing_zyx_mm, samples.spacing_zyx_mm):
         raise InputError(
-            f"the model of {model.run.experiment.name} was trained on voxels of "
-            f"{model.run.spacing_zyx_mm} mm",
-            f"the same voxel size as this study's samples, {samples.spacing_zyx_mm} mm",
-            "set make_samples.spacing_mm to the model's voxel size",
+            f"the external model {model.run.experiment.name} was trained on voxels of "
+            f"{model.run.spacing_zyx_mm} mm, but your images were resampled to "
+            f"{samples.spacing_zyx_mm} mm",
+            "the same voxel size for both",
+            "set make_samples.spacing_mm in your config file to the model's voxel size",
         )
 
 
@@ -127,7 +131,12 @@ def _find_leakage(
         digests = model.patients or list(map(patient_digest, _patients_of_study(path)))
         seen = find_seen(patient_ids, digests)
         if seen.doubt:
-            LOG.warning("warning: %s may have seen the test patients: %s", path, seen.doubt)
+            LOG.warning(
+                "warning: the model %s may have seen the test patients during its training, "
+                "which would make its scores too good: %s",
+                path,
+                seen.doubt,
+            )
             return "it isn't known which patients the model learned from"
         seen_ids |= seen.patient_ids
     return f"the model saw {len(seen_ids)} of the test patients" if seen_ids else None

@@ -105,10 +105,11 @@ def predict_samples(
     frozen = read_frozen_plan(frozen_plan) if frozen_plan else None
     if len(models) > 1 and not frozen:
         raise InputError(
-            f"{len(models)} runs were given, so they would together predict a fold that some of "
-            "them were trained on",
-            "one run, which predicts its held-out fold",
-            "pass one model, or --frozen-plan to predict the test set",
+            f"{len(models)} runs (trained models) were given to predict one cross-validation "
+            "fold, but some of them may have been trained on that fold",
+            "one model, which predicts the fold that was held out from its training",
+            "pass only one file as --models; or, to predict the test set with all of them, add "
+            "--frozen-plan with the plan.json that freeze_plan.py writes",
         )
     planned = Experiment.read(experiment)
     samples = open_shards(shards, consensus_files)

@@ -60,7 +60,11 @@ def preview_masks(
             raise
         except InputError as error:
             # The model itself is fine, so the run goes on.
-            LOG.warning("warning: no predictions for unlabelled images are shown: %s", error.what)
+            LOG.warning(
+                "warning: the report can't show the model's predictions for your unlabelled "
+                "images: %s",
+                error.what,
+            )
         else:
             return
     with atomic_folder(out_preview):

@@ -55,7 +55,12 @@ def reproduce_papers(
     """
     measured = {path.stem: _read_measurements(path) for path in measurements}
     for name in measured:
-        check_name(name, [path.stem for path in papers], "paper", "pass its file in --papers")
+        check_name(
+            name,
+            [path.stem for path in papers],
+            "paper",
+            "add the paper's YAML file, from config/papers, to --papers",
+        )
     reproductions = [
         Reproduction(path.stem, Paper.read(path), measured.get(path.stem)) for path in papers
     ]

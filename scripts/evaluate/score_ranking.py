@@ -77,8 +77,9 @@ def score_ranking(
     write_table(cases.sort_values(["expected_quality", "sample_id"]), out_cases, "ranked_cases")
     if cases.empty:
         LOG.warning(
-            "warning: the ranking of cases by confidence isn't measured here, because it doesn't "
-            "support instances or boxes, and a detector needs whole scans for it"
+            "warning: Quorum can't measure whether this model's least confident cases are also "
+            "its worst ones. That check doesn't support instances or boxes, and for a nodule "
+            "detector it needs whole scans"
         )
         write_table([], out_rankings, "rankings")
         return
@@ -176,10 +177,11 @@ def _searched_cases(detections: pd.DataFrame, models: Sequence[Path]) -> pd.Data
 
 def _no_ensemble() -> InputError:
     return InputError(
-        "the results aren't an ensemble's, so the cases can't be ranked by how much its runs "
-        "disagree",
-        "the results of several runs that predicted the test set together",
-        "train several folds, and set judge_fifth_reader.opens_test_set to true",
+        "the cases can't be ranked by how much the models of an ensemble disagree, because the "
+        "given results aren't an ensemble's",
+        "predictions of the test set by several models, such as one per fold",
+        "list several folds under run_folds in your config file, and set "
+        "judge_fifth_reader.opens_test_set to true so that they predict the test set",
     )
 
 

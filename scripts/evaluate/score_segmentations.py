@@ -141,10 +141,10 @@ def score_segmentations(
     indices = [index for index in predicted if not samples.is_sparse[index]]
     if not indices:
         raise InputError(
-            f"all masks of {run.part} are sparse (scribbles or single slices), and a Dice on them "
-            "would say little",
+            f"the model can't be scored on {run.part}: all masks of {run.part} are sparse "
+            "(scribbles or single slices), and a Dice on them would say little",
             "fully labelled cases to score on",
-            "label some of the cases in that part fully",
+            f"add complete masks for some of the cases in {run.part}",
         )
 
     patients = _training_patients(run, split_table)
@@ -340,10 +340,10 @@ def _require_part(part: str, patients: set[str], splits: pd.DataFrame) -> None:
     members = set(splits.loc[splits["part"] == part, "patient_id"])
     if foreign := sorted(patients - members):
         raise InputError(
-            f"the predictions are for {part} but contain the patient {foreign[0]} "
-            f"({len(foreign)} in all) from another part of the split",
-            "predictions for one part of this split",
-            "make the predictions again with the rule predict_samples",
+            f"the predictions are for {part} but contain the patient {foreign[0]} ({len(foreign)} "
+            f"in all), who doesn't belong to {part} in the current split of the patients",
+            "predictions that were made with the current split",
+            "predict again, by running Snakemake with --forcerun predict_samples",
         )
 
 

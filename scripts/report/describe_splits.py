@@ -100,14 +100,19 @@ def _common_kind(issues: pd.DataFrame, scores: pd.DataFrame) -> str:
         InputError: If there are no scores, or the tables hold several kinds.
     """
     if scores.empty:
-        fix = "train and score an experiment first"
-        raise InputError("the scores are empty", "a scored run", fix)
+        fix = "run the whole pipeline, which trains and scores a model before this step"
+        raise InputError(
+            "the tables given as --scores are empty",
+            "the scores of at least one trained model",
+            fix,
+        )
     kinds: set[str] = set(issues["data_kind"].dropna()) | set(scores["data_kind"])
     if len(kinds) > 1:
         raise InputError(
-            f"series and scores contain {' and '.join(sorted(kinds))} data",
+            "the table of series and the scores come from different data sets: they contain "
+            f"{' and '.join(sorted(kinds))} data",
             "only one kind of data",
-            "keep the results of each source in a separate folder",
+            "run the pipeline again, with a separate results folder for each data set",
         )
     return kinds.pop()
 

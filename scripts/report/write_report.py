@@ -99,8 +99,8 @@ def _links_to(documents: Sequence[Path], report: Path) -> list[Link]:
         if not path.is_file():
             raise InputError(
                 f"{path}, which the report links to, is missing",
-                "a file that write_cards made",
-                "make it with that rule, or remove it from --documents",
+                "a document that the script write_cards.py has written, such as the model card",
+                "run that script first, or remove the path from --documents",
             )
     paths = {path.name: path.resolve() for path in documents}
     return [

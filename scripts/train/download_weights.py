@@ -57,8 +57,9 @@ def download_weights(
     are_commits = start.hub_names and all(map(_ENDS_IN_COMMIT.search, start.hub_names))
     if start.sha256 is None and not are_commits:
         LOG.warning(
-            "warning: the weights at %s can be changed by their publisher; to make sure that you "
-            "always get the same ones, set start_from.sha256: %s",
+            "warning: the pretrained weights at %s can be changed by their publisher; to make "
+            "sure that you always get the same ones, add their checksum to your training "
+            "settings, as start_from.sha256: %s",
             start.weights,
             sha256_file(out_weights),
         )

@@ -58,9 +58,11 @@ def extract_features(
     planned = with_start_file(Experiment.read(experiment), start)
     if not (planned.settings.is_linear_probe and planned.settings.start_from.weights):
         raise InputError(
-            f"{planned.name} isn't a linear probe on pretrained features",
-            "the network dinov2_probe, with DINOv2's weights",
-            "correct network or start_from.weights",
+            f"features can't be extracted for the experiment {planned.name}, because it isn't a "
+            "linear probe (a logistic regression on the features of a pretrained network)",
+            "an experiment with the network dinov2_probe and DINOv2's pretrained weights",
+            "set network.name to dinov2_probe and start_from.weights to those weights, in the "
+            "experiment's YAML file",
         )
     samples = open_shards(shards)
     task = create_task(RunSpec(experiment=planned, num_channels=samples.arrays["image"][0]))

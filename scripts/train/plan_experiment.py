@@ -95,15 +95,17 @@ def plan_experiment(
         _warn_of_slabs(complete, network.slices_per_slab)
     elif samples and samples.mixes_planes and complete.settings.train_crop_vox[0] > 1:
         LOG.warning(
-            "warning: the images' slices are in different planes, but %s can't learn from one "
-            "slice at a time, because its task or network needs volumes; consider putting the "
-            "images of each plane into a folder of their own",
+            "warning: your images' slices are in different planes (such as axial and sagittal). "
+            "Quorum would normally train on single slices then, but %s can't learn from one "
+            "slice at a time, because its task or network needs volumes. Consider putting the "
+            "images of each plane into a folder of their own, and training on each",
             complete.name,
         )
     if complete.target_note:
         LOG.warning(
-            "warning: %s has `target: %s`, so it learns from all readers, but is scored against "
-            "the consensus %s; to train it on that consensus too, set `target: consensus`",
+            "warning: the experiment %s has `target: %s`, so it learns from all readers' masks, "
+            "but is scored against the consensus %s (one mask that combines them). To train it "
+            "on that consensus too, set `target: consensus` in its YAML file",
             complete.name,
             complete.settings.target,
             complete.consensus,
@@ -158,10 +160,10 @@ def _check_window(experiment: Experiment, data: Fingerprint) -> None:
     ranges = " and ".join(f"from {lower:g} to {upper:g}" for lower, upper in windows)
     raise InputError(
         f"{experiment.name} would be fine-tuned with the intensity window {ranges}, which hides "
-        f"{', '.join(hidden)}",
+        f"{', '.join(hidden)}, because intensities outside the window are clipped",
         "a window that covers the intensities of every structure",
-        f"use this data set's own window: {with_planned}. Or, to keep the inherited window "
-        f"anyway, {experiment.how_to_set(intensity_window=window)}",
+        f"use a window that is chosen from your images: {with_planned}. Or, to keep the earlier "
+        f"model's window anyway, {experiment.how_to_set(intensity_window=window)}",
     )
 
 
@@ -183,9 +185,9 @@ def _warn_of_small_lesions(experiment: Experiment, structures: list[str]) -> Non
     """Warn of a coarse head that the planner wouldn't choose, such as an inherited one."""
     if structures:
         LOG.warning(
-            "warning: %s gives one logit per block of voxels instead of one per voxel, so it may "
-            "miss the small lesions of %s; to prevent that, set "
-            "train_model.network.has_coarse_head to false",
+            "warning: the network of %s predicts one value per block of voxels instead of one "
+            "per voxel, so it may miss the small lesions of %s; to prevent that, set "
+            "train_model.network.has_coarse_head to false in your config file",
             experiment.name,
             ", ".join(structures),
         )
@@ -194,8 +196,9 @@ def _warn_of_small_lesions(experiment: Experiment, structures: list[str]) -> Non
 def _warn_of_slabs(experiment: Experiment, slices_per_slab: int) -> None:
     if slices_per_slab > 1:
         LOG.warning(
-            "warning: the classifier %s sees each volume as %d slabs of %d slices, not slice by "
-            "slice; a higher train_model.budget makes the slabs thinner",
+            "warning: to save time, the classifier %s sees each volume as %d slabs of %d slices, "
+            "not slice by slice. For thinner slabs, allow a longer training by raising "
+            "train_model.budget in your config file",
             experiment.name,
             experiment.settings.crop_vox[0] // slices_per_slab,
             slices_per_slab,
@@ -209,8 +212,9 @@ def _warn_of_central_crop(experiment: Experiment, samples: Fingerprint) -> None:
     if share_seen < _MIN_SHARE_SEEN:
         LOG.warning(
             "warning: the classifier %s predicts from a central crop of %s voxels, which covers "
-            "only %.0f %% of the largest images; resize those images, or set train_model.crop_vox "
-            "and task.downsampling so that it sees more",
+            "only %.0f %% of the largest images, so it misses anything outside that crop. Resize "
+            "those images, or let it see more by raising train_model.crop_vox (the crop's size) "
+            "and task.downsampling",
             experiment.name,
             list(crop_vox),
             100 * share_seen,

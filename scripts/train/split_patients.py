@@ -148,7 +148,13 @@ def split_patients(
 def _sites(listed: Sequence[ListedSample], column: str) -> pd.Series:
     """Return each patient's site, from a column of the listed samples, indexed by patient."""
     covariates = pd.DataFrame([sample.covariates for sample in listed])
-    check_name(column, sorted(covariates), "column of the samples", "correct split_patients.site")
+    check_name(
+        column,
+        sorted(covariates),
+        "column of the samples",
+        "set split_patients.site in your config file to the column that says which hospital each "
+        "case is from",
+    )
     return patient_sites(covariates[column], [sample.patient_id for sample in listed])
 
 

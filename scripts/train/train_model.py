@@ -207,9 +207,9 @@ def _import_unchanged(settings: TrainingConfig, expected_digests: dict[str, str]
     if changed := find_changed(expected_digests, settings.watched_digests(Path(__file__))):
         raise InputError(
             f"{', '.join(changed)} changed while the workflow was running",
-            "the same code for all folds and seeds",
-            "run again; if you want to keep the models that have already finished, undo the edit "
-            "first",
+            "all folds and seeds of a model to be trained with the same code",
+            "repeat your command to train with the new code; or, to keep the models that have "
+            "already finished, undo the edit first",
         )
     for user_class in settings.user_classes():
         user_class.load_class()

@@ -133,7 +133,9 @@ def train_nnunet(
         InputError: If nnU-Net isn't installed or fails, or native images are missing.
     """
     started_s = time.monotonic()
-    check_name(experiment, list(NNUNET_VARIANTS), "variant of nnU-Net", "correct --experiment")
+    check_name(
+        experiment, list(NNUNET_VARIANTS), "variant of nnU-Net", "pass a valid name as --experiment"
+    )
     input_kind, schedule = NNUNET_VARIANTS[experiment]
     check_environment(python)
     device = choose_nnunet_device(python)
@@ -141,11 +143,11 @@ def train_nnunet(
     # Choose the images, the samples of each role, and the schedule.
     samples = open_shards(shards, consensus_files)
     if objects := samples.legend.object_kind:
-        what = f"nnU-Net predicts plain masks, but this study has {objects}"
+        what = f"nnU-Net predicts plain masks, but your labels are {objects}"
         raise InputError(
             what,
-            "a study of masks of structures, not of separate objects",
-            "remove the block train_nnunet from the configuration",
+            "labels for semantic segmentation, in which objects aren't told apart",
+            "remove the block train_nnunet from your config file",
         )
     inputs = SampleInputs(samples, consensus)
     if input_kind == "native":
@@ -243,8 +245,9 @@ def _native_inputs(
     raise InputError(
         "nnU-Net is to train on native inputs (images at the scans' own resolution), but was "
         f"started without {' and '.join(absent)}",
-        "the tables that the earlier steps wrote about the nodules, their slices and contours",
-        "pass those tables, or choose a variant without `native` in its name",
+        "the pipeline's tables of the nodules, their slices and their contours",
+        "add those flags with the tables' paths, or pass an --experiment without `native` in its "
+        "name",
     )
 
 

@@ -30,5 +30,5 @@ def test_a_job_too_short_to_be_sampled_counts_as_zero(tmp_path):
 
 
 def test_a_folder_without_benchmarks_is_an_input_error(tmp_path):
-    with pytest.raises(InputError, match="there are no benchmarks in"):
+    with pytest.raises(InputError, match="there are no benchmarks"):
         read_jobs(tmp_path)

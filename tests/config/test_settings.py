@@ -368,7 +368,7 @@ def test_a_sweep_given_as_a_list_has_one_experiment_per_entry(experiments):
         ("sweep: {batch_sise: [2]}", "bad", "'batch_size', the closest"),
         ("sweep: {batch_size: [2]}", "bad~batch_size=3", "'bad~batch_size=2', the closest"),
         ("seeds: 3", "bad", "seeds"),
-        ("- a list", "bad", "a mapping of the settings"),
+        ("- a list", "bad", "isn't a block of settings"),
         ("", "bed~batch_size=3", "'bad', the closest"),
     ],
 )

@@ -32,7 +32,7 @@ def test_one_line_has_the_conflicts_of_all_blocks_and_experiments():
         train_model={"crop_vox": [15, 32, 32], "training_crop_vox": [16, 32, 32]},
     )
     assert message.startswith("there are 5 problems")
-    for phrase in ("don't exist: [9]", "by_reader", "larger than crop_vox", "halved", "'nodules'"):
+    for phrase in ("don't exist: [9]", "by_reader", "training crop", "halved", "'nodules'"):
         assert phrase in message
     assert "\n" not in message
 
@@ -52,13 +52,13 @@ def test_a_folder_has_no_boxes_and_no_ratings(experiment, field, tmp_path, monke
 @pytest.mark.parametrize(
     ("content", "phrase"),
     [
-        ({"make_samples": {"spacing_mm": [2, 1, 1]}}, "voxels of the same size"),
+        ({"make_samples": {"spacing_mm": [2, 1, 1]}}, "need isotropic voxels"),
         ({"make_samples": {"shape_vox": None}}, "shape_vox is empty"),
         ({"final_models": ["unet3"]}, "'unet3' is unknown"),
         ({"experiments": ["classes"]}, "needs 'class'"),
         ({"train_model": {"network": {"name": "class_map"}}}, "in unet, the network class_map is"),
         ({"train_model": {"start_from": {"weights": "experiment:unet3"}}}, "'unet3' is unknown"),
-        ({"train_model": {"task": HARD_SHAPES, "batch_size": 1}}, "every sample"),
+        ({"train_model": {"task": HARD_SHAPES, "batch_size": 1}}, "oversampling"),
     ],
 )
 def test_a_conflict_that_a_step_would_find_late_is_found_first(content, phrase):

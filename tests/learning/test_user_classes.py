@@ -269,7 +269,7 @@ def test_a_model_warns_if_a_file_of_its_network_has_changed(job, caplog):
     assert "init_args" not in caplog.text
     edit("encoder.pt")
     load_model(OUT / "model.pt").load_network()
-    assert "a file that init_args names changed" in caplog.text
+    assert "a file that init_args names" in caplog.text
 
 
 @pytest.mark.parametrize("name", ["my_parts/choice.py", "my_loss.py", "encoder.pt"])

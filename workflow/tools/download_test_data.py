@@ -121,8 +121,14 @@ def download_test_data(
             LOG.warning("warning: %s: %s", name, error)
             failed.append(name)
     if failed:
-        what = f"{', '.join(failed)} couldn't be downloaded, so their tests are skipped"
-        raise InputError(what, "the publishers' files", "check the network and run again")
+        what = (
+            f"the test data {', '.join(failed)} couldn't be downloaded, so their tests are skipped"
+        )
+        raise InputError(
+            what,
+            "the publishers' servers to be reachable",
+            "check your internet connection, and run `make test-data` again",
+        )
     LOG.info("the tests' real data are in %s", out_folder)
 
 
@@ -196,7 +202,12 @@ def _write_volumes(volumes: NoduleVolumes, folder: Path) -> None:
             (folder / kept / name).write_bytes(content)
     if digest.hexdigest() != volumes.sha256:
         expected = f"the SHA-256 {volumes.sha256}"
-        raise InputError(f"{volumes.url} has another checksum", expected, "run again")
+        raise InputError(
+            f"the test data from {volumes.url} has another checksum",
+            expected,
+            "run `make test-data` again; if the error stays, the publisher has changed the "
+            "files, and workflow/tools/test_data.yaml needs the new checksum",
+        )
     list_volumes(folder / "masks").to_csv(folder / "volumes.csv", index=False)
 
 
@@ -206,14 +217,23 @@ def _write_archive(archive: Archive, folder: Path) -> None:
         HttpClient(_STALL_S).fetch(archive.url, path, limit=_MAX_ARCHIVE_BYTES)
         if sha256_file(path) != archive.sha256:
             expected = f"the SHA-256 {archive.sha256}"
-            raise InputError(f"{archive.url} has another checksum", expected, "run again")
+            raise InputError(
+                f"the test data from {archive.url} has another checksum",
+                expected,
+                "run `make test-data` again; if the error stays, the publisher has changed the "
+                "file, and workflow/tools/test_data.yaml needs the new checksum",
+            )
         # The unpacked folder exists only as long as something refers to this object.
         unpacked = unpack(path)
         root = unpacked.folder / archive.root
         for pattern in archive.patterns:
             files = [file for file in root.glob(pattern) if file.is_file()]
             if not files:
-                raise InputError(f"{archive.url} lacks files", pattern, "correct the pattern")
+                raise InputError(
+                    f"the archive of test data {archive.url} lacks files",
+                    f"files that match {pattern}",
+                    "correct that pattern in workflow/tools/test_data.yaml",
+                )
             for file in files:
                 target = folder / file.relative_to(root)
                 target.parent.mkdir(parents=True, exist_ok=True)

@@ -119,7 +119,12 @@ def draw_pictures(
         out_folder: Where to put the pictures.
     """
     for name in only:
-        check_name(name, _SCREENSHOTS, "picture", "correct --only")
+        check_name(
+            name,
+            _SCREENSHOTS,
+            "picture",
+            "pass the name of one of the documentation's pictures as --only",
+        )
     shots = {name: _SCREENSHOTS[name] for name in only or _SCREENSHOTS}
     prepare_inputs(data, runs)
     for shot in shots.values():
@@ -154,7 +159,11 @@ def prepare_inputs(data: Path, runs: Path) -> None:
         files = sorted((data / source).glob(pattern))
         if not files:
             what = f"{data / source} has no {pattern}"
-            raise InputError(what, "the public test data", "run make test-data")
+            raise InputError(
+                what,
+                "the public test data, from which the documentation's pictures are drawn",
+                "download them with `make test-data`",
+            )
         folder = runs / "inputs" / name
         folder.mkdir(parents=True, exist_ok=True)
         for file in files:
@@ -202,8 +211,13 @@ def _read_held_out(results: ResultsFolder) -> list[_Nodule]:
     """Return the nodules of fold 0 that the fifth-reader test counts."""
     samples = open_shards(results.shards("make_samples", ".h5"))
     if samples.data_kind != "scan":
-        what = f"{results.root} has {samples.data_kind} data"
-        raise InputError(what, "real scans", "name the results of the study nodules")
+        what = (
+            f"the documentation's pictures need real CT, but {results.root} has "
+            f"{samples.data_kind} data"
+        )
+        raise InputError(
+            what, "real scans", "run the bundled study `nodules`, and pass its results folder"
+        )
     predictions = Predictions(results.predictions("unet", fold=0, seed=0))
     return [
         _Nodule(

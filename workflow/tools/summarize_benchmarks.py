@@ -36,8 +36,9 @@ def read_jobs(results: Path) -> pd.DataFrame:
     jobs = read_benchmarks(results / "benchmarks")
     if jobs.empty:
         raise InputError(
-            f"there are no benchmarks in {results / 'benchmarks'}",
-            "the results folder of a run",
+            "there are no benchmarks (Snakemake's records of each job's time and memory) in "
+            f"{results / 'benchmarks'}",
+            "the results folder of a finished pipeline",
             "run the pipeline first: make run",
         )
     return jobs.fillna({"cpu_time": 0.0, "max_rss": 0.0})

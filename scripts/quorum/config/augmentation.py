@@ -27,7 +27,7 @@ ALL_KINDS: frozenset[AugmentationKind] = frozenset(get_args(AugmentationKind))
 
 def _require_ascending(bounds: tuple[float, float]) -> tuple[float, float]:
     if bounds[0] > bounds[1]:
-        raise ValueError("the lower bound of a range must come first")
+        raise ValueError("the lower bound of a range must come first, as in [0.9, 1.1]")
     return bounds
 
 

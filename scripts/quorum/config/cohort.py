@@ -130,8 +130,8 @@ def _check_bounds(quantity: str, low: float | None, high: float | None) -> None:
     """Refuse a setting `min_<quantity>` above `max_<quantity>`; None is no bound."""
     if low is not None and high is not None and low > high:
         raise InputError(
-            f"select_nodules.min_{quantity} is {low:g}, but select_nodules.max_{quantity} is only "
-            f"{high:g}",
-            "a lower bound that doesn't exceed the upper one",
-            "correct one of them",
+            f"no nodule can be selected, because select_nodules.min_{quantity} is {low:g}, but "
+            f"select_nodules.max_{quantity} is only {high:g}",
+            "a minimum that isn't above the maximum",
+            "lower the minimum or raise the maximum in your config file",
         )

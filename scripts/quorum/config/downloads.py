@@ -34,8 +34,8 @@ class DownloadSource(Settings):
         if (self.sha256 is None) == (self.md5 is None):
             raise InputError(
                 f"the settings for the download {self.url} don't give exactly one checksum",
-                "either sha256 or md5",
-                "give exactly one of these two keys",
+                "one checksum, with which the downloaded file is verified",
+                "write either `sha256: ...` or `md5: ...` next to that url, but not both",
             )
         return self
 

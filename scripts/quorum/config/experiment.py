@@ -166,11 +166,12 @@ class Experiment(Settings):
         for key, (is_unsuited, suitable) in conflicts.items():
             if is_unsuited and key not in settings.auto:
                 raise InputError(
-                    f"the value of {key} only suits plain masks, but this study's labels are "
-                    "instances or boxes",
-                    "the default for such labels: one network with a softmax, which learns the "
-                    "objects that most readers marked",
-                    f"set {key} to {suitable}",
+                    "your labels are separate objects (instances or boxes), but the value of "
+                    f"{key} only suits plain masks",
+                    "the default for that setting, since Quorum learns objects in only one way: "
+                    "with one softmax network, from the objects that most readers marked",
+                    f"set {key} to {suitable} where you changed it, in your config file or the "
+                    "experiment's YAML file",
                 )
 
 
@@ -197,16 +198,25 @@ class ExperimentFile(Settings):
         """
         name = experiment.partition(SWEEP_SEPARATOR)[0]
         paths = experiment_paths()
-        fix = f"correct the name, or create config/experiments/{name}.yaml"
+        fix = (
+            "correct the name under `experiments` in your config file, or create "
+            f"config/experiments/{name}.yaml with the training settings for it"
+        )
         check_name(name, paths, "experiment", fix)
 
         origin = f"{name}.yaml"
-        expected = "a mapping of the settings that the experiment changes"
-        with reading(origin, expected, "correct it", (OSError, ValueError, yaml.YAMLError)):
+        expected = "a YAML file of training settings, with lines such as `max_steps: 500`"
+        with reading(
+            origin,
+            expected,
+            "correct the YAML syntax of that file",
+            (OSError, ValueError, yaml.YAMLError),
+        ):
             changes = load_yaml(paths[name]) or {}
         if not isinstance(changes, dict):
             raise InputError(
-                f"{origin} holds {changes!r}, which isn't a block of settings",
+                f"the experiment's file {origin} holds {changes!r}, which isn't a block of "
+                "settings",
                 expected,
                 "write each setting as `key: value`",
             )
@@ -230,8 +240,8 @@ class ExperimentFile(Settings):
             return self.changes
         points = expand_sweep(self.name, self.sweep)
         fix = (
-            f"name one of the experiments that the sweep in {self.name}.yaml defines, or "
-            f"{self.name} for all of them"
+            "under `experiments` in your config file, name one of the combinations of settings "
+            f"that `sweep` in {self.name}.yaml defines, or write {self.name} to train all of them"
         )
         check_name(experiment, sorted(points), "experiment", fix)
         changes = merge(self.changes, points[experiment])

@@ -85,7 +85,10 @@ def parse_losses(terms: object) -> dict[str, Loss]:
         if loss.weight > 0:
             losses[name] = loss
     if not losses:
-        raise ValueError("no loss has a weight above 0")
+        raise ValueError(
+            "no loss has a weight above 0, so nothing would be learned; write, for example, "
+            "{dice: 1}"
+        )
     return losses
 
 
@@ -108,9 +111,10 @@ def require_known_inputs(losses: Mapping[str, Loss]) -> None:
             for inputs in ("logits", "probabilities")
         )
         raise InputError(
-            f"the loss {name} doesn't state its inputs, so Quorum can't tell whether to give it "
-            "logits or probabilities",
-            "logits, probabilities, or log_probabilities for a loss like NLLLoss",
+            f"your custom loss {name} doesn't state its inputs, so Quorum can't tell whether to "
+            "give it logits or probabilities",
+            "the key `inputs`, with the value logits, probabilities, or (for a loss like "
+            "NLLLoss) log_probabilities",
             "read its forward method, and put one of these lines into the experiment's file. If it "
             "applies a sigmoid or softmax itself, like BCEWithLogitsLoss, CrossEntropyLoss, or "
             f"MONAI's losses with sigmoid: true or softmax: true, use `{with_logits}`. If it "

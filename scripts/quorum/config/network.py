@@ -231,24 +231,28 @@ class NetworkConfig(Settings):
         divisors = list(self.crop_divisors())
         if self.dimensions == 2 and crop[0] != 1:
             raise InputError(
-                f"the network {self.name} has 2 dimensions, but the crop {crop} has several slices",
-                "a crop of one slice, (1, y, x)",
-                "correct crop_vox, or remove network.dimensions",
+                f"the network {self.name} has 2 dimensions, but the crop {crop} (its input patch, "
+                "as z, y, x) has several slices",
+                "a crop of one slice for a 2D network",
+                "set the first number of crop_vox and training_crop_vox to 1 in your training "
+                "settings, or remove network.dimensions",
             )
         sides = zip(crop, divisors, strict=True)
         if any(side % divisor or side < divisor for side, divisor in sides):
             raise InputError(
-                f"a crop of {crop} voxels can't be halved often enough for the levels of the "
-                f"network {self.name}",
+                f"a crop of {crop} voxels (the input patch) can't be halved often enough for the "
+                f"levels of the network {self.name}",
                 f"a crop whose sizes are multiples of {divisors} (z, y, x)",
-                "change crop_vox, or give the network fewer levels",
+                "set crop_vox and training_crop_vox in your training settings to such multiples, "
+                "or give the network fewer levels",
             )
         if crop == divisors and not self.allows_one_voxel:
             raise InputError(
-                f"a crop of {crop} voxels shrinks to one voxel on the deepest level of "
-                f"{self.name}, where normalisation needs several",
+                f"a crop of {crop} voxels (the input patch) shrinks to one voxel on the deepest "
+                f"level of the network {self.name}, where normalisation needs several",
                 f"a crop of at least twice {divisors} voxels (z, y, x) along one axis",
-                "increase crop_vox or training_crop_vox, or use fewer levels",
+                "increase crop_vox or training_crop_vox in your training settings, or give the "
+                "network fewer levels",
             )
 
     def check_inputs(self, inputs: str) -> None:
@@ -259,9 +263,10 @@ class NetworkConfig(Settings):
         """
         if self.required_inputs not in (None, inputs):
             raise InputError(
-                f"the network {self.name} doesn't support the setting `inputs: {inputs}`",
-                f"inputs: {self.required_inputs}",
-                "change train_model.inputs in the experiment",
+                f"the network {self.name} doesn't support the setting `inputs: {inputs}`, which "
+                "chooses what a network gets to see",
+                f"`inputs: {self.required_inputs}` for this network",
+                "write that line into the experiment's YAML file, or choose another network",
             )
 
     @model_validator(mode="after")
@@ -270,9 +275,8 @@ class NetworkConfig(Settings):
             supported = " or ".join(map(str, self.supported_dimensions))
             raise InputError(
                 f"the network {self.name} doesn't support {self.dimensions} dimensions",
-                f"{supported} dimensions",
-                "choose another network, or use images with a number of dimensions that it "
-                "supports",
+                f"images with {supported} dimensions for this network",
+                "choose another network with network.name in your training settings",
             )
         return self
 

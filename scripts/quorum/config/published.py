@@ -98,9 +98,9 @@ def read_published_file(path: str | Path) -> PublishedFile:
     """
     errors = (OSError, UnicodeDecodeError, yaml.YAMLError)
     with reading(
-        f"the published results {path}",
-        "a file like those in config/published",
-        "correct that file",
+        f"the file of published results {path}",
+        "a YAML file that lists scores from papers, like those in config/published",
+        "compare it with one of those files, and correct its keys or its syntax",
         errors,
     ):
         content = load_yaml(path)

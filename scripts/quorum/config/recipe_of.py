@@ -36,10 +36,11 @@ def inherit_recipe(base: Experiment, name: str, changes: Block, origin: str) -> 
     are_trained = all(each.method == "network" and not each.is_linear_probe for each in both)
     if not are_trained or settings.task.family != base.settings.task.family:
         raise InputError(
-            f"{origin} can't use the recipe of {base.name}, which its setting recipe_of names",
-            "two experiments that train networks for the same task (a baseline or a linear probe "
-            "can't share a recipe)",
-            "correct or remove recipe_of",
+            f"{origin} can't use the recipe of {base.name} (its network and hyperparameters), as "
+            "its line `recipe_of` asks",
+            "two experiments that both train a network, and for the same task, such as "
+            "segmentation",
+            "name such an experiment in `recipe_of`, or remove that line",
         )
     own_keys = {*changes, *flatten(changes)}
     dependent_keys = {key for own in own_keys for key in _DEPENDENT_KEYS.get(own, ())}

@@ -71,16 +71,22 @@ class SamplesConfig(Settings):
             InputError: If they have no size, or their voxels aren't cubic.
         """
         if self.spacing_mm is None or len(set(self.spacing_mm)) > 1:
-            what = f"make_samples.spacing_mm is {self.spacing_mm}"
+            what = (
+                f"make_samples.spacing_mm is {self.spacing_mm}, but the crops (cubes) around "
+                "lesions need isotropic voxels"
+            )
             raise InputError(
                 what,
-                "voxels of the same size along all three axes, since the samples are cubes",
-                "set it to three equal numbers",
+                "the same voxel size along z, y and x",
+                "set it to three equal numbers in your config file, such as [1, 1, 1]",
             )
         if self.shape_vox is None:
-            what = "make_samples.shape_vox is empty"
+            what = (
+                "make_samples.shape_vox is empty, so Quorum doesn't know how large a crop to cut "
+                "around each lesion"
+            )
             raise InputError(
                 what,
-                "the size of each cube in voxels (z, y, x)",
-                "set it, for example to [40, 80, 80]",
+                "the size of that crop in voxels (z, y, x)",
+                "set it in your config file, for example to [40, 80, 80]",
             )

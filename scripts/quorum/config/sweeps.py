@@ -71,10 +71,10 @@ def _list_points(name: str, sweep: object) -> list[Block]:
     if isinstance(sweep, list) and _are_all_filled(sweep, dict):
         return sweep
     raise InputError(
-        f"the sweep in {name}.yaml isn't written correctly: {sweep!r}",
-        "settings of train_model with a list of values each, as in "
-        "{optimizer.learning_rate: [0.001, 0.01]}, or a list of combinations of settings",
-        "correct the sweep",
+        f"the sweep in {name}.yaml, which lists the hyperparameter values to try, isn't written "
+        f"correctly: {sweep!r}",
+        "a list of values for each training setting, or a list of combinations of settings",
+        "write it as in `sweep: {optimizer.learning_rate: [0.001, 0.01]}`",
     )
 
 
@@ -111,7 +111,9 @@ def _format_value(value: object) -> str:
 
 def _naming_error(name: str, problem: str) -> InputError:
     return InputError(
-        f"the sweep of {name}.yaml names its experiments after their values, and gives {problem}",
+        f"the sweep of {name}.yaml trains one model per combination of values and names it after "
+        f"those values, which gives {problem}",
         "combinations that all differ, with values that consist of letters, digits and . + - _",
-        "correct the sweep",
+        "remove repeated values from `sweep` in that file, and move values with other characters "
+        "into experiment files of their own",
     )

@@ -101,10 +101,11 @@ class ImageLevelTaskConfig(TaskConfig):
         sides = list(zip(crop_vox, self.downsampling, strict=True))
         if any(side % factor for side, factor in sides):
             raise InputError(
-                f"a crop of {list(crop_vox)} voxels can't be downsampled by the factors in "
-                "task.downsampling",
+                f"a crop of {list(crop_vox)} voxels (the input patch) can't be downsampled by the "
+                "factors in the setting task.downsampling",
                 f"a crop whose sizes are multiples of {list(self.downsampling)}",
-                "change crop_vox or task.downsampling",
+                "set crop_vox in your training settings to such multiples, or change "
+                "task.downsampling",
             )
         z, y, x = (side // factor for side, factor in sides)
         return z, y, x

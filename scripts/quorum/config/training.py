@@ -498,9 +498,11 @@ class TrainingConfig(AugmentationSettings):
         for key, count in counts.items():
             if count != num_channels:
                 raise InputError(
-                    f"{key} has values for {count} channels, but the images have {num_channels}",
+                    f"the training setting {key} has values for {count} channels, but the images "
+                    f"have {num_channels}",
                     "one value for all channels, or one for each",
-                    f"correct train_model.{key}, or set it to auto",
+                    f"give train_model.{key} one value per channel in your config file, or set it "
+                    "to auto",
                 )
 
     def effective_values(self) -> Block:
@@ -603,10 +605,11 @@ class TrainingConfig(AugmentationSettings):
         sides = zip(self.train_crop_vox, self.crop_vox, strict=True)
         if any(training_side > side for training_side, side in sides):
             raise InputError(
-                f"training_crop_vox is {list(self.train_crop_vox)}, "
-                f"larger than crop_vox, {list(self.crop_vox)}",
-                "a training crop inside crop_vox",
-                "reduce train_model.training_crop_vox, or set it to null",
+                "the crop that the network trains on (training_crop_vox is "
+                f"{list(self.train_crop_vox)}) is larger than the crop that it predicts on "
+                f"(crop_vox is {list(self.crop_vox)})",
+                "a training crop that is no larger along any axis",
+                "reduce train_model.training_crop_vox, or set it to null to use crop_vox for both",
             )
 
     def _check_transforms(self) -> None:
@@ -616,7 +619,7 @@ class TrainingConfig(AugmentationSettings):
                 "applies to an image together with its masks",
                 "the setting `transforms` only in a segmentation task (the built-in augmentations "
                 "work in every task)",
-                "set `transforms: []` in this experiment",
+                "set `transforms: []` in the experiment's YAML file",
             )
 
     def _check_network(self) -> None:
@@ -684,9 +687,11 @@ class TrainingConfig(AugmentationSettings):
     def _refuse_former_targets(cls, target: object) -> object:
         if target in FORMER_TARGETS:
             raise InputError(
-                f"`target: {target}` no longer exists",
-                "the target consensus, soft, random_reader or per_reader",
-                f"write `target: consensus`, and give the study `consensus: {target}`",
+                f"the training setting `target: {target}` no longer exists",
+                "one of consensus, soft, random_reader or per_reader as the target (the label "
+                "that the network learns)",
+                f"write `target: consensus` instead, and add the line `consensus: {target}` at "
+                "the top level of your config file",
             )
         return target
 
@@ -697,7 +702,8 @@ class TrainingConfig(AugmentationSettings):
             is_default = getattr(self, key) == TrainingConfig.model_fields[key].default
             if self.describe_augmentation(key) and not is_default:
                 raise ValueError(
-                    f"{key} must be off, because the task {self.task.name} can't use it"
+                    f"the augmentation {key} must be off, because the task {self.task.name} can't "
+                    "use it"
                 )
         return self
 

@@ -36,7 +36,10 @@ def join_windows(windows: Sequence[Window]) -> Window | tuple[Window, ...]:
 
 def _require_widths(windows: Window | tuple[Window, ...]) -> Window | tuple[Window, ...]:
     if not windows or any(lower >= upper for lower, upper in list_windows(windows)):
-        raise ValueError("an intensity window needs its lower end first, and then a higher one")
+        raise ValueError(
+            "an intensity window needs its lower end first, and then a higher one, as in [-1000, "
+            "400]"
+        )
     return join_windows(list_windows(windows))
 
 
@@ -61,9 +64,10 @@ def expand_path(path: str, key: str, published_at: str | None = None) -> Path:
         variable = Path(path).parts[0].strip("${}")
         if not os.environ.get(variable):
             raise InputError(
-                f"the setting {key} uses ${variable}, which is not set",
+                f"the setting {key} uses ${variable}, which is not set in your shell",
                 "an environment variable that names a folder",
-                f"export {variable}=/path/to/folder, or correct {key}",
+                f"run `export {variable}=/path/to/folder` first, or write the full path into "
+                f"{key} in your config file",
             )
     expanded = os.path.expandvars(os.path.expanduser(path))
     if not Path(expanded).exists():

@@ -55,15 +55,19 @@ class UserClass(Settings):
         Raises:
             InputError: If the user hasn't named it, or it is missing, or lacks the `base_class`.
         """
-        with self.explaining("can't be imported", "a module that Python can run", "correct it"):
+        with self.explaining(
+            "can't be imported",
+            "the import path of your own Python class in class_path, such as my_net.MyNet",
+            "correct class_path, or the error in your code that the brackets show",
+        ):
             imported = import_class(self.class_path)
         base = self.base_class()
         if not (isinstance(imported, type) and issubclass(imported, base)):
             what = f"{self.class_path} isn't a subclass of {base.__module__}.{base.__name__}"
             raise InputError(
                 what,
-                "a class that inherits from it",
-                "correct class_path, or wrap your code in such a subclass",
+                "your class in class_path to inherit from that base class",
+                "name another class in class_path, or wrap your code in such a subclass",
             )
         return imported
 
@@ -75,10 +79,18 @@ class UserClass(Settings):
         """
         parameters = inspect.signature(self.load_class()).parameters
         arguments = {name: value for name, value in offered.items() if name in parameters}
-        expected = "a layer such as torch.nn.Conv3d, or numbers as in {tensor: [1, 2]}"
+        expected = (
+            "an argument that Quorum can convert: a layer such as torch.nn.Conv3d, or numbers as "
+            "in {tensor: [1, 2]}"
+        )
         for name, value in self.init_args.items():
             takes_text = name in parameters and parameters[name].annotation in (str, "str")
-            with self.explaining(f"can't get {value} as {name}", expected, "correct init_args"):
+            with self.explaining(
+                f"can't get {value} as {name}",
+                expected,
+                "correct that value under init_args (the arguments of your class) in your YAML "
+                "file",
+            ):
                 arguments[name] = value if takes_text else _resolve(value)
         return arguments
 
@@ -90,8 +102,12 @@ class UserClass(Settings):
         """
         user_class = self.load_class()
         names = ", ".join(inspect.signature(user_class).parameters)
-        what = f"can't be built from {arguments}"
-        with self.explaining(what, f"values for its arguments ({names})", "correct init_args"):
+        what = f"can't be built from the arguments {arguments}"
+        with self.explaining(
+            what,
+            f"values for its arguments ({names})",
+            "correct the arguments under init_args, next to class_path in your YAML file",
+        ):
             return user_class(**arguments)
 
     def build_module(self, **offered: object) -> "nn.Module":

@@ -451,7 +451,7 @@ def test_sagittal_slices_are_not_asked_for_their_side():
     settings = plan(sagittal).settings
     assert settings.train_crop_vox[0] > 1
     assert "z" not in settings.flip_axes
-    with pytest.raises(InputError, match="a sagittal slice doesn't show whether it has left"):
+    with pytest.raises(InputError, match="sagittal slice doesn't show whether it has left"):
         plan(sagittal.replace(mixes_planes=True, left_right_axes=["x", "z"]))
     assert plan(sagittal.replace(structures=[]), **CLASSES).settings.flip_axes == ()
 

@@ -83,7 +83,7 @@ def test_scans_with_a_tumour_or_with_pasted_nodules_are_not_learned_from():
     )
     task = tiny_task(**SETTINGS)
     assert task.select(samples, [0, 1, 2, 3], "fold0") == [3, 0], "none and small, sorted by id"
-    with pytest.raises(InputError, match="fold0 has no scan that can serve as a background"):
+    with pytest.raises(InputError, match="fold0 has no scan to paste them into"):
         task.select(samples, [1, 2], "fold0")
 
 

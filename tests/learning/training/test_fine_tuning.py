@@ -184,7 +184,7 @@ def test_a_changed_network_gets_the_layers_that_still_fit(first, caplog):
     wider = NETWORK | {"channels": [*NETWORK["channels"][:-1], 24]}
     earlier, tuned = started(first, wider)
     assert torch.equal(next(tuned.parameters()), next(earlier.parameters()))
-    assert "weights start from random values" in caplog.text
+    assert "tensors start from random values" in caplog.text
     with pytest.raises(InputError, match=r"remove train_model\.network"):
         started(first, {"name": "strided_unet", "channels": [4, 8], "strides": [2]})
 
@@ -208,7 +208,7 @@ def test_labels_keep_their_outputs_in_another_word_order(first, monkeypatch):
 
 def test_a_warning_says_if_no_label_keeps_its_output(first, caplog):
     started(first, structures=("liver", "kidney"))
-    assert "the same name as one of the earlier model's labels (organ, lesion)" in caplog.text
+    assert "a label of the model that you are fine-tuning (organ, lesion)" in caplog.text
 
 
 def test_labels_without_names_are_matched_by_their_values(first):

@@ -131,7 +131,7 @@ def test_whatever_is_wrong_is_refused_in_one_line(path, key_path, value):
 
 def test_a_model_of_a_missing_extension_asks_for_that_extension(path):
     tamper(path, f"{SETTINGS}/network/name", "my_own_network")
-    with pytest.raises(InputError, match="to fix it, set QUORUM_EXTENSIONS"):
+    with pytest.raises(InputError, match="set the environment variable QUORUM_EXTENSIONS"):
         load_model(path)
 
 
@@ -163,7 +163,7 @@ def test_a_model_file_that_holds_code_is_refused_and_runs_none(path, tmp_path):
 def test_a_model_is_refused_for_another_task_or_kind_of_calibration(model, path):
     with pytest.raises(InputError, match="is a model for segmentation"):
         load_model(path, task="rating")
-    with pytest.raises(InputError, match="a model with a WholeImageCalibration"):
+    with pytest.raises(InputError, match="which has a WholeImageCalibration"):
         model.calibration_as(WholeImageCalibration)
 
 

@@ -128,7 +128,7 @@ def test_a_run_resumes_from_a_named_folder_only_if_it_holds_its_own_checkpoints(
     assert_other_experiment_is_refused(cohort, elsewhere, tmp_path / "other")
     empty = tmp_path / "empty"
     shutil.copytree(elsewhere, empty, ignore=shutil.ignore_patterns("step*.pt"))
-    with pytest.raises(InputError, match="empty has no valid checkpoint"):
+    with pytest.raises(InputError, match="empty, given as --resume, has no valid checkpoint"):
         cohort.train(experiment, out, resume=empty)
 
     caplog.set_level("INFO")

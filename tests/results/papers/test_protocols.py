@@ -48,7 +48,7 @@ def test_a_submission_with_series_numbers_is_mapped_to_uids_and_scored(tmp_path)
 
 @pytest.mark.parametrize("paper", ["setio2017", "zhu2018"])
 def test_a_protocol_without_its_inputs_says_so(paper, tmp_path):
-    with pytest.raises(InputError, match="protocol needs --"):
+    with pytest.raises(InputError, match="paper needs --"):
         run_paper(protocol=find_paper(paper).protocol, out_measurements=tmp_path / "a.csv")
 
 

@@ -79,7 +79,7 @@ def test_a_figure_that_fails_under_another_guess_is_not_reproduced(tmp_path):
 def test_a_file_can_neither_set_a_tolerance_nor_give_a_percentage():
     with pytest.raises(InputError, match="unknown key 'tolerance'"):
         PaperFigure(name="a", measurement="a", published=0.5, tolerance=0.2)
-    with pytest.raises(InputError, match="divide a percentage by 100"):
+    with pytest.raises(InputError, match="divide the number by 100"):
         PaperFigure(name="a", measurement="a", published=85.74)
 
 

@@ -106,14 +106,14 @@ def test_a_network_that_segmented_nothing_gives_an_empty_file(cohort, tmp_path):
 
 
 def test_predictions_of_another_run_are_refused(cohort, tmp_path):
-    with pytest.raises(InputError, match="the same run"):
+    with pytest.raises(InputError, match="its own predictions"):
         explain(cohort, tmp_path, predictions=changed_predictions(cohort, tmp_path, seed=7))
 
 
 def test_a_baseline_has_nothing_to_explain(cohort, tmp_path):
     experiment = cohort.write_experiment("ball", method="ball")
     model = cohort.train(experiment, tmp_path)
-    with pytest.raises(InputError, match="is not a network"):
+    with pytest.raises(InputError, match="not a network"):
         explain(cohort, tmp_path, experiment=experiment, model=model)
 
 

@@ -128,7 +128,7 @@ def test_a_frozen_plan_that_was_edited_or_damaged_is_refused(tmp_path):
 def test_a_damaged_entry_in_the_access_log_is_refused(tmp_path):
     (tmp_path / "test_set_accesses").mkdir()
     (tmp_path / "test_set_accesses" / "a.json").write_text("{}")
-    with pytest.raises(InputError, match=r"a\.json can't be read .* a log entry for the test set"):
+    with pytest.raises(InputError, match=r"a\.json can't be read .* an entry of the log"):
         read_test_set_accesses(tmp_path / "test_set_accesses")
 
 

@@ -240,7 +240,9 @@ def test_phantoms_and_cut_outs_get_no_verdict(study, kind):
 def test_too_few_seeds_get_no_verdict(study):
     fifth, *_ = study(make_runs("scan", lift=0.1, seeds=(0, 1)), [make_ensemble("scan", lift=0.1)])
     of_test = fifth[fifth["part"] == "test"]
-    assert of_test["no_verdict_reason"].str.contains("2 seeds, but the plan requires 3").all()
+    assert (
+        of_test["no_verdict_reason"].str.contains("2 seeds, but the analysis plan requires 3").all()
+    )
 
 
 def external_predictions(path, leakage=None):
@@ -278,7 +280,7 @@ def test_an_improper_access_to_the_test_set_gets_no_verdict():
     for improper, reason in (
         (accesses.iloc[:0], "was not logged"),
         (accesses.assign(plan_sha256="b"), "other than the frozen one"),
-        (accesses.assign(frozen_utc="3"), "before the plan was frozen"),
+        (accesses.assign(frozen_utc="3"), "before the analysis plan was frozen"),
         (accesses.assign(is_exploratory=True), "exploratory: this is access 2"),
     ):
         improper_trial = dataclasses.replace(trial, accesses=improper)
@@ -397,5 +399,5 @@ def test_scores_of_the_wrong_part_or_cohort_are_refused(study):
     with pytest.raises(InputError, match="none for folds"):
         study(runs, [make_ensemble("scan", lift=0.1, experiment="ball")])
     foreign = make_ensemble("scan", lift=0.1).replace({"sample_id": {"nodule00": "stranger"}})
-    with pytest.raises(InputError, match="1 samples outside the cohort, such as stranger"):
+    with pytest.raises(InputError, match=r"1 samples outside the cohort .* such as stranger"):
         study(runs, [foreign])

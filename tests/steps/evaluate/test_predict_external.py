@@ -51,7 +51,7 @@ def test_a_model_that_lists_no_patients_gets_them_from_its_studys_splits(tmp_pat
 def test_a_model_of_another_voxel_size_is_refused(tmp_path):
     run = PRETRAINED.run.replace(spacing_zyx_mm=(2, 2, 2))
     replace(PRETRAINED, run=run).save(tmp_path / "model.pt")
-    with pytest.raises(InputError, match=r"set make_samples\.spacing_mm to the model's"):
+    with pytest.raises(InputError, match=r"set make_samples\.spacing_mm .* to the model's"):
         leakage_of(tmp_path, tmp_path / "model.pt")
 
 

@@ -187,7 +187,7 @@ def test_an_ensemble_with_a_repeated_run_or_mixed_experiments_is_refused(cohort,
 def test_nothing_of_the_test_set_is_predicted_before_the_plan_is_frozen(cohort, tmp_path):
     with pytest.raises(InputError, match="frozen plan"):
         predict_test_set(cohort, "ball", tmp_path, frozen_plan=tmp_path / "none.json")
-    with pytest.raises(InputError, match="that some of them were trained on"):
+    with pytest.raises(InputError, match="may have been trained on that fold"):
         predict_test_set(cohort, "ball", tmp_path, frozen_plan=None)
     assert not any(tmp_path.iterdir())
 

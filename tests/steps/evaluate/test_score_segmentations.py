@@ -139,7 +139,7 @@ def test_the_consensus_can_be_a_single_reader(score, of_fold):
 def test_damaged_or_mismatched_predictions_are_refused(score, spoiled, tmp_path):
     with h5py.File(spoiled, "r+") as file:
         file["probability"] = np.full((4, 1, *file.attrs["shape_vox"]), np.nan)
-    with pytest.raises(InputError, match=r"is not a probability \(nan"):
+    with pytest.raises(InputError, match=r"is not a probability \(it is NaN"):
         score(spoiled)
     with h5py.File(spoiled, "r+") as file:
         first_id = file["sample_id"].asstr()[0]

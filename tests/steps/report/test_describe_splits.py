@@ -231,7 +231,7 @@ def test_a_split_of_another_cohort_and_scores_of_another_kind_are_refused(inputs
     splits.write_text(text)
     scores = tmp_path / "scores1.csv"
     scores.write_text(scores.read_text().replace(",scan,", ",phantom,"))
-    with pytest.raises(InputError, match="series and scores contain phantom and scan data"):
+    with pytest.raises(InputError, match="they contain phantom and scan data"):
         run(inputs, tmp_path)
     assert not (tmp_path / "table1.csv").exists()
 

@@ -144,9 +144,10 @@ class NativeInputs(SampleInputs):
         self._nodules = {row.sample_id: row for row in nodule_rows}
         if absent := sorted(set(cubes.index_of) - set(self._nodules)):
             raise InputError(
-                f"{nodules} lacks the nodule {absent[0]} ({len(absent)} in all) of the shards",
-                "the nodules that the cubes were made from",
-                "use shards and nodules of the same run",
+                f"the table {nodules} lacks the nodule {absent[0]} ({len(absent)} in all), which "
+                "is among the preprocessed images in --shards",
+                "the table of nodules that those images were made from",
+                "take --nodules and --shards from the same results folder",
             )
         slice_rows = read_tables(slices, "series_slices")
         slice_rows = slice_rows[slice_rows["series_uid"].isin(cubes.columns["series_uid"])]
@@ -188,15 +189,19 @@ class NativeInputs(SampleInputs):
         series_uid = str(self.samples.columns["series_uid"][index])
         try:
             if series_uid not in self._slices_by_series:
-                raise Dropped("no images", "check_images lists no file of its series")
+                raise Dropped(
+                    "no images",
+                    "no DICOM file of its series was found when the images were checked",
+                )
             scans = scans_of(self._slices_by_series[series_uid], self._root)
             return choose_scan(scans, self._nodules[sample_id])
         except Dropped as dropped:
             raise InputError(
-                f"the nodule {sample_id} has no native images, meaning those at the scan's own "
-                f"resolution ({dropped.detail})",
-                "the images that its cube was cut from",
-                "run make_samples and check_images again, or use train_nnunet.inputs: [cubes]",
+                "nnU-Net is to train on images at the scan's own resolution, but the nodule "
+                f"{sample_id} has no native images ({dropped.detail})",
+                "the original CT series of each nodule",
+                "run Snakemake with --forcerun make_samples check_images; or train on the "
+                "resampled crops instead, with train_nnunet.inputs: [cubes] in your config file",
             ) from dropped
 
     def _consensus_on(self, grid: Geometry, scan: Scan, index: int) -> BoolArray:

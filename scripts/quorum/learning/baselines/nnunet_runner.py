@@ -126,8 +126,10 @@ def check_environment(python: Path) -> None:
     Raises:
         InputError: If not.
     """
-    expected = "an environment with nnunetv2"
-    fix = "run in a clone of Quorum: make env-nnunet"
+    expected = (
+        "a separate Python environment with the package nnunetv2, to train the nnU-Net baseline"
+    )
+    fix = "create that environment, by running this in your clone of Quorum: make env-nnunet"
     if not python.is_file():
         raise InputError(f"nnU-Net's Python {python} doesn't exist", expected, fix)
     try:
@@ -150,9 +152,11 @@ def choose_nnunet_device(python: str | Path) -> str:
     result = subprocess.run(argv, stdout=subprocess.PIPE, text=True, check=False)
     if result.returncode:
         raise InputError(
-            f"nnU-Net's Python {python} has no device to train on",
-            "a build of torch that works on this machine",
-            "correct the error that is printed above, in nnU-Net's own Python environment",
+            f"nnU-Net's Python {python} has no device to train on, because its check for a GPU or "
+            "CPU failed",
+            "a build of PyTorch that works on this machine",
+            "read PyTorch's error above, and install a build that suits this machine into that "
+            "Python environment",
         )
     device_type, count = result.stdout.split()[-2:]
     num_gpus = int(count)
@@ -230,10 +234,11 @@ def _run_script(python: Path, folder: Path) -> None:
     result = subprocess.run(argv, env=environment, preexec_fn=_die_with_parent, check=False)
     if result.returncode:
         raise InputError(
-            f"nnU-Net exited with status {result.returncode}",
+            "the training of the nnU-Net baseline failed: nnU-Net exited with status "
+            f"{result.returncode}",
             "a successful training",
-            "correct the error in nnU-Net's last lines above, and run again; the training resumes "
-            "from its last epoch",
+            "look for the cause in nnU-Net's last lines above, remove it, and repeat your "
+            "command; the training resumes from its last epoch",
         )
 
 

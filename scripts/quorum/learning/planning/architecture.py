@@ -176,11 +176,12 @@ def _require_known_laterality(data: Fingerprint) -> None:
     if data.mixes_planes and data.left_right_pair and "z" in data.left_right_axes:
         first, second = data.left_right_pair
         raise InputError(
-            "the images' slices are in different planes, so the network learns from one slice at "
-            f"a time; but a sagittal slice doesn't show whether it has {first} or {second}",
+            "your images were acquired in different planes, so the network learns from one slice "
+            f"at a time; but a single sagittal slice doesn't show whether it has {first} or "
+            f"{second}",
             "images in one plane, or no structures that differ only in being left or right",
             "put the images of each plane into a folder of their own and train on each, or merge "
-            "the two structures under `structures` in quorum.yaml",
+            "the two structures under `structures` in the file quorum.yaml in your data folder",
         )
 
 

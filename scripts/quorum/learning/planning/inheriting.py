@@ -103,11 +103,11 @@ def _unit_error(
 
     names = " and ".join(channel.name for channel in channels)
     return InputError(
-        f"the unit of {names} is `{units(channels)}` in this study, but was `{units(earlier)}` "
-        f"in {study}",
+        f"the intensity unit of {names} is `{units(channels)}` in your images, but was "
+        f"`{units(earlier)}` in {study}, whose model you are fine-tuning",
         "the same unit, since fine-tuning reuses the earlier model's intensity window",
-        "correct `channels` in the folder's quorum.yaml, or set "
-        "train_model.intensity_window to auto",
+        "correct the unit under `channels` in the file quorum.yaml in your data folder; or, if "
+        "the units really differ, set train_model.intensity_window to auto",
     )
 
 

@@ -95,7 +95,10 @@ class NetworkTrial:
         given = (batch_size, self._num_inputs, *sides)
         wanted = (batch_size, self._num_outputs, *sides)
         expected = f"an output of the shape {wanted}, or with one more channel for the background"
-        fix = "correct the class or its init_args, or set crop_vox and training_crop_vox"
+        fix = (
+            "correct your network's code or its arguments (init_args); or, if it needs a certain "
+            "input size, set crop_vox and training_crop_vox to that size"
+        )
         what = f"can't take a batch of the shape {given}"
         with self._config.explaining(what, expected, fix), torch.no_grad():
             output = network(torch.randn(given, device=device))
@@ -161,8 +164,8 @@ class NetworkTrial:
             unused = [name for name in named_tensors(output) if name and name not in heads]
             if is_training and unused:
                 message = (
-                    "warning: no loss gets the output %s of %s, because that output isn't a "
-                    "segmentation"
+                    "warning: the output %s of your network %s isn't a segmentation, so no loss "
+                    "is computed from it in training"
                 )
                 LOG.warning(message, ", ".join(unused), config.class_path)
             full_size = crop_vox[-config.dimensions :]
@@ -219,13 +222,13 @@ class NetworkTrial:
         predicted, *_ = trial._sample_values(crop_vox, is_training=False)
 
         outputs = None
-        reason = f"the outputs of {name} leave 0 to 1, so they aren't probabilities"
+        reason = f"the outputs of {name} leave the range 0 to 1, so they aren't probabilities"
         if _are_probabilities(predicted):
             is_always = _are_probabilities(in_training[0])
             outputs = "probabilities" if is_always else "probabilities_in_eval"
             reason = (
-                f"the predictions of {name} never leave 0 to 1, so they look like probabilities "
-                "(if they are logits after all, set outputs: logits)"
+                f"the predictions of {name} never leave the range 0 to 1, so they look like "
+                "probabilities (if they are logits after all, set outputs: logits)"
             )
         if outputs != self._config.outputs:
             question.add(reason, {"network": {"outputs": outputs or "logits"}})
@@ -264,9 +267,11 @@ class NetworkTrial:
                     if head.shape[1] > value:
                         return {name: value + 1}
         raise InputError(
-            f"{self._config.class_path} ends in a softmax, so it can't predict the background",
-            f"{self._num_outputs + 1} channels, of which the first is the background's",
-            "give the class one more output channel",
+            f"your network {self._config.class_path} ends in a softmax, but has no output channel "
+            "for the background",
+            f"{self._num_outputs + 1} output channels: first the background, then one per "
+            "structure",
+            "give your network one more output channel, in its code or its init_args",
         )
 
 

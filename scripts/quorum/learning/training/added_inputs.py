@@ -38,8 +38,9 @@ def add_positions(samples: SampleSet, settings: TrainingConfig, slices: Path | N
         return
     if slices is None:
         raise InputError(
-            "the experiment needs the position as an input, but there is no table of slices",
-            "the file slices.parquet that the rule list_series writes",
+            "the network is to get each nodule's position in the chest as an input, but there is "
+            "no table of slices to compute it from",
+            "the file list_series/slices.parquet from the results folder",
             "pass that file as --slices",
         )
     samples.columns["position"] = sample_positions(
@@ -80,7 +81,13 @@ def fit_clinical(
     scalar_columns = sorted(name for name, column in samples.columns.items() if column.ndim == 1)
     encodings: dict[str, ClinicalColumn] = {}
     for name in names:
-        check_name(name, scalar_columns, "column of single values", "correct train_model.clinical")
+        check_name(
+            name,
+            scalar_columns,
+            "column of single values",
+            "list only columns of your data, such as [age, sex], in the setting "
+            "train_model.clinical",
+        )
         encodings[name] = _fit_column(samples.columns[name][list(indices)])
     return encodings
 

@@ -98,7 +98,9 @@ def sample_transforms(
 @singledispatch
 def sample_matrices(config: RandomTransformConfig, grid: BatchGrid, rng: Generator) -> FloatArray:
     """Return a random matrix for each crop, which warps voxel offsets (z, y, x): (batch, 3, 3)."""
-    raise NotImplementedError(f"{type(config).__name__} is no warp")
+    raise NotImplementedError(
+        f"{type(config).__name__} isn't a spatial transform that this function implements"
+    )
 
 
 @singledispatch

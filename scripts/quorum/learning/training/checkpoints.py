@@ -29,7 +29,10 @@ RunKey: TypeAlias = Mapping[str, object]
 _NUM_KEPT = 2
 _DIGEST_LENGTH = 16
 _FILE_NAME = re.compile(r"step\d{8}-[0-9a-f]{16}\.pt")
-_REMOVE_RESUME = "remove --resume to start this run from its own checkpoints"
+_REMOVE_RESUME = (
+    "remove --resume; the training then continues from its own checkpoints, or starts afresh if "
+    "it has none"
+)
 
 
 def find_checkpoint(
@@ -54,7 +57,9 @@ def find_checkpoint(
     checkpoint = load_newest(resume)
     if checkpoint is None:
         raise InputError(
-            f"{resume} has no valid checkpoint", "a complete file step*.pt", _REMOVE_RESUME
+            f"the folder {resume}, given as --resume, has no valid checkpoint",
+            "an undamaged file named step*.pt to continue the training from",
+            _REMOVE_RESUME,
         )
     return resume, checkpoint
 
@@ -101,7 +106,11 @@ def load_newest(folder: Path) -> dict[str, object] | None:
         content = path.read_bytes()
         if path.stem.endswith(_digest(content)):
             return dict(torch.load(io.BytesIO(content), weights_only=True, map_location="cpu"))
-        LOG.warning("warning: the checkpoint %s is corrupt; using the previous one", path.name)
+        LOG.warning(
+            "warning: the checkpoint %s is corrupt, so the training resumes from the previous "
+            "one, if there is any",
+            path.name,
+        )
     return None
 
 
@@ -136,7 +145,12 @@ def _explain_unused_checkpoints(root: Path, key: RunKey) -> None:
             saved_key = json.loads(path.read_text(encoding="utf-8"))
             if saved_key.get("run") == key_as_json.get("run") and list_checkpoints(path.parent):
                 reasons = "; ".join(describe_differences(saved_key, key_as_json))
-                LOG.warning("warning: the checkpoints in %s aren't used: %s", path.parent, reasons)
+                LOG.warning(
+                    "warning: the training starts from the beginning. The checkpoints in %s "
+                    "aren't used, because something has changed since they were saved: %s",
+                    path.parent,
+                    reasons,
+                )
 
 
 def _digest(content: bytes) -> str:
@@ -145,13 +159,19 @@ def _digest(content: bytes) -> str:
 
 def _check_same_run(folder: Path, key: RunKey) -> None:
     """Raise an `InputError` that lists the differences if a folder was made for another key."""
-    with reading(f"the checkpoints in {folder}", "a folder with key.json", "correct --resume"):
+    with reading(
+        f"the checkpoints in {folder}",
+        "the folder of a training's checkpoints, which contains a file key.json",
+        "pass such a folder as --resume, or remove that flag",
+    ):
         saved_key = json.loads((folder / "key.json").read_text(encoding="utf-8"))
     # This turns tuples into lists, as in the saved key.
     key_as_json = json.loads(json.dumps(key))
     if differences := describe_differences(saved_key, key_as_json):
         raise InputError(
-            f"the checkpoints in {folder} belong to another run: {'; '.join(differences)}",
-            "checkpoints of the same experiment, data, code, fold, seed and number of processes",
+            f"the training can't be resumed, because the checkpoints in {folder} belong to "
+            f"another run: {'; '.join(differences)}",
+            "checkpoints that were saved with the same settings, data, code, fold, seed and "
+            "number of processes",
             _REMOVE_RESUME,
         )

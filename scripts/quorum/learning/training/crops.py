@@ -60,9 +60,10 @@ def check_size(settings: TrainingConfig, samples: SampleSet) -> None:
     sides = zip(settings.crop_vox, shape_vox, strict=True)
     if not samples.is_whole and any(side > whole for side, whole in sides):
         raise InputError(
-            f"the crop {list(settings.crop_vox)} is larger than the samples, {list(shape_vox)}",
-            "a crop that fits into the stored samples",
-            "reduce train_model.crop_vox, or increase make_samples.shape_vox",
+            f"the network's input patch, the crop {list(settings.crop_vox)}, is larger than the "
+            f"samples that were cut from the scans, {list(shape_vox)} voxels",
+            "a crop that fits into those samples",
+            "reduce train_model.crop_vox, or increase make_samples.shape_vox, in your config file",
         )
 
 

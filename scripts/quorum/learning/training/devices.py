@@ -105,9 +105,10 @@ def choose_device_type() -> Literal["cpu", "cuda", "mps"]:
     requested = os.environ.get("QUORUM_DEVICE") or "auto"
     if requested not in DEVICE_CHOICES:
         raise InputError(
-            f"QUORUM_DEVICE is {requested!r}",
+            f"the environment variable QUORUM_DEVICE is {requested!r}, which isn't a device that "
+            "Quorum can train on",
             "auto, cpu, cuda or mps",
-            "set the environment variable QUORUM_DEVICE to one of these",
+            "set it to one of these, as in `export QUORUM_DEVICE=cpu`, or unset it",
         )
     if requested == "cpu":
         _LOG.info("device: cpu (QUORUM_DEVICE=cpu)")
@@ -185,8 +186,9 @@ def give_up_apple_gpu(problem: str) -> None:
     """
     if os.environ.get("QUORUM_DEVICE") == "mps":
         raise InputError(
-            f"QUORUM_DEVICE is mps, but {problem} (torch {torch.__version__})",
-            "a Mac whose GPU torch can use",
+            f"the environment variable QUORUM_DEVICE is mps, but {problem} (torch "
+            f"{torch.__version__})",
+            "a Mac with a GPU that PyTorch supports",
             "update macOS, or set QUORUM_DEVICE=cpu",
         )
     _LOG.warning("warning: no GPU is used, because %s.", problem)

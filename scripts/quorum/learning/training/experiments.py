@@ -43,9 +43,10 @@ def complete_experiment(
     if settings.auto or base:
         if fingerprint is None:
             raise InputError(
-                f"the experiment has auto for {', '.join(settings.auto)}, but no fingerprint (the "
-                "summary of the data from which the planner chooses them)",
-                "the file check_samples/fingerprint.yaml",
+                f"the experiment has auto for {', '.join(settings.auto)}, so Quorum must choose "
+                "these settings from a summary of your data, but no fingerprint (the file with "
+                "that summary) was given",
+                "the file check_samples/fingerprint.yaml from the results folder",
                 "pass that file as --fingerprint, or give these settings values in the "
                 "experiment's file",
             )
@@ -53,12 +54,13 @@ def complete_experiment(
         if recipe := experiment.recipe:
             if base is None:
                 what = (
-                    f"the experiment copies the recipe of {recipe.experiment} (recipe_of), but "
-                    "that experiment's plan wasn't given"
+                    "the experiment copies its network and hyperparameters from "
+                    f"{recipe.experiment} (with `recipe_of`), but the file with the settings "
+                    f"chosen for {recipe.experiment} wasn't given"
                 )
                 raise InputError(
                     what,
-                    f"the file plan_experiment/{recipe.experiment}.yaml",
+                    f"the file plan_experiment/{recipe.experiment}.yaml from the results folder",
                     "pass that file as --recipe",
                 )
             inherit_plan(draft, recipe, base.settings)

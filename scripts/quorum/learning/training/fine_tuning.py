@@ -41,16 +41,17 @@ def load_start(network: nn.Module, run: RunSpec) -> None:
     fitting = backbone & weights.keys()
     if not fitting:
         raise InputError(
-            f"no weight of the earlier {earlier.settings.network.name} fits this run's "
-            f"{run.settings.network.name}",
+            "the earlier model can't be fine-tuned, because no weight of the earlier "
+            f"{earlier.settings.network.name} fits the {run.settings.network.name} that you are "
+            "training now",
             "a network that shares layers with the earlier one",
             "remove train_model.network to use the earlier model's network, or remove "
             "start_from.study to train from scratch",
         )
     if fitting != backbone:
         LOG.warning(
-            "warning: the network differs from the earlier one, so %d of its %d weights start from "
-            "random values",
+            "warning: the network differs from the earlier one that you are fine-tuning, so %d "
+            "of its %d weight tensors start from random values",
             len(backbone - fitting),
             len(backbone),
         )
@@ -85,8 +86,8 @@ def _matched_weights(earlier: TrainedModel, run: RunSpec, initial: Weights) -> W
         LOG.info("new labels: %s", ", ".join(new_labels) or "none")
         if old_labels and not mixing.any():
             LOG.warning(
-                "warning: no label has the same name as one of the earlier model's labels (%s), "
-                "so the output layer starts from random weights",
+                "warning: no label in your data has the same name as a label of the model that "
+                "you are fine-tuning (%s), so the output layer starts from random weights",
                 ", ".join(old_labels),
             )
         for name, (axis, width) in _growing_axes(initial, longer).items():

@@ -178,9 +178,10 @@ def finish_training(trainer: Trainer) -> TrainingResult:
     for name, values in state.best["weights"].items():
         if not values.isfinite().all():
             raise InputError(
-                f"the training diverged: the network's {name} isn't finite",
-                "finite weights",
-                "lower optimizer.learning_rate",
+                f"the training diverged: the network's {name} isn't finite (it contains NaN or "
+                "infinity)",
+                "weights that are all finite numbers",
+                "lower optimizer.learning_rate in your training settings, and train again",
             )
     network = trainer.average.module.eval()
     network.load_state_dict(state.best["weights"])
@@ -345,7 +346,10 @@ def _check_plan_fits(task: AnyTask, device: str) -> None:
     if task.settings.gpu_memory_gb > fitting_gb:
         remedy = _plan_for(task.run, fitting_gb)
     elif plan and any("batch_size" in choice.values for choice in plan.choices):
-        remedy = "reduce train_model.crop_vox, set train_model.batch_size to try anyway"
+        remedy = (
+            "reduce train_model.crop_vox (the size of the input patch), set "
+            "train_model.batch_size yourself to skip this check"
+        )
     else:
         return  # The user has chosen the batch, and may know better than the estimate.
     raise InputError(
@@ -361,5 +365,8 @@ def _explaining_too_many_samples(data: TrainingData, device: str) -> AbstractCon
     fix = f"{_fewer_jobs()}; otherwise, give the job more memory"
     if advice.STARTED_BY not in os.environ:
         # Only the rule's script has this flag.
-        fix = "give it more memory, or use --loading workers"
+        fix = (
+            "give the job more memory, or add --loading workers to read the images from the disk "
+            "during training"
+        )
     return explaining_out_of_memory(device, when, fix)

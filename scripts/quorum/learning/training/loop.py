@@ -308,9 +308,10 @@ class Trainer:
             return
         if self.settings.strategy:
             raise InputError(
-                f"the strategy {self.settings.strategy.name} can't train a loss's own parameters",
+                f"the training strategy {self.settings.strategy.name} can't train a loss's own "
+                "parameters, but your custom loss has some",
                 "a loss without trainable parameters",
-                "freeze the loss's parameters with requires_grad_(False)",
+                "freeze the loss's parameters with requires_grad_(False) in its code",
             )
         # Decay would bias what they estimate, such as a term's variance.
         self.optimizers[0].add_param_group({"params": weights, "weight_decay": 0.0})
@@ -450,9 +451,9 @@ class Trainer:
         return InputError(
             f"the training diverged: {what} became {value} at step "
             f"{self._current_step.number + 1} on the samples {', '.join(sorted(sample_ids))}",
-            "finite numbers, and a loss that does not explode, at every step",
-            "lower optimizer.learning_rate or check these samples "
-            f"(last good checkpoint: {last_good})",
+            "a loss and gradients that stay finite and don't explode",
+            "lower optimizer.learning_rate in your training settings, or check these samples for "
+            f"faulty images or masks (last good checkpoint: {last_good})",
         )
 
 

@@ -80,10 +80,10 @@ def bounded_memory(limit_mb: int) -> Iterator[None]:
     """
     if sys.platform != "linux":
         raise InputError(
-            "the largest batch size that fits into the CPU's memory can't be found on this "
-            "operating system",
-            "Linux, which can limit the memory of a trial step",
-            "run without --find-batch-size",
+            "--find-batch-size can't search for the largest batch that fits into the CPU's "
+            "memory on this operating system",
+            "Linux, the only system on which Quorum can try batch sizes under a memory limit",
+            "run without --find-batch-size, and set batch_size yourself",
         )
     import resource
 

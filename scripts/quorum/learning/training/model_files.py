@@ -122,9 +122,10 @@ class TrainedModel:
         except (ArithmeticError, LookupError, RuntimeError, TypeError, ValueError) as error:
             reason = str(error).partition("\n")[0]
             raise InputError(
-                f"the weights don't fit the network {self.settings.network.name} ({reason})",
-                "weights of the experiment's network",
-                "train this experiment again",
+                "the model can't be loaded, because its saved weights don't fit the network "
+                f"{self.settings.network.name} ({reason})",
+                "weights with the same names and shapes as that network's layers",
+                "train the model again with the current code",
             ) from error
         return network.to(device).eval()
 
@@ -138,8 +139,8 @@ class TrainedModel:
             raise InputError(
                 f"the model of {self.run.experiment.name} was trained for another task, as it has "
                 f"a {type(self.calibration).__name__}",
-                f"a model with a {kind.__name__}",
-                "choose another model",
+                f"a model for this command's task, which has a {kind.__name__}",
+                "pass the model.pt of a model that was trained for this task",
             )
         return self.calibration
 
@@ -160,10 +161,12 @@ class TrainedModel:
         different_keys = self.run.experiment.given_differences(experiment)
         if different_keys or self.run.experiment.name != experiment.name:
             raise InputError(
-                f"the model was trained for the experiment {self.run.experiment.name}, but this "
-                f"is {experiment.name} (differences: {', '.join(different_keys) or 'the name'})",
-                "weights of the experiment's own network",
-                "train this experiment, or pass the experiment that belongs to the model",
+                f"the model was trained for the experiment {self.run.experiment.name}, but the "
+                f"settings given with it are those of {experiment.name} (differences: "
+                f"{', '.join(different_keys) or 'the name'})",
+                "a model together with the settings that it was trained with",
+                "pass the model's own settings file as --experiment, or train a model with the "
+                "new settings",
             )
 
     def save(self, path: str | Path) -> None:
@@ -189,7 +192,10 @@ class TrainedModel:
         changed = find_changed(self.module_digests, current) if current else []
         if not changed:
             return
-        what = f"{', '.join(changed)} changed after {self.path or 'the model'} was trained"
+        what = (
+            f"your code in {', '.join(changed)} changed after {self.path or 'the model'} was "
+            "trained"
+        )
         if os.environ.get(CHANGED_CODE_VARIABLE) != "1":
             record = self.path.with_name("record.json") if self.path else None
             place = record if record and record.is_file() else "the record.json of its run"
@@ -212,8 +218,9 @@ class TrainedModel:
         recorded = record and record.digests and record.digests.named_files
         if recorded and recorded != self.settings.named_files_digest():
             LOG.warning(
-                "warning: a file that init_args names changed after %s was trained. If that file "
-                "configures the network, restore it; otherwise the predictions may be wrong",
+                "warning: a file that init_args names (as an argument of your own class) changed "
+                "after %s was trained. If that file configures the network, restore it; "
+                "otherwise the predictions may be wrong",
                 self.path,
             )
 
@@ -229,10 +236,10 @@ def load_model(path: str | Path, task: str | None = None) -> TrainedModel:
         InputError: If the file is damaged, of another version, or a model for another task, or if
             its network or task is of an extension that `QUORUM_EXTENSIONS` doesn't name.
     """
-    expected = f"a model.pt of train_model ({SCHEMA} version {SCHEMA_VERSION})"
+    expected = f"a model.pt that Quorum's training wrote (format {SCHEMA} version {SCHEMA_VERSION})"
     if task:
         expected += f" for {task}"
-    fix = "train it again with train_model"
+    fix = "check that this is the right file, or train the model again with this version of Quorum"
     with reading(f"the model {path}", expected, fix, TORCH_LOAD_ERRORS):
         content = torch.load(path, weights_only=True, map_location="cpu")
 
@@ -246,14 +253,21 @@ def load_model(path: str | Path, task: str | None = None) -> TrainedModel:
         model = _parse_model(content, Path(path))
     except InputError as error:
         if isinstance(error, UnknownPlugin):
-            fix = "set QUORUM_EXTENSIONS to the folder of the extension that it was trained with"
+            fix = (
+                "set the environment variable QUORUM_EXTENSIONS to the folder of the extension "
+                "that the model was trained with"
+            )
         # The message may quote anything that the file holds, such as a tensor of many lines.
         what = textwrap.shorten(error.what, _MAX_MESSAGE_LENGTH)
         raise InputError(f"in {path}, {what}", error.expected, fix) from error
 
     learned = model.settings.task.name
     if task and task not in (learned, model.settings.task.family):
-        raise InputError(f"{path} is a model for {learned}", expected, "choose another model")
+        raise InputError(
+            f"{path} is a model for {learned}",
+            expected,
+            f"pass a model that was trained for {task}",
+        )
     return model
 
 
@@ -271,8 +285,9 @@ def load_models(
         model.check_data_kind(data_kind)
     if len({(model.run.fold, model.run.seed) for model in models}) < len(models):
         raise InputError(
-            "the model of a run was given twice (the same fold and seed)",
-            "each run once",
+            "the same model was given twice for one ensemble (two files have the same fold and "
+            "seed)",
+            "each model only once",
             "remove the duplicate from --models",
         )
     return models
@@ -336,13 +351,16 @@ def _parse_model(content: Mapping[str, object], path: Path) -> TrainedModel:
     file = _ModelFile.parse(content, "the model")
     if missing := file.missing_keys():
         raise InputError(
-            f"the model has no {missing[0]}", "a complete model file", "train the model again"
+            f"the model has no {missing[0]}, so its file is incomplete or damaged",
+            "a complete model.pt, as Quorum's training writes it",
+            "copy the file again from where it was trained, or train the model again",
         )
     file.run.settings.check_channels(file.run.num_channels)
     for name, weight in file.weights.items():
         if not torch.isfinite(weight).all():
             raise InputError(
-                f"the weight {name} isn't finite",
+                f"the model's weight {name} isn't finite (it contains NaN or infinity), so its "
+                "training diverged or its file is damaged",
                 "weights that are all finite numbers",
                 "train the model again",
             )
@@ -354,10 +372,10 @@ def _parse_model(content: Mapping[str, object], path: Path) -> TrainedModel:
         # With today's default, such a model would silently predict other masks.
         if "min_lesion" in type(calibration).model_fields.keys() - file.calibration.keys():
             raise InputError(
-                "the model has no min_lesion, a setting of its post-processing, without which it "
-                "would predict other masks",
-                "a complete model file",
-                "train the model again",
+                "the model has no min_lesion in its file (the size below which predicted lesions "
+                "are removed), so its masks would differ from those that it was scored on",
+                "a model.pt that includes this value",
+                "train the model again with this version of Quorum",
             )
     return TrainedModel(
         file.run, file.weights, calibration, file.numbers, file.patients, file.module_digests, path

@@ -160,10 +160,12 @@ def explaining_lost_processes() -> Iterator[None]:
         if first_line.startswith("DataLoader timed out"):
             _kill_workers()
             raise InputError(
-                f"the data loading processes returned nothing ({first_line})",
-                f"samples within {WORKER_TIMEOUT_S:g} s",
-                "check for full memory or a disk that doesn't respond, then run again: it resumes "
-                "from the last checkpoint (a job with fewer threads starts fewer processes)",
+                "the training stalled, because the data loading processes returned nothing "
+                f"({first_line})",
+                f"the next batch of images within {WORKER_TIMEOUT_S:g} s",
+                "check whether the memory is full or the disk has stopped responding, then "
+                "repeat your command: the training resumes from the last checkpoint. With fewer "
+                "threads, it starts fewer such processes and needs less memory",
             ) from error
         if first_line.startswith("DataLoader worker (pid"):
             _kill_workers()
@@ -178,10 +180,11 @@ def explaining_lost_processes() -> Iterator[None]:
         names_backend = any(name in first_line for name in _BACKEND_NAMES)
         if names_backend or isinstance(error, torch.distributed.DistError):
             raise InputError(
-                f"another process of this run was lost ({one_line(error)})",
+                "this training runs in several parallel processes, and another process of this "
+                f"run was lost ({one_line(error)})",
                 f"a response from each process within {PEER_TIMEOUT}",
-                "check the other processes' output for an error, then run again: it resumes from "
-                "the last checkpoint",
+                "look for the cause in the other processes' output, then repeat your command: "
+                "the training resumes from the last checkpoint",
             ) from error
         raise
 

@@ -257,7 +257,10 @@ def load_record(path: str | Path) -> RunRecord:
         InputError: If the file is missing or no record.
     """
     origin = f"the record {path}"
-    expected = "the record.json that train_model writes next to model.pt"
-    with reading(origin, expected, "train the run again"):
+    expected = (
+        "the file record.json, which describes a finished training and is saved next to its "
+        "model.pt"
+    )
+    with reading(origin, expected, "restore that file, or train the model again"):
         content = json.loads(Path(path).read_text(encoding="utf-8"))
     return RunRecord.parse(content, origin)

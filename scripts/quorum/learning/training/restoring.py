@@ -131,12 +131,19 @@ def _can_keep(model: SavedModel, key: ModelKey) -> bool:
 
 def _is_usable(model: SavedModel) -> bool:
     if not model.is_intact():
-        LOG.warning("warning: %s can't be restored: its files are damaged", model.folder)
+        LOG.warning(
+            "warning: the earlier model in %s can't be restored and reused: its files are damaged",
+            model.folder,
+        )
         return False
     try:
         load_model(model.files.model).load_network()
     except InputError as error:
-        LOG.warning("warning: %s can't be restored: %s", model.folder, error.what)
+        LOG.warning(
+            "warning: the earlier model in %s can't be restored and reused: %s",
+            model.folder,
+            error.what,
+        )
         return False
     return True
 

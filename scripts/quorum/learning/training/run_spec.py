@@ -146,9 +146,11 @@ class RunSpec(Settings):
         """
         if len(set(self.spacing_zyx_mm)) > 1:
             raise InputError(
-                f"the run has voxels of {self.spacing_zyx_mm} mm",
+                f"the model was trained on voxels of {self.spacing_zyx_mm} mm, but this use of it "
+                "needs isotropic ones",
                 "cubic voxels, with the same size along all three axes",
-                "set make_samples.spacing_mm to one size for all axes, and train again",
+                "set make_samples.spacing_mm in your config file to three equal numbers, such as "
+                "[1, 1, 1], and train again",
             )
         return self.spacing_zyx_mm[0]
 

@@ -67,9 +67,10 @@ def prepare_run(
     """
     if samples.data_kind == "empty":
         raise InputError(
-            "the shards have no samples",
-            "at least one sample to train on",
-            "look in the tables of check_samples for the reasons why the samples were left out",
+            "there is nothing to train on: the preprocessed files (shards) have no samples",
+            "at least one usable image",
+            "see why the images were left out, in the tables in the folder check_samples of your "
+            "results, and correct those problems",
         )
     settings = experiment.settings
     start = inspect_start(settings)
@@ -119,9 +120,10 @@ def _warn_of_unlabelled_structures(
     is_taken_as_absent = samples.drawn_by[earlier].any(axis=0)
     if names := [samples.structures[k] for k in np.flatnonzero(is_added & is_taken_as_absent)]:
         LOG.warning(
-            "warning: none of the earlier model's %d cases has %s, so the model learns that this "
-            "structure is absent from those cases. If it simply wasn't labelled in them, add the "
-            "line `missing: not_drawn` to quorum.yaml in the folder",
+            "warning: you are fine-tuning with a new structure, but none of the earlier model's "
+            "%d cases has %s, so the model learns that this structure is absent from those "
+            "cases. If it simply wasn't labelled in them, add the line `missing: not_drawn` to "
+            "the file quorum.yaml in your data folder",
             len(earlier),
             ", ".join(names),
         )

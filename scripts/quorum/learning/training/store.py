@@ -333,9 +333,10 @@ def load_store(
     indices = list(indices)
     if not have_one_size(samples, indices):
         raise InputError(
-            "the samples differ in size, but this task needs all of them whole, in one array",
-            "samples of one size",
-            "set make_samples.shape_vox, or let the task read crops",
+            "the preprocessed images (samples) differ in size, but this task stacks them all "
+            "into one array",
+            "images of one size",
+            "set make_samples.shape_vox in your config file to give them one size (z, y, x)",
         )
     arrays = _with_consensus(samples, arrays, columns)
     is_many = len(indices) >= _MIN_SAMPLES_FOR_WORKERS
@@ -448,9 +449,10 @@ def _read_columns(
             columns |= _read_consensus_columns(samples, indices, name)
         else:
             raise InputError(
-                f"the samples have no {name}, which this experiment needs",
-                "a data set that provides it",
-                "choose another experiment for this data set",
+                f"the samples have no {name}, which this experiment needs for training",
+                f"a data set that provides {name} for each image",
+                "remove this experiment from `experiments` in your config file, or use a data "
+                "set that has it",
             )
     return {name: torch.from_numpy(column) for name, column in columns.items()}
 

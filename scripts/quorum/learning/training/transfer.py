@@ -66,10 +66,12 @@ def with_start_file(experiment: Experiment, path: Path | None) -> Experiment:
         return experiment
     if not settings.start_from.experiment and not settings.start_from.is_published:
         raise InputError(
-            f"--start is {path}, but the experiment needs no such file",
-            "--start only if start_from.weights names an experiment, a URL, or a model on the "
-            "Hugging Face hub",
-            "leave out --start, and put the file's path into start_from.weights instead",
+            f"you passed the initial weights {path} as --start, but the experiment needs no such "
+            "file",
+            "--start only for weights that Quorum trains or downloads itself (when "
+            "start_from.weights names an experiment, a URL, or a model on the Hugging Face hub)",
+            "leave out --start, and put the file's path into start_from.weights in the "
+            "experiment's YAML file",
         )
     # With ./ in front, no relative path looks like a name on the hub.
     start_from = settings.start_from.replace(weights=os.path.join(os.curdir, path))
@@ -105,9 +107,12 @@ def inspect_start(settings: TrainingConfig) -> StartingPoint:
     cannot_take_features = network.kind == "generator" and not shares_backbone
     if cannot_take_features or source.dimensions != network.dimensions:
         raise InputError(
-            f"{network.name} can't start from the encoder {settings.start_from.weights}",
-            "a network that is 2D or 3D like the encoder, and that doesn't generate images",
-            "change the network, or start_from.weights",
+            f"the network {network.name} can't start from the encoder "
+            f"{settings.start_from.weights} as its pretrained weights",
+            "a network with the same number of dimensions (2D or 3D) as the encoder, and not one "
+            "that generates images",
+            "choose another network, or other weights in start_from.weights, in your training "
+            "settings",
         )
     return StartingPoint(None if shares_backbone else source, model.patients)
 
@@ -123,14 +128,20 @@ def check_unseen(patient_ids: Iterable[str], seen_digests: Collection[str]) -> N
     held_out = {str(patient_id) for patient_id in patient_ids}
     leaked, doubt = find_seen(held_out, seen_digests)
     if doubt and held_out:
-        LOG.warning("warning: start_from.weights may have seen held-out patients: %s", doubt)
+        LOG.warning(
+            "warning: the pretrained weights in start_from.weights may have seen held-out "
+            "patients, which would make the scores too good: %s",
+            doubt,
+        )
     if leaked:
         raise InputError(
             f"{len(leaked)} of {len(held_out)} held-out patients, such as {min(leaked)}, were "
-            "among those that start_from.weights learned from",
+            "among those that the pretrained weights in start_from.weights learned from, so the "
+            "scores would be too good",
             "starting weights that were trained on none of the patients who are scored",
-            "use the split of the study that made those weights, or train them again on this "
-            "study's split; if these are different patients with the same names, rename them",
+            "split the patients as when those weights were trained, or train the weights again "
+            "on the current split; if these are different patients with the same names, rename "
+            "them",
         )
 
 
@@ -160,8 +171,9 @@ def load_pretrained(
         raise InputError(
             f"only {len(backbone) - len(missing)} of {len(backbone)} weights in {origin} fit the "
             f"network {settings.network.name} (the first mismatch: {missing[0]})",
-            "weights of the same network, with the same names and shapes",
-            "correct start_from.weights, or the settings under `network`",
+            "pretrained weights of the same network, with the same layer names and shapes",
+            "name another file in start_from.weights, or change the settings under `network` to "
+            "match the network that those weights are from",
         )
     network.load_state_dict(loaded, strict=False)
     LOG.info("starting from %d of %d weights in %s", len(loaded), len(initial), origin)
@@ -216,8 +228,8 @@ def find_start(settings: TrainingConfig) -> Path:
     start_from = settings.start_from
     if start_from.is_published:
         raise InputError(
-            f"the weights {start_from.weights} haven't been downloaded",
-            "the file that the rule download_weights writes",
+            f"the pretrained weights {start_from.weights} haven't been downloaded",
+            "a local copy of them, which the script download_weights.py makes",
             "pass that file as --start, or set start_from.weights to its path",
         )
     if start_from.weights != "pretrained":
@@ -336,6 +348,14 @@ def _adapt_input_channels(kernel: Tensor, target: Tensor, num_image_channels: in
 def _load_file(path: Path) -> dict[str, Any]:
     if is_safetensors(path):
         return safetensors.torch.load_file(path)
-    expected = "a safetensors file, or one that torch.load reads with weights_only=True"
-    with reading(path, expected, "correct start_from.weights", (*TORCH_LOAD_ERRORS, TypeError)):
+    expected = (
+        "pretrained weights in a safetensors file, or in a file that torch.load reads with "
+        "weights_only=True"
+    )
+    with reading(
+        path,
+        expected,
+        "set start_from.weights in your training settings to the path of such a file",
+        (*TORCH_LOAD_ERRORS, TypeError),
+    ):
         return dict(torch.load(path, weights_only=True, map_location="cpu"))

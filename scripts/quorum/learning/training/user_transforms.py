@@ -68,11 +68,16 @@ def _keys(config: UserTransform) -> list[str]:
     """Return what a transform is applied to. Of MONAI's, that is known whatever `keys` says."""
     keys = config.init_args.get("keys")
     if keys not in (None, "image", ["image"], ["image", "label"]):
-        what = f"{config.class_path} has the keys {keys}"
+        what = (
+            f"the augmentation {config.class_path} has the keys {keys}, which Quorum doesn't "
+            "provide"
+        )
         raise InputError(
             what,
-            "[image] or [image, label]",
-            "correct `keys` in its init_args, or leave `keys` out",
+            "`keys: [image]` to transform only the image, or `keys: [image, label]` to transform "
+            "its mask too",
+            "write one of these into the transform's init_args, under `transforms` in your "
+            "training settings",
         )
     transform_class = config.load_class()
     modules = [base.__module__ for base in transform_class.__mro__]
@@ -87,8 +92,8 @@ def _keys(config: UserTransform) -> list[str]:
         return ["image"]
     if keys is None:
         raise InputError(
-            f"it isn't known whether {config.class_path} moves voxels, as a flip or a rotation "
-            "does",
+            f"Quorum can't tell whether your augmentation {config.class_path} moves voxels, as a "
+            "flip or a rotation does",
             "`keys` that say whether the labels must be transformed together with the image",
             "add `keys: [image, label]` to its init_args if it moves voxels, and otherwise `keys: "
             "[image]`",
@@ -106,15 +111,21 @@ def _transform_crop(
     item = {"image": image, _COORDINATES: coordinates}
     for config, transform in chain:
         what = f"can't transform a crop of the shape {tuple(image.shape)}"
-        with config.explaining(what, "one crop under the key image", "correct its init_args"):
+        with config.explaining(
+            what,
+            "an augmentation that takes a dictionary with one image crop under the key `image`",
+            "correct its arguments (init_args) under `transforms` in your training settings",
+        ):
             item = {**transform(item)}
     changed = torch.as_tensor(np.asarray(item["image"], np.float32))
     if changed.shape != image.shape:
         names = ", ".join(config.class_path for config, _ in chain)
         raise InputError(
-            f"after {names}, a crop of {tuple(image.shape)} has the shape {tuple(changed.shape)}",
+            f"your augmentations change the size of the image: after {names}, a crop of "
+            f"{tuple(image.shape)} has the shape {tuple(changed.shape)}",
             "transforms that keep the shape",
-            "correct their init_args, or set crop_vox and training_crop_vox",
+            "remove any resizing, cropping or padding from `transforms` in your training "
+            "settings, and choose the input size with crop_vox and training_crop_vox instead",
         )
     inside, *positions = np.asarray(item[_COORDINATES])
     nearest = np.rint(positions / inside.clip(min=0.5)).astype(np.int64)

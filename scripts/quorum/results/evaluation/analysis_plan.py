@@ -169,28 +169,31 @@ class AnalysisPlan(Settings):
         """
         if experiment != self.network:
             problem = (
-                f"the analysis plan reserves the verdict for {self.network}, not for {experiment}"
+                f"config/analysis_plan.yaml reserves the verdict for the model {self.network}, "
+                f"not for {experiment}"
             )
             fix = f"name {experiment} as `network` in config/analysis_plan.yaml"
         elif num_seeds is not None and num_seeds < self.min_seeds:
             problem = (
-                f"the analysis plan requires {self.min_seeds} seeds, and {experiment} has "
-                f"{num_seeds}"
+                f"the analysis plan requires {self.min_seeds} seeds (repeated trainings), and "
+                f"{experiment} has {num_seeds}"
             )
-            fix = f"set seeds to {list(range(self.min_seeds))}"
+            fix = f"set seeds to {list(range(self.min_seeds))} in your config file"
         elif num_patients is not None and num_patients < self.min_patients:
             problem = (
                 f"the analysis plan requires {self.min_patients} patients, and the test set has "
                 f"{num_patients}"
             )
-            fix = "raise split_patients.test_fraction"
+            fix = "raise split_patients.test_fraction in your config file"
         else:
             return
         raise InputError(
-            "the test set stays locked, because it would give no verdict on whether the model is "
-            f"as good as a reader: {problem}",
-            "the first use of the test set to give a verdict, since later uses don't count",
-            f"{fix}; or, to open it all the same, set judge_fifth_reader.without_verdict to true",
+            "the test set stays locked (nothing is scored on it), because it would give no "
+            f"verdict on whether the model is as good as a human reader: {problem}",
+            "these conditions to be met before the test set is first used, since only its first "
+            "use counts as a statistical test",
+            f"{fix}; or, to score on it all the same, set judge_fifth_reader.without_verdict to "
+            "true",
         )
 
 
@@ -221,8 +224,10 @@ class FrozenPlan(Settings):
         if analysis_plan_sha256 != self.plan_sha256:
             other_plan = (analysis_plan_sha256 or "none")[:16]
             raise InputError(
-                f"the predictions of the test set were made under the analysis plan {other_plan}",
-                f"the frozen plan {self.plan_sha256[:16]}, which this study now uses",
+                f"the predictions of the test set were made under the analysis plan {other_plan}, "
+                "another version of config/analysis_plan.yaml than the current one",
+                "predictions made under the current version, whose checksum is "
+                f"{self.plan_sha256[:16]}",
                 "predict the test set again: add --forcerun predict_samples to your command",
             )
 
@@ -233,22 +238,31 @@ def read_frozen_plan(path: str | Path | None) -> FrozenPlan:
     Raises:
         InputError: If there is none, or if it is damaged or was edited.
     """
-    expected = "plan.json of the rule freeze_plan, stored before the test set was predicted"
+    expected = (
+        "the file freeze_plan/plan.json, which records how the models will be judged before the "
+        "test set is predicted"
+    )
     if path is None:
         raise InputError(
             "the test set can't be used without a frozen analysis plan",
             expected,
-            "run the rule freeze_plan first, and pass its file as --frozen-plan",
+            "write that file with the script freeze_plan.py, and pass it as --frozen-plan",
         )
     origin = f"the frozen plan {path}"
-    with reading(origin, expected, "run freeze_plan again", (OSError, ValueError)):
+    with reading(
+        origin,
+        expected,
+        "write it again, by running Snakemake with --forcerun freeze_plan",
+        (OSError, ValueError),
+    ):
         content = json.loads(Path(path).read_text(encoding="utf-8"))
     frozen = FrozenPlan.parse(content, origin)
     if frozen.plan_sha256 != frozen.plan.sha256:
         raise InputError(
-            f"the plan in {path} doesn't match the digest stored with it",
+            f"{path} was edited or damaged: the analysis plan in it doesn't match the digest "
+            "(checksum) stored with it",
             expected,
-            "restore that file; a frozen plan must not be edited",
+            "restore the original file; it must not be edited once it has been written",
         )
     return frozen
 
@@ -269,8 +283,9 @@ def log_test_set_access(
     """
     if folder is None:
         raise InputError(
-            "the test set can't be used without logging it",
-            "a folder in which each use of the test set is recorded",
+            "the test set can't be used without logging it, and no folder for that log was given",
+            "a folder in which each use of the test set is recorded, so that repeated testing "
+            "can be reported",
             "pass such a folder as --access-log",
         )
     now = datetime.datetime.now(datetime.UTC)
@@ -344,7 +359,10 @@ class _Access(Settings):
 
 
 def _read_access(path: Path) -> _Access:
-    expected = "a log entry for the test set, by score_segmentations"
-    fix = "restore it: the log is part of the result"
+    expected = "an entry of the log in which Quorum records each use of the test set"
+    fix = (
+        "restore the file from a backup; don't delete it, because the log shows how often the "
+        "test set was used"
+    )
     with reading(path, expected, fix, (OSError, ValueError)):
         return _Access.model_validate_json(path.read_bytes())

@@ -53,16 +53,18 @@ def read_runs(paths: Iterable[Path], table: str) -> pd.DataFrame:
     has_each_run_once = set(run_counts.values()) == {1}  # false without any run, too
     if not has_each_run_once:
         raise InputError(
-            f"a run's table of {table} was given twice, or not at all",
-            "one such table from each run",
-            f"correct --{table.replace('_', '-')}",
+            "the models can't be compared, because for one training (fold and seed) the table of "
+            f"{table} was given twice, or not at all",
+            "exactly one such table from each training",
+            f"list each training's file once after --{table.replace('_', '-')}",
         )
     all_rows = pd.concat(tables, ignore_index=True)
     kinds = sorted(all_rows["data_kind"].unique())
     if len(kinds) > 1:
         raise InputError(
-            f"the tables of {table} mix {' and '.join(kinds)} data",
-            "one kind of data in a comparison",
+            f"the tables of {table} mix {' and '.join(kinds)} data, so they come from different "
+            "data sets",
+            "models that were all scored on the same kind of images",
             "keep the results of each data set in a separate folder",
         )
     return all_rows
@@ -77,15 +79,16 @@ def require_same_cohort(scores: pd.DataFrame, distributions: pd.DataFrame | None
     cohorts = scores.groupby("experiment", sort=False)["sample_id"].agg(frozenset)
     if cohorts.nunique() > 1:
         raise InputError(
-            f"the experiments {', '.join(cohorts.index)} were scored on different samples",
-            "all experiments in a comparison to be scored on the same samples",
-            "run the same folds for every experiment",
+            f"the experiments {', '.join(cohorts.index)} were scored on different samples, so "
+            "their scores can't be compared",
+            "all models to be scored on the same held-out cases",
+            "train and score every experiment on the same folds (run_folds in your config file)",
         )
     if distributions is not None and _scored_samples(distributions) != _scored_samples(scores):
         raise InputError(
-            "the tables of scores and of distributions are from different runs or samples",
-            "both tables of every run, made together by score_segmentations",
-            "run the rule score_segmentations again for every run",
+            "the tables given as --scores and --distributions are from different runs or samples",
+            "both tables for every trained model, computed together on the same cases",
+            "compute them again, by running Snakemake with --forcerun score_segmentations",
         )
 
 

@@ -135,12 +135,12 @@ class TrialConditions:
         if self.data_kind in NO_CLAIM:
             return NO_CLAIM[self.data_kind]
         if self.part != TEST_PART:
-            return "this is cross-validation, and the plan requires the locked test set"
+            return "this is cross-validation, and the analysis plan requires the locked test set"
         if reason := self._improper_access():
             return reason
         if self.num_seeds is not None and self.num_seeds < plan.min_seeds:
             seeds = format_count(self.num_seeds, "seed")
-            return f"it was trained with {seeds}, but the plan requires {plan.min_seeds}"
+            return f"it was trained with {seeds}, but the analysis plan requires {plan.min_seeds}"
         return None
 
     def as_row(self) -> Row:
@@ -158,9 +158,9 @@ class TrialConditions:
         if self.accesses.empty:
             return "the use of the test set was not logged"
         if (self.accesses["plan_sha256"] != self.frozen.plan_sha256).any():
-            return "the test set was used under a plan other than the frozen one"
+            return "the test set was used under an analysis plan other than the frozen one"
         if (self.accesses["time_utc"] < self.accesses["frozen_utc"]).any():
-            return "the test set was used before the plan was frozen"
+            return "the test set was used before the analysis plan was frozen"
         latest = self.accesses.iloc[-1]
         if latest["is_exploratory"]:
             return (

@@ -71,9 +71,11 @@ def characterize_nodules(
     unassigned = table.loc[table["part"].isna(), "patient_id"]
     if len(unassigned):
         raise InputError(
-            f"the patient {unassigned.iloc[0]} has nodules but is not in the split",
-            "a table of nodules and a split that come from the same study",
-            "recreate the split with split_patients",
+            f"the patient {unassigned.iloc[0]} has nodules but is not in the split into folds and "
+            "test set",
+            "a split that was made from the current table of nodules",
+            "take both tables from the same results folder, or split the patients again with "
+            "--forcerun split_patients",
         )
     columns = ["series_uid", "manufacturer", "kernel", "slice_spacing_mm", "pixel_spacing_mm"]
     series = issues.drop_duplicates("series_uid")[columns]

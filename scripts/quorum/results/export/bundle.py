@@ -59,7 +59,10 @@ def write_bundle(model: TrainedModel, folder: Path) -> None:
     except DiskError:
         raise
     except InputError as error:
-        LOG.warning("warning: the bundle has no ONNX file: %s", error.what)
+        LOG.warning(
+            "warning: the exported MONAI bundle has no ONNX file, only the PyTorch weights: %s",
+            error.what,
+        )
 
 
 def _write_texts(model: TrainedModel, calibration: NoduleCalibration, folder: Path) -> None:

@@ -77,7 +77,7 @@ class CheckDataKindd:
                 f"the weights were trained on {self.trained_on} images, "
                 f"but {path} is a {image_kind} image",
                 f"a {self.trained_on} image",
-                f"use a bundle that was trained on {image_kind} images",
+                f"use a model (MONAI bundle) that was trained on {image_kind} images",
             )
         return data
 
@@ -104,10 +104,10 @@ class CropAtPointd(Cropd):  # type: ignore[misc]
         # A point may lie less than one voxel beyond the centres of the outermost voxels.
         if not ((point > -1) & (point < shape)).all():
             raise InputError(
-                f"the point is at voxel {np.round(point, 1).tolist()} (z, y, x), outside the "
-                f"image of {shape.tolist()}",
-                "a point inside the image, in LPS mm",
-                "correct point_lps_mm",
+                f"the point that marks the nodule is at voxel {np.round(point, 1).tolist()} (z, "
+                f"y, x), outside the image of {shape.tolist()} voxels",
+                "a point inside the image",
+                "give point_lps_mm in DICOM's patient coordinates (LPS), in mm",
             )
         centered_start = np.round(point - (self.size - 1) / 2).astype(int)
         # Along an axis on which the image is smaller than the crop, all of it is taken.

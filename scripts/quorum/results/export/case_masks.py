@@ -55,7 +55,8 @@ def export_cases(
         case = listed[sample_id].recipe_as(FolderCase)
         with reading(
             sample_id,
-            "the image files that the study used",
+            "the original image files that the model was trained and scored on, since the masks "
+            "are exported on their grid",
             "put those files back where they were",
             Dropped,
         ):
@@ -99,11 +100,14 @@ def export_stored(
         scan = scan_around(slices[slices["series_uid"] == sample_id], stored_grid)
         grid = even_geometry(scan, series_slices(scan))
     else:
-        fix = "pass --format nifti --grid cube"
+        fix = (
+            "pass --format nifti --grid cube, to export them as NIfTI on the grid of the "
+            "preprocessed image"
+        )
         raise InputError(
-            f"the sample {sample_id} isn't one series, so its masks can't be exported on a "
-            "series' grid",
-            "a sample that was made from exactly one DICOM series",
+            f"the sample {sample_id} isn't one series of DICOM files, so its masks can't be "
+            "exported on the grid of an original series",
+            "an image that was read from exactly one DICOM series",
             fix,
         )
 

@@ -6,7 +6,7 @@ from pathlib import Path
 from quorum.core.errors import InputError
 from quorum.data.samples.shards import SampleSet, open_shards
 
-_CORRECT_THE_RUN = "correct --fold or --seed, or run that fold first"
+_CORRECT_THE_RUN = "pass the --fold and --seed of one of those, or train that fold first"
 
 
 @dataclass(frozen=True)
@@ -29,7 +29,10 @@ class ResultsFolder:
 
     def ensemble_predictions(self, experiment: str) -> Path:
         """Return the file of an ensemble's predictions on the test set."""
-        fix = "set judge_fifth_reader.opens_test_set to true, and run the study again"
+        fix = (
+            "set judge_fifth_reader.opens_test_set to true in your config file and run the "
+            "pipeline again, so that the test set is predicted"
+        )
         return self._find("predict_samples", experiment, "ensemble.h5", fix)
 
     def open_samples(self) -> SampleSet:
@@ -45,9 +48,10 @@ class ResultsFolder:
         paths += sorted(folder.glob(f"shard[0-9][0-9][0-9]{suffix}"))
         if not paths:
             raise InputError(
-                f"{folder} has no shardNN{suffix}",
-                f"the results of the rule {rule}",
-                "correct --results, or run the pipeline first",
+                f"{folder} has no shardNN{suffix} files (such as shard00{suffix}), which hold the "
+                "preprocessed data",
+                f"the results folder of a finished pipeline, including its step {rule}",
+                "pass that folder as --results, or run the pipeline first",
             )
         return paths
 
@@ -59,12 +63,13 @@ class ResultsFolder:
             raise InputError(
                 f"{folder} has no experiment {experiment!r}",
                 f"one of {experiments}" if experiments else f"the results of the rule {rule}",
-                "correct --experiment or --results, or run the experiment first",
+                "check the model's name in --experiment and the folder in --results, or train "
+                "that model first",
             )
         path = folder / experiment / name
         if not path.exists():
             runs = sorted(other.name for other in path.parent.glob("*"))
-            expected = f"a run of {experiment}; there are {runs}"
+            expected = f"the predictions of a finished training of {experiment}; there are {runs}"
             raise InputError(f"{path} doesn't exist", expected, fix)
         return path
 

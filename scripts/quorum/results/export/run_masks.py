@@ -66,8 +66,10 @@ class RunMasks:
         if unknown_ids := set(ids) - set(nodules) - set(map(self.patient_id, nodules)):
             raise InputError(
                 f"{self.predictions.path} has no nodule or patient {min(unknown_ids)}",
-                f"some of its {len(nodules)} nodules, such as {nodules[:1]}",
-                "correct --nodules, or choose the fold that contains it",
+                f"IDs of the {len(nodules)} nodules that this file has predictions for, such as "
+                f"{nodules[:1]}, or of their patients",
+                "correct the ID after --nodules, or pass the --fold in which that patient was "
+                "held out",
             )
         return [name for name in nodules if name in ids or self.patient_id(name) in ids]
 

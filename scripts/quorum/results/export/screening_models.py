@@ -56,7 +56,10 @@ def export_screening_model(model: TrainedModel, folder: Path) -> Path:
     kind = metadata_class(model)
     require_suitable(model)
     if needs_crf(model):
-        raise export_error(model, "it needs a CRF")
+        raise export_error(
+            model,
+            "its masks are refined by a conditional random field (CRF), which ONNX can't hold",
+        )
     graph = ScreeningGraph(model).eval()
     traced_image, other_image = example_images(model)
     with torch.no_grad():
@@ -131,18 +134,20 @@ def require_suitable(model: TrainedModel) -> None:
     """
     if reason := why_unsuitable(model):
         raise InputError(
-            f"the model of {model.run.experiment.name} {reason}",
-            "a network trained on nodules on CT",
-            "choose another model",
+            f"the model of {model.run.experiment.name} {reason}, so it can't be applied to "
+            "lung nodules in CT",
+            "a 3D network that was trained on lung nodules in CT",
+            "choose a model that was trained on such data, for example by the bundled study "
+            "`nodules`",
         )
 
 
 def export_error(model: TrainedModel, reason: str) -> InputError:
     """Return the error for a model that can't be exported to ONNX."""
     return InputError(
-        f"the model of {model.run.experiment.name} can't be exported: {reason}",
-        "a model that runs in ONNX Runtime alone",
-        "choose another model",
+        f"the model of {model.run.experiment.name} can't be exported to ONNX: {reason}",
+        "a model that runs in ONNX Runtime, without PyTorch",
+        "export another model, or apply this one from its results folder with quorum predict",
     )
 
 

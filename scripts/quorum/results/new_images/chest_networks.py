@@ -135,9 +135,10 @@ class EnsembleNetwork(Network[_Metadata]):
         mean: FloatArray = np.mean(outputs, axis=0)
         if not np.isfinite(mean).all():
             raise InputError(
-                f"the output of {self.path}, or of another model in its ensemble, isn't finite",
+                f"the output of the model {self.path}, or of another model in its ensemble, isn't "
+                "finite (it contains NaN or infinity)",
                 "models whose training didn't diverge",
-                "choose other models, or train these again",
+                "choose other models, or train these again with a lower optimizer.learning_rate",
             )
         return mean
 

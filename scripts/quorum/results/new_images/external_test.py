@@ -212,8 +212,9 @@ def _prepare_test_at_points(
         )
         raise InputError(
             what,
-            "one matching structure to score the model against",
-            f"say which structure matches, under `structures_of` in the folder's {SETTINGS_FILE}",
+            "reference masks of that structure, to score the model against",
+            "say which of your structures it is, under `structures_of` in the file "
+            f"{SETTINGS_FILE} in that folder",
         )
     reference, *others = matches[0].references
     if others:
@@ -223,8 +224,8 @@ def _prepare_test_at_points(
         )
         raise InputError(
             what,
-            "one structure to score the model against",
-            f"merge them into one, under `structures` in the folder's {SETTINGS_FILE}",
+            "one reference structure to score the model against",
+            f"merge them into one, under `structures` in the file {SETTINGS_FILE} in that folder",
         )
     scorer = PointScorer(predictor, reference, rules, predictor.cards[0].min_readers)
     cases = _with_linked_patients(fit_to_model(folder, model), folder)
@@ -249,7 +250,11 @@ def _with_references(predictor: Predictor, folder: FolderDescription) -> Predict
         lacking, fix = "masks", "give the pattern of their paths with --masks"
         if predictor.classifier:
             lacking, fix = "classes", f"set `class_column` or `findings` in its {SETTINGS_FILE}"
-        raise InputError(f"{folder.root} has no {lacking}", "a reference to score against", fix)
+        raise InputError(
+            f"the model can't be evaluated, because {folder.root} has no {lacking}",
+            f"reference {lacking} (the ground truth) to compare the predictions with",
+            fix,
+        )
     pairs = zip(predictor.models, predictor.cards, strict=True)
     cards = tuple(card for model, card in pairs if model.name in names)
     return Predictor(segmenter, classifier, cards)
@@ -281,8 +286,8 @@ def _require_clinical_data(predictor: TestedModels, folder: FolderDescription) -
     if missing := sorted(needed - folder.cases[0].labels.keys()):
         raise InputError(
             f"the model needs clinical data, but no table in {folder.root} has {joined(missing)}",
-            "a table that has these columns as well as the labels",
-            "add the columns; leave a cell empty if its value is unknown",
+            "a table of labels that also has these columns, since the model was trained with them",
+            "add the columns to your table; leave a cell empty if its value is unknown",
         )
 
 
@@ -317,10 +322,10 @@ def _without_training_cases(
         warnings += overlap.warnings
         if all(case.dropped for case in cases) and overlap.duplicates:
             raise InputError(
-                f"{model.name} has learned from all {len(overlap.duplicates)} usable images "
-                f"in {folder.root}, or from their patients",
+                f"the model {model.name} has learned from all {len(overlap.duplicates)} usable "
+                f"images in {folder.root}, or from their patients, so none is left for a fair test",
                 "test images that the model has never seen",
-                "evaluate it on another folder",
+                "evaluate it on a folder with images of other patients",
             )
     return cases, list(dict.fromkeys(warnings))
 

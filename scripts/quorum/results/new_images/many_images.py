@@ -114,8 +114,9 @@ def for_whole_images(predictor: Predictor, files: Sequence[Path], outputs: Outpu
         raise InputError(
             "this classifier's heat maps need gradients, which can't be computed from an exported "
             "ONNX file",
-            "the study's results folder as the model, and PyTorch to be installed",
-            "pass the study's results folder as --models, or remove --heat-maps",
+            "the original PyTorch model, and PyTorch to be installed",
+            "pass the results folder of the training as --models instead of the .onnx file, or "
+            "remove --heat-maps",
         )
     shown = []
     for model, card in zip(predictor.models, predictor.cards, strict=True):
@@ -132,8 +133,9 @@ def for_whole_images(predictor: Predictor, files: Sequence[Path], outputs: Outpu
         )
         if not model.legend.channels:
             LOG.warning(
-                "warning: if %s was trained on resized or filtered images, resize or filter your "
-                "images in the same way first",
+                "warning: if the model %s was trained on images that had been resized or "
+                "filtered beforehand, resize or filter your images in the same way first, or its "
+                "predictions may be poor",
                 model.name,
             )
     contour_names = [*predictor.contour_names, *([HOT_REGION] if outputs.heat_maps else [])]
@@ -147,9 +149,10 @@ def refuse_options(
     """Raise an `InputError` if an option is set that models of nodules or cubes don't have."""
     if keep_all or scale != "auto" or threshold is not None:
         raise InputError(
-            "--keep-all, --scale or --threshold was given, but the models are for nodules or cubes",
+            "--keep-all, --scale or --threshold was given, but the models are for nodules or "
+            "other lesions in small crops (cubes), where these flags don't apply",
             "these flags only with a model of whole images",
-            "remove the flag",
+            "remove those flags from your command",
         )
 
 
@@ -193,9 +196,10 @@ def _require_models_for(outputs: Outputs, has_segmenter: bool, has_classifier: b
     if outputs.probabilities and not has_segmenter:
         raise InputError(
             "--probabilities was given, but no model segments whole images",
-            "a model that segments whole images, since the flag writes a probability for each "
-            "voxel (classes and boxes always have theirs in the tables)",
-            "remove --probabilities",
+            "a segmentation model of whole images in --models, since this flag saves a "
+            "probability map for each image",
+            "remove --probabilities (the probabilities of classes and boxes are always written "
+            "to the tables)",
         )
     if outputs.heat_maps and not has_classifier:
         raise InputError(

@@ -86,7 +86,9 @@ class PointScorer:
                 with_too_few_readers.append(case.name)
             for reason in lesions.left_out:
                 cases_by_reason[reason].append(case.name)
-            no_points = DropReason("no lesion", "all of its lesions are left out")
+            no_points = DropReason(
+                "no lesion", "none of its lesions meets the criteria for being scored"
+            )
             dropped = None if lesions.kept else no_points
             located.append(replace(case, points_lps_mm=lesions.points_lps_mm(), dropped=dropped))
 

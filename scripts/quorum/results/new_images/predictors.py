@@ -44,10 +44,10 @@ def load_predictor(*models: str | os.PathLike[str], threads: int = 0) -> Predict
         from quorum.results.prediction.ensembles import load_ensembles
     except ModuleNotFoundError as error:
         raise InputError(
-            f"predicting from a study's results needs the package {error.name}, which is not "
-            "installed",
-            "a model that was exported as an .onnx file, or Quorum installed with its extra "
-            "`train`",
+            f"predicting with the models in a results folder needs the package {error.name}, "
+            "which is not installed",
+            "a model that was exported as an .onnx file, or an installation of Quorum with the "
+            "packages for training (its extra `train`)",
             "run quorum export onnx on the machine where the model was trained, and use the "
             "exported file here",
         ) from error
@@ -102,20 +102,29 @@ def exported_files(locations: Sequence[Path]) -> list[Path]:
     Raises:
         InputError: If a path doesn't exist, or they name both kinds.
     """
-    expected = "an .onnx file of quorum export onnx, or a study's results"
+    expected = "an .onnx file that `quorum export onnx` wrote, or the results folder of a training"
     if not locations:
-        raise InputError("no model is named", expected, "give the path of a model")
+        raise InputError(
+            "no model is named to predict with",
+            expected,
+            "give its path, as in --models results/studies/my_folder",
+        )
     by_location = []
     for location in locations:
         if not location.exists():
-            raise InputError(f"the model {location} doesn't exist", expected, "correct its path")
+            raise InputError(
+                f"the model {location} doesn't exist",
+                expected,
+                "correct the path that you gave for the model",
+            )
         if location.is_dir() and not any(location.rglob("model.pt")):
             by_location.append(sorted(location.glob(f"*{ENSEMBLE_SUFFIX}")))
         else:
             by_location.append([location] if location.suffix.lower() == ".onnx" else [])
     if any(by_location) and not all(by_location):
         raise InputError(
-            "only some of the models are exported ONNX files, and the others are a study's results",
+            "only some of the models are exported ONNX files, and the others are results folders "
+            "or model.pt files",
             expected,
             "give either exported files or results folders, but not both",
         )

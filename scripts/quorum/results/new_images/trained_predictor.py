@@ -23,7 +23,8 @@ def to_predictor(ensembles: Sequence[Ensemble]) -> Predictor:
     """
     if is_for_nodules(ensembles[0].models[0]):
         raise InputError(
-            f"the model of {ensembles[0].name} is for nodules or other lesions in cubes",
+            f"the model of {ensembles[0].name} is for nodules or other lesions in cubes (small "
+            "crops around each lesion), which can't be used here",
             "a model that segments or classifies whole images",
             "apply this model with the command quorum predict instead",
         )

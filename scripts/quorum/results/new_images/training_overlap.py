@@ -160,7 +160,10 @@ def _with_whole_patients(
 ) -> dict[str, DropReason]:
     """Return why each usable case of the duplicates' patients is excluded."""
     reason_of = {
-        case.patient: DropReason("patient seen in training", f"the same patient has {case.name}")
+        case.patient: DropReason(
+            "patient seen in training",
+            f"the same patient has the image {case.name}, which the model was trained on",
+        )
         for case in cases
         if case.name in duplicates
     }

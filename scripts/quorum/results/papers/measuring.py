@@ -73,7 +73,11 @@ class PaperInputs:
         Raises:
             InputError: If the paper names none.
         """
-        return _require(self.files, "--files", "add the block files to the paper")
+        return _require(
+            self.files,
+            "--files",
+            "list the files to download under `files` in the paper's YAML file",
+        )
 
     def require_checkpoints(self) -> Path:
         """Return the folder for a training's checkpoints.
@@ -81,7 +85,11 @@ class PaperInputs:
         Raises:
             InputError: If there is none.
         """
-        return _require(self.checkpoints, "--checkpoints", "name a new folder")
+        return _require(
+            self.checkpoints,
+            "--checkpoints",
+            "add --checkpoints with a new folder, in which the training can save its progress",
+        )
 
     def require_study(self) -> Path:
         """Return the results folder of the protocol's study.
@@ -89,17 +97,26 @@ class PaperInputs:
         Raises:
             InputError: If there is none.
         """
-        return _require(self.study_results, "--study-results", "run the study, and name its folder")
+        return _require(
+            self.study_results,
+            "--study-results",
+            "train the paper's models first, and pass their results folder as --study-results",
+        )
 
 
 def _require(path: Path | None, flag: str, fix: str) -> Path:
     if path is None:
         raise InputError(
-            f"the paper's protocol needs {flag}, which is missing", "that flag with a path", fix
+            f"the code that reproduces this paper needs {flag}, which is missing",
+            f"{flag} followed by a path",
+            fix,
         )
     return path
 
 
 def _read_required(path: Path | None, table: str) -> pd.DataFrame:
-    fix = "set needs_annotations in the protocol's class"
+    fix = (
+        "set needs_annotations = True in the paper's protocol class, so that the pipeline passes "
+        "this table"
+    )
     return read_table(_require(path, f"--{table}", fix), table)

@@ -111,16 +111,19 @@ class PaperFigure(Settings):
     def _check_value(self) -> Self:
         if (self.published is None) == (self.recalled is None):
             raise InputError(
-                f"the figure {self.name!r} doesn't have exactly one number",
-                "either `published` or `recalled`",
+                f"in the YAML file of a paper to reproduce, the figure {self.name!r} doesn't have "
+                "exactly one number",
+                "the paper's result under either `published` or `recalled`",
                 "write `published` if you have read the number in a source, and `recalled` if it "
                 "is from memory",
             )
         if self.unit == "share" and self.value > 1:
             raise InputError(
-                f"the figure {self.name!r} is a share of {self.value:g}",
-                "a share between 0 and 1",
-                "divide a percentage by 100, or write unit: count",
+                f"in the YAML file of a paper to reproduce, the figure {self.name!r} is a share "
+                f"of {self.value:g}",
+                "a share (proportion) between 0 and 1",
+                "divide the number by 100 if it is a percentage, or write `unit: count` if it is "
+                "a count",
             )
         return self
 
@@ -197,7 +200,13 @@ def find_paper(name: str) -> Paper:
         InputError: If there is none, or its file is wrong.
     """
     paths = paper_paths()
-    check_name(name, paths, "paper", "correct the name, or add a file to config/papers")
+    check_name(
+        name,
+        paths,
+        "paper",
+        "use the name of a YAML file in config/papers, or add a file there for the paper that "
+        "you want to reproduce",
+    )
     return Paper.read(paths[name])
 
 

@@ -91,17 +91,20 @@ def load_ensembles(locations: Sequence[Path]) -> list[Ensemble]:
     if not models:
         raise _unsuitable_error(f"no model can be applied: {', '.join(sorted(skipped))}")
     for remark in sorted(skipped):
-        LOG.warning("skipped: %s", remark)
+        LOG.warning("skipped: the model %s", remark)
 
     ensembles = group_runs(models, named=locations)
     is_mixed = len({(is_for_nodules(model), is_for_own_cubes(model)) for _, model in models}) > 1
     if is_mixed or len({ensemble.kind for ensemble in ensembles}) < len(ensembles):
         names = [ensemble.name for ensemble in ensembles]
         raise InputError(
-            f"the models come from {len(ensembles)} experiments ({', '.join(names)})",
-            "at most one experiment per task, and the same kind of input for all models (whole "
-            "images, lung nodules, or cubes around your own lesions)",
-            "choose the experiments with --models, as in results/train_model/unet",
+            f"the models come from {len(ensembles)} experiments ({', '.join(names)}) that can't "
+            "be applied together",
+            "at most one experiment per task (such as segmentation), and models that all take "
+            "the same kind of input: whole images, crops of lung nodules, or crops of your own "
+            "lesions",
+            "pass only the folder of the experiment that you want, as in --models "
+            "results/train_model/unet",
         )
     return ensembles
 
@@ -132,9 +135,11 @@ def group_runs(
                     "include the same run twice" if is_alike else "have different settings or data"
                 )
                 raise InputError(
-                    f"the runs of {name} {fault}",
-                    "the folds and seeds of one study, each once",
-                    "pass the results folder of one study, or individual model.pt files",
+                    f"the models can't be averaged as an ensemble, because the runs of {name} "
+                    f"(its trained models) {fault}",
+                    "models from one results folder, with each fold and seed only once",
+                    "pass one results folder as --models, or the individual model.pt files that "
+                    "you want",
                 )
         ensemble.models.append(_as_scored(model, path))
         ensemble.files.append(path)
@@ -171,10 +176,10 @@ def _refuse_mixed_runs(model_files: Sequence[Path]) -> None:
     for first, second in itertools.combinations(records, 2):
         if difference := records[first].describe_mismatch(records[second]):
             raise InputError(
-                f"{first} and {second} don't form an ensemble: {difference}",
+                f"the models {first} and {second} don't form an ensemble: {difference}",
                 "the models of all folds and seeds to come from the same data, settings and code",
-                "run the study again with both folds or seeds, or pass the model.pt files that "
-                "you want as --models",
+                "run the pipeline again for both folds or seeds so that both are up to date, or "
+                "pass only the model.pt files that you want as --models",
             )
 
 
@@ -256,9 +261,9 @@ def _model_files(location: Path) -> list[Path]:
     paths = find_model_files(trained if trained.is_dir() else location)
     if not paths:
         raise InputError(
-            f"there is no model.pt in {location}",
-            "the results of a study, such as results/studies/my_folder",
-            "correct --models, or train first",
+            f"there is no model.pt (a trained model) in {location}",
+            "the results folder of a finished training, such as results/studies/my_folder",
+            "pass such a folder as --models, or train a model first",
         )
     return without_outdated(paths)
 
@@ -271,7 +276,9 @@ def without_outdated(paths: list[Path]) -> list[Path]:
         return paths
     for path in outdated:
         LOG.warning(
-            "skipped: %s, which is left over from an earlier split or plan of its study", path
+            "skipped: %s, an outdated model that is left over from before the split of the "
+            "patients or the training settings changed",
+            path,
         )
     return [path for path in paths if path not in outdated]
 
@@ -296,6 +303,6 @@ def is_outdated(model_file: Path) -> bool:
 def _unsuitable_error(what: str) -> InputError:
     return InputError(
         what,
-        "a network that predicts masks, classes, ratings or boxes",
-        "choose another model",
+        "a trained network that predicts masks, classes, ratings or boxes",
+        "pass the results folder or the model.pt of such a network as --models",
     )

@@ -46,9 +46,10 @@ def segmented_nodules(
     model_label = _run_label(run.experiment.name, run.fold, run.seed)
     if predicted_by != model_label:
         raise InputError(
-            f"{predictions.path} belongs to {predicted_by}",
+            f"heat maps need a model together with its own predictions, but {predictions.path} "
+            f"belongs to {predicted_by}",
             f"predictions of {model_label}",
-            "pass the model and predictions of the same run",
+            "pass --model and --predictions of the same experiment, fold and seed",
         )
     central_click = predictions.central[0]
     chosen_ids = _choose_nodules(predictions.sample_id, config)

@@ -64,10 +64,12 @@ def load_judge(
         getattr(judge.settings, name) != getattr(run.settings, name) for name in equal_settings
     ):
         raise InputError(
-            "the experiment in task.judge, whose model scores this one's images, has no run with "
-            f"the held-out fold {run.fold} and the same {' and '.join(equal_settings)}",
-            f"an experiment for {task} on the same folds",
-            "name another experiment in task.judge, or give both experiments the same settings",
+            "the images that this model produces are scored by a second model, which the setting "
+            f"task.judge names, but that one has no run with the held-out fold {run.fold} and the "
+            f"same {' and '.join(equal_settings)}",
+            f"a model for {task} that was trained on the same folds",
+            "name another experiment in task.judge, or give both experiments the same values for "
+            "those settings",
         )
     judge.check_data_kind(run.data_kind)
     return judge

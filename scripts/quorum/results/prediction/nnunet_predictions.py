@@ -44,11 +44,14 @@ class CubePredictions:
         self, inputs: SampleInputs, config: PredictionConfig, crop_vox: tuple[int, int, int] | None
     ) -> None:
         if crop_vox is None:
-            what = "the samples are cubes, but there is no crop"
+            what = (
+                "nnU-Net predicted crops (cubes) around nodules, but there is no crop size to "
+                "say how much of each is scored"
+            )
             raise InputError(
                 what,
-                "the size of the crop that nnU-Net's predictions are scored in",
-                "pass --crop-vox",
+                "the size of the scored region in voxels (z, y, x)",
+                "pass that size as --crop-vox",
             )
         self._inputs = inputs
         self._samples = inputs.samples

@@ -77,7 +77,7 @@ _OBJECT = np.dtype(
         ("box", np.int32, (3, 2)),
     ]
 )
-_PREDICT_AGAIN = "run the rule predict_samples again"
+_PREDICT_AGAIN = "predict again, by running Snakemake with --forcerun predict_samples"
 
 
 class PredictionAttributes(TypedDict):
@@ -364,10 +364,10 @@ class Predictions:
         num_repeated = len(self.sample_id) - len(self.row_of)
         if num_foreign or num_repeated or self.data_kind != samples.data_kind:
             raise InputError(
-                f"{self.path} contains {num_foreign} samples that are in no shard and "
-                f"{num_repeated} that occur twice ({self.data_kind} predictions, "
-                f"{samples.data_kind} shards)",
-                "one prediction per sample, made from the same data as the shards",
+                f"the predictions don't match the preprocessed images (shards): {self.path} "
+                f"contains {num_foreign} samples that are in no shard and {num_repeated} that "
+                f"occur twice ({self.data_kind} predictions, {samples.data_kind} shards)",
+                "exactly one prediction for each image, made from the current data",
                 _PREDICT_AGAIN,
             )
         indices = [samples.index_of[name] for name in self.sample_id]
@@ -376,16 +376,16 @@ class Predictions:
             if tuple(size_vox) != expected_vox:
                 raise InputError(
                     f"the prediction of {samples.sample_id[index]} has {tuple(size_vox)} voxels, "
-                    f"but its masks in the shards have {expected_vox}",
-                    "predictions on the masks' own grid",
+                    f"but its reference masks have {expected_vox}",
+                    "a prediction of the same size as its reference masks",
                     _PREDICT_AGAIN,
                 )
         return indices
 
     def _read_masks(self, sample_id: str, box: tuple[slice, ...]) -> LabelMap:
         if "label_map" not in self.arrays:
-            what = f"{self.path} has no masks"
-            raise InputError(what, "masks beside the probabilities", _PREDICT_AGAIN)
+            what = f"the file of predictions {self.path} has no masks"
+            raise InputError(what, "predicted masks as well as probabilities", _PREDICT_AGAIN)
         row = self.row_of[sample_id]
         with self._reading(), open_predictions(self.path) as file:
             values, table = file[f"label_map/{row}"], file[f"label_table/{row}"]
@@ -398,9 +398,11 @@ class Predictions:
                 masks = LabelMap(values[box], table[()])
                 if 0 <= masks.values.min() <= masks.values.max() < len(masks.table):
                     return masks
-        what = f"the label map of {sample_id} in {self.path} is damaged"
+        what = f"the label map (predicted mask) of {sample_id} in {self.path} is damaged"
         raise InputError(
-            what, "a label map of the sample's size, with its table of labels", _PREDICT_AGAIN
+            what,
+            "a mask of the same size as the image, with the list of its labels",
+            _PREDICT_AGAIN,
         )
 
     def _reading(self) -> AbstractContextManager[None]:
@@ -440,8 +442,8 @@ def read_fold_masks(
             return np.stack([run.masks(name, [0]) for name in sample_ids]).astype(np.uint8)
     raise InputError(
         f"none of the predictions {', '.join(map(str, paths))} contains the samples of fold {fold}",
-        "predictions of a run with the same held-out fold and split",
-        "make them with predict_samples",
+        "predictions by a model that held out that fold, under the same split of the patients",
+        "predict that fold with the script predict_samples.py, and pass its file too",
     )
 
 
@@ -453,7 +455,8 @@ def _check_probability(values: FloatArray, label: str) -> None:
     # Every comparison with nan is false.
     if not 0 <= values.min() <= values.max() <= 1:
         raise InputError(
-            f"{label} is not a probability (nan or outside 0 to 1)",
+            f"{label} is not a probability (it is NaN, or outside 0 to 1)",
             "numbers from 0 to 1 in every voxel",
-            "train and predict the run again; its history.csv shows whether the training diverged",
+            "check in the training's history.csv whether the loss diverged; if so, lower "
+            "optimizer.learning_rate. Then train and predict again",
         )

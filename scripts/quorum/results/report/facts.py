@@ -135,8 +135,15 @@ class StudyFacts:
         self.samples = inputs.require_samples()
         self.data_kind = inputs.data_kind
         if "scores" in self.tables and self.tables["scores"].empty:
-            what = f"the scores contain no {inputs.terms.sample}"
-            raise InputError(what, "at least one scored run", "train and score an experiment first")
+            what = (
+                f"the report can't be written, because the scores contain no {inputs.terms.sample}"
+            )
+            raise InputError(
+                what,
+                "the scores of at least one trained model",
+                "run the whole pipeline, which trains and scores a model before it writes the "
+                "report",
+            )
         runs: dict[str, list[RunRecord]] = {}
         for record in map(load_record, records):
             runs.setdefault(record.run.experiment.name, []).append(record)

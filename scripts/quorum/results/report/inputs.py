@@ -173,9 +173,10 @@ class ReportInputs:
         """
         if self.samples is None:
             raise InputError(
-                "the report has results of samples, but no shards",
-                "the shards (files of samples) that these results were computed from",
-                "pass them with --shards",
+                "the report was given results for individual images, but no shards (the HDF5 "
+                "files of preprocessed images)",
+                "the shards that these results were computed from",
+                "pass the .h5 files in the results' folder make_samples as --shards",
             )
         return self.samples
 
@@ -381,9 +382,10 @@ class ReportInputs:
         data_kinds = self._data_kinds()
         if len(data_kinds) > 1:
             raise InputError(
-                f"the results come from different kinds of images: {sorted(data_kinds)}",
-                "results of a single source",
-                "run Snakemake again, to make everything from one source",
+                "the report can't be written, because its results come from different kinds of "
+                f"images: {sorted(data_kinds)}",
+                "results that are all from one data set",
+                "run the whole pipeline again, with a separate results folder for each data set",
             )
         if self.samples is None:
             return
@@ -394,10 +396,10 @@ class ReportInputs:
         for origin, ids in sample_ids.items():
             if unknown_ids := sorted(ids - self.samples.index_of.keys()):
                 raise InputError(
-                    f"{origin} contains {len(unknown_ids)} samples that are not in the shards, "
-                    f"such as {unknown_ids[0]}",
-                    "results of the same cohort",
-                    "run Snakemake again, to make everything from one cohort",
+                    f"{origin} contains {len(unknown_ids)} samples that are not in the shards "
+                    f"(the preprocessed images), such as {unknown_ids[0]}",
+                    "results that were computed for the current selection of cases",
+                    "run the whole pipeline again, so that it updates the outdated results",
                 )
 
     @property
@@ -504,8 +506,16 @@ def _table_files(path: Path) -> list[Path]:
 
 def _read_origin(file: Path) -> TableOrigin:
     metadata_file = file.with_name(file.name + _METADATA_SUFFIX)
-    expected = f"a table of the pipeline with {metadata_file.name} in the same folder"
-    with reading(f"the metadata of {file}", expected, "run Snakemake, which creates both"):
+    expected = (
+        f"the file {metadata_file.name}, which describes the table's columns, in the same folder "
+        "as the table"
+    )
+    with reading(
+        f"the metadata of {file}",
+        expected,
+        "copy that file along with the table, or delete the table and run the pipeline again, "
+        "which writes both",
+    ):
         metadata = json.loads(metadata_file.read_text(encoding="utf-8"))
     made_by = metadata["made_by"]
     return TableOrigin(

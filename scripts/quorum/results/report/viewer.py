@@ -81,9 +81,9 @@ def viewer_files(inputs: ReportInputs, sample_ids: Sequence[str]) -> Iterator[Fi
         return
     if sha256_file(inputs.niivue) != NIIVUE_SHA256:
         raise InputError(
-            f"{inputs.niivue} is not the tested release of NiiVue",
+            f"{inputs.niivue} is not the tested release of NiiVue, the 3D viewer in the report",
             f"NiiVue {NIIVUE_VERSION}",
-            f"remove it and run: {advice.command('fetch')}",
+            f"delete that file, and download the right one with: {advice.command('fetch')}",
         )
     yield File("viewer/niivue.umd.js", inputs.niivue.read_bytes())
     for name in ("viewer.js", "viewer.css", "LICENSE.niivue.txt"):

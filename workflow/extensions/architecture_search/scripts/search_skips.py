@@ -98,16 +98,18 @@ def search_skips(
     network = planned.settings.network
     if not isinstance(network, BiXNetConfig):
         raise InputError(
-            f"the experiment {planned.name} has the network {network.name}",
+            "the search for skip connections only works for the network bixnas, but the "
+            f"experiment {planned.name} has the network {network.name}",
             "an experiment whose network is bixnas",
-            "pass the file of the experiment bixnas",
+            "pass plan_experiment/bixnas.yaml from the results folder as --experiment",
         )
     samples = open_shards(shards, consensus_files)
     if samples.data_kind == "empty":
         raise InputError(
-            "the shards hold no samples",
-            "nodules to search on",
-            "check the settings under `source`",
+            "the search for skip connections has no images: the preprocessed files (shards) hold "
+            "no samples",
+            "at least one usable image",
+            "check that the block `source` in your config file points to your data",
         )
     check_size(planned.settings, samples)
     run = RunSpec(

@@ -100,7 +100,7 @@ def test_a_checkpoint_gives_the_logits_of_the_authors_code(tmp_path, has_attenti
 
 def test_a_checkpoint_of_another_network_is_refused(tmp_path):
     torch.save({"state_dict": {"fc.weight": torch.zeros(1)}}, tmp_path / "other.pt")
-    with pytest.raises(InputError, match="a checkpoint of BiX-Net"):
+    with pytest.raises(InputError, match="the authors of BiX-Net"):
         load_released(tmp_path / "other.pt")
 
 

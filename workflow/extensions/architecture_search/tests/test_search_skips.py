@@ -108,7 +108,7 @@ def test_the_search_writes_an_experiment_that_can_be_planned(tmp_path):
 
 def test_the_search_refuses_another_network(tmp_path):
     cohort = make_cohort(tmp_path)
-    with pytest.raises(InputError, match="file of the experiment bixnas"):
+    with pytest.raises(InputError, match="only works for the network bixnas"):
         run_search(cohort, cohort.write_experiment("tiny"), tmp_path)
 
 

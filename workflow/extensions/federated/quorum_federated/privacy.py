@@ -119,7 +119,7 @@ class PrivateTrainer(Trainer):
                 "allow a patient's data to be published whole",
                 f"a delta well below 1 / {num_patients}, since there are {num_patients} training "
                 "patients",
-                "lower strategy.delta",
+                "lower strategy.delta in the experiment's YAML file",
             )
 
         noise_multiplier = get_noise_multiplier(
@@ -181,11 +181,11 @@ class PrivateTrainer(Trainer):
         has_batch_norm = any(isinstance(layer, _BatchNorm) for layer in self.network.modules())
         if has_batch_norm or self.group.world_size > 1 or self.settings.accumulate_batches > 1:
             raise InputError(
-                "private training with batch normalisation, accumulated batches or several GPUs "
-                "isn't supported",
+                "training with differential privacy doesn't support batch normalisation, "
+                "accumulated batches or several GPUs",
                 "a network without batch normalisation, accumulate_batches: 1, and one process",
-                "change these settings (for strided_unet, set network.norm: instance), and run "
-                "the job on one GPU",
+                "set accumulate_batches: 1 and choose another normalisation (for strided_unet, "
+                "network.norm: instance) in the experiment's YAML file, and train on one GPU",
             )
 
     def _sample_rate(self, num_patients: int) -> float:
@@ -193,8 +193,9 @@ class PrivateTrainer(Trainer):
         batch_size = self.settings.batch_size
         if batch_size < min(num_patients, MIN_BATCH_SIZE):
             raise InputError(
-                f"private training with a batch size of {batch_size} could draw empty batches",
+                "training with differential privacy draws batches of random size, so a batch "
+                f"size of {batch_size} could draw empty batches",
                 f"a batch size of at least {MIN_BATCH_SIZE}",
-                "increase batch_size",
+                "increase batch_size in the experiment's YAML file",
             )
         return min(1.0, batch_size / num_patients)

@@ -21,12 +21,17 @@ def parse_sites(entries: list[str]) -> dict[str, FederatedSite]:
         name = Path(path).stem
         if not name or name in sites or not count.isdecimal() or int(count) == 0:
             raise InputError(
-                f"--sites has {entry!r}",
-                "each site's certificate, under a name that no other site has, with its number of "
-                "samples, as in north.pem=120",
-                "correct it",
+                f"--sites has {entry!r}, which is malformed or repeats a site's name",
+                "one entry per site of the federated training: its certificate file, `=`, and "
+                "its number of training samples",
+                "write the entry as in north.pem=120, with a different file name for each site",
             )
         sites[name] = FederatedSite(Path(path), int(count))
     if not sites:
-        raise InputError("--sites is empty", "at least one site", "add one, as in north.pem=120")
+        raise InputError(
+            "--sites is empty",
+            "the sites (such as hospitals) that take part in the federated training",
+            "list each site's certificate with its number of training samples, as in --sites "
+            "north.pem=120",
+        )
     return sites

@@ -210,9 +210,9 @@ def _split_by_site(data: TrainingData) -> dict[str, TrainingData]:
     """Return the data by site. A site without validation samples validates on its training ones."""
     if "site" not in data.samples.columns:
         raise InputError(
-            "the samples have no sites, which a federated training needs",
-            "a column that says which site each sample belongs to",
-            "name such a column in split_patients.site",
+            "the samples have no sites (such as hospitals), which a federated training needs",
+            "a column in your data that says which site each case is from",
+            "set split_patients.site in your config file to the name of that column",
         )
     site_of = data.samples.columns["site"]
     by_site = {}

@@ -35,7 +35,8 @@ def find_wrong_starts(starts: Mapping[str, WeightVector]) -> dict[str, InputErro
 
     return {
         name: InputError(
-            f"the site {name} starts from {len(weights)} weights of length {_norm(weights):.3g} "
+            f"the site {name} starts the federated training from a network that is faulty or "
+            f"unlike the other sites': {len(weights)} weights of length {_norm(weights):.3g} "
             "(their Euclidean norm)",
             "finite weights, whose number and length are like those of most sites",
             "give all sites the same version of Quorum, and images with the same channels",
@@ -68,23 +69,29 @@ def find_wrong_updates(
         has_usual_norm = norms[name] <= MAX_NORM_RATIO * usual_norm
         if len(weights) != len(global_weights) or not has_usual_norm:
             faults[name] = InputError(
-                f"the site {name} sent {len(weights)} weights of length {norms[name]:.3g} (their "
-                "Euclidean norm)",
+                f"the site {name} sent an implausible network to the federated training's server: "
+                f"{len(weights)} weights of length {norms[name]:.3g} (their Euclidean norm)",
                 f"{len(global_weights)} finite weights, with a length like that of the other "
                 f"sites' ({usual_norm:.3g})",
-                "check the images at that site",
+                "ask that site to check its images for faults that could make a training diverge",
             )
         elif weights.astype(np.float64) @ global_weights <= 0:
             faults[name] = InputError(
-                f"{name} sent weights that point away from the global ones",
-                "weights close to the global ones, as after a few steps of training",
-                "check the images and the version of Quorum at that site",
+                f"in the federated training, {name} sent weights that point away from the global "
+                "ones (the shared model that it started this round from)",
+                "weights that differ only a little from the shared model's, as after a few steps "
+                "of training",
+                "ask that site to check its images, and that it has the same version of Quorum "
+                "as the server",
             )
         elif (growth := _median_growth(weights, global_weights)) > _MAX_MEDIAN_GROWTH:
             faults[name] = InputError(
-                f"{name} sent weights that are {growth:.3g} times the global ones",
-                "weights close to the global ones, as after a few steps of training",
-                "check the images and the version of Quorum at that site",
+                f"in the federated training, {name} sent weights that are {growth:.3g} times the "
+                "global ones (the shared model that it started this round from)",
+                "weights that differ only a little from the shared model's, as after a few steps "
+                "of training",
+                "ask that site to check its images, and that it has the same version of Quorum "
+                "as the server",
             )
     return faults
 

@@ -124,7 +124,7 @@ def test_weights_that_may_have_seen_the_patients_are_refused(cohort, tmp_path):
         ({"task": {"name": "rating"}}, "more than the weights"),
         ({"intensity_window": "auto"}, "outside the privacy budget"),
         ({"strategy": PRIVATE["strategy"] | {"delta": 0.5}}, "delta"),
-        ({"clinical": ["age"]}, "mean clinical data"),
+        ({"clinical": ["age"]}, "their mean values"),
     ],
 )
 def test_what_the_budget_does_not_cover_is_refused_before_training(changes, message):

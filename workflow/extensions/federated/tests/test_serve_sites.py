@@ -39,10 +39,10 @@ SCRIPTED_SITES = EXTENSION / "tests" / "scripted_sites.py"
 
 # The behaviours of scripted_sites.py that get a site left out, and the reason that is given.
 FAULTS = {
-    "starts_with_nan": "starts_with_nan starts from 3 weights of length nan",
+    "starts_with_nan": "unlike the other sites': 3 weights of length nan",
     "sends_opposite": "point away from the global ones",
     "sends_nan": "weights of length nan",
-    "sends_four": "sends_four sent 4 weights",
+    "sends_four": "server: 4 weights",
     "sends_huge": "weights of length 1.73e+06",
     "sends_pickle": "allow_pickle=False",
     "sends_many_parts": "parts, more than 200",
@@ -131,7 +131,7 @@ def test_weights_can_be_larger_than_a_request(keys):
 @pytest.mark.parametrize(
     ("behaviour", "reason"),
     [
-        ("has_more_samples", "b has 1000000000000 training samples; expected 10, as agreed"),
+        ("has_more_samples", "b has 1000000000000 training samples; expected 10, the number"),
         ("has_more_steps", "settings.max_steps was 8 and is 9"),
     ],
 )
@@ -168,7 +168,7 @@ def test_the_text_of_an_error_stays_at_its_site(training_with_faults):
 @pytest.mark.release
 def test_a_site_refuses_a_server_with_other_sites_than_agreed(keys):
     training = train(keys, {"a": "adds_one", "b": "elsewhere"}, invited=["a"])
-    assert "other sites or numbers of samples than were agreed" in training.sites["a"]
+    assert "other sites or numbers of samples than this site's" in training.sites["a"]
 
 
 @pytest.mark.release

@@ -48,9 +48,10 @@ def cut_out_nodules(*, shards: list[Path], out_volumes: Path) -> None:
     cubes = open_shards(shards)
     if "annotation_ids" not in cubes.columns:
         raise InputError(
-            "the samples have no annotations of LIDC-IDRI",
-            "cubes around LIDC-IDRI's nodules",
-            "run a study of those nodules, such as the study `sample`",
+            "nodules can only be cut out of the data set LIDC-IDRI, but the samples have no "
+            "annotations of LIDC-IDRI",
+            "preprocessed crops (cubes) around LIDC-IDRI's nodules",
+            "use a config file for that data set, such as the bundled study `lidc`",
         )
     with atomic_folder(out_volumes) as folder:
         (folder / "images").mkdir()

@@ -124,9 +124,9 @@ def _generate_nodules(model: TrainedModel, samples: SampleSet, seed: int) -> Ite
     task = model.create_task()
     if not isinstance(task, GenerationTask):
         raise InputError(
-            f"the model is for {model.settings.task.name}",
-            "a model of the task generation or adversarial",
-            "choose another model",
+            f"the model is for {model.settings.task.name}, so it can't generate synthetic nodules",
+            "a model that was trained with task.name set to generation or adversarial",
+            "pass the model.pt of such a model",
         )
     training_ids = set(model.calibration_as(GenerationCalibration).sample_id)
     indices = [index for index, name in enumerate(samples.sample_id) if str(name) in training_ids]

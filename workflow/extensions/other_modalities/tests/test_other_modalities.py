@@ -235,7 +235,7 @@ def test_brain_tumours_come_as_dicom_with_a_series_per_channel(tmp_path):
     assert sorted(dropped["detail"]) == [
         "no flair",
         "no segm",
-        "several series with the same contrast",
+        "the examination has several series with the same MR contrast",
     ]
     assert samples.arrays["image"][0] == 4, "the shape is (channel, z, y, x)"
     volumes = [(mask > 0).sum() for mask in samples.readers(0)]

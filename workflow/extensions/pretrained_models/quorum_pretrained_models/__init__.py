@@ -25,8 +25,8 @@ def require_models(models: list[str]) -> list[str]:
     """Return the inputs of the rule `export_pretrained`, or end the run if there are none."""
     if not models:
         raise InputError(
-            "export_pretrained was asked for, but this study has no final model to package",
-            "a model that is trained on all patients",
-            "name its experiment in `final_models`",
+            "export_pretrained was asked for, but this study has no final model to export",
+            "a final model, which is one that is trained on all patients",
+            "list the experiment that you want to export under `final_models` in your config file",
         )
     return models

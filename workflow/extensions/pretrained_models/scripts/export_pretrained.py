@@ -139,10 +139,12 @@ def _figures(results: _Results, clicks: Callable[[Path], pd.DataFrame]) -> dict[
             detections = of_first_run(results.table("detections"))
             if detections.loc[detections["is_cube"], "fold"].nunique() < 2:
                 raise InputError(
-                    "the detector wasn't scored on cubes in two folds",
-                    "a study that holds out cubes in at least two folds, as the study "
-                    "pretrained_detector does",
-                    "correct source.kind or run_folds, or use quorum export onnx",
+                    "the detector's model card can't be written, because the detector wasn't "
+                    "scored on cubes in two folds (cubes are small CT crops around nodules)",
+                    "held-out results on cubes from at least two folds, as in the bundled study "
+                    "pretrained_detector",
+                    "take source.kind and run_folds from that study's config file, or export the "
+                    "model without this card, with quorum export onnx",
                 )
             deeplung = _read_deeplung(results.folder / LUNA16_FILES)
             as_read = _search_held_out(results, detections)
@@ -187,10 +189,12 @@ def _score_held_out_clicks(results: Path, models: list[Path]) -> pd.DataFrame:
     finals = {path: load_model(path).run for path in models if path.parents[3] == results}
     if not any(run.settings.task.family == "segmentation" for run in finals.values()):
         raise InputError(
-            "the rating model is scored on predicted masks, but no segmentation model of its "
-            "study was given",
-            "the final segmentation and rating models of one study, such as the study `pretrained`",
-            "add the segmentation model to final_models, or use quorum export onnx",
+            "the model that rates nodules is scored on predicted masks, but no segmentation "
+            "model was given to predict them",
+            "a segmentation model and a rating model that were trained from the same config "
+            "file, as in the bundled study `pretrained`",
+            "add the segmentation experiment to final_models in your config file, or export the "
+            "rating model alone with quorum export onnx",
         )
     (num_folds,) = {run.num_folds for run in finals.values()}
     scores = []

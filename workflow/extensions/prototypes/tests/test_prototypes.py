@@ -195,5 +195,7 @@ def test_the_report_shows_the_prototypes(explained):
 
 
 def test_another_network_has_no_prototypes():
-    with pytest.raises(InputError, match="strided_unet has no prototypes; expected xprotonet"):
+    with pytest.raises(
+        InputError, match="strided_unet has no prototypes; expected the network xprotonet"
+    ):
         tiny_task(task={"name": "prototypes"})

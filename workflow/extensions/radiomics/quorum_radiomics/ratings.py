@@ -100,10 +100,12 @@ def predict_ratings(features: FeatureTable, nodules: RatedNodules, parts: Array)
         names = features.stable_features(~is_held_out)
         if not names:
             raise InputError(
-                "no radiomic feature agrees well enough between the readers' masks in the "
-                f"patients outside {part}",
-                f"an ICC between readers of at least {MIN_ICC} for some feature",
-                "use more patients, or fewer folds",
+                "no radiomic feature agrees well enough between the readers' masks to be used, "
+                f"among the training patients (those outside {part})",
+                "at least one feature with an intraclass correlation (ICC) between readers of "
+                f"{MIN_ICC} or more",
+                "include more patients, for example by raising select_nodules.num_patients in "
+                "your config file",
             )
         fold_scores = _predict_fold(features.means(names), nodules, is_held_out)
         scores.append(fold_scores.assign(fold=int(part.removeprefix("fold"))))

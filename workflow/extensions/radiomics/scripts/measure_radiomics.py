@@ -38,9 +38,10 @@ def measure_radiomics(*, shard: Path, out_features: Path) -> None:
     """
     if importlib.util.find_spec("mirp") is None:
         raise InputError(
-            "the package mirp is not installed",
-            "the packages of envs/requirements-radiomics.txt",
-            f"run in a clone of Quorum: {advice.install_extra('radiomics')}",
+            "the package mirp, which computes radiomic features, is not installed",
+            "the optional packages in envs/requirements-radiomics.txt",
+            "install them by running this in your clone of Quorum: "
+            f"{advice.install_extra('radiomics')}",
         )
     samples = open_shards(shard)
     rows: list[Row] = []

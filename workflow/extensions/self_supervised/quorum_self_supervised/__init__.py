@@ -13,7 +13,7 @@ def require_encoders(experiments: list[str]) -> list[str]:
     if not experiments:
         raise InputError(
             "export_encoder was asked for, but this study doesn't train and score any encoder",
-            "an experiment that learns without labels",
-            "add one to `experiments`, such as encoder_contrastive",
+            "an experiment that pretrains an encoder without labels (self-supervised)",
+            "add one, such as encoder_contrastive, to `experiments` in your config file",
         )
     return experiments

@@ -58,9 +58,11 @@ def check_strides(
     expected = len(channels) - 1 if between_levels else len(channels)
     if len(strides) != expected:
         raise InputError(
-            f"{name} has {len(channels)} channels and {len(strides)} strides",
+            f"the settings of the network don't match: {name} has {len(channels)} channels and "
+            f"{len(strides)} strides",
             "one stride fewer than channels" if between_levels else "as many strides as channels",
-            "change network.channels or network.strides",
+            "add or remove entries in the lists network.channels or network.strides of your "
+            "training settings",
         )
 
 
@@ -74,7 +76,8 @@ def check_same_length(name: str, **settings: Sequence[object]) -> None:
         lengths = " and ".join(f"{len(values)} {key}" for key, values in settings.items())
         keys = " or ".join(f"network.{key}" for key in settings)
         raise InputError(
-            f"the network {name} has {lengths}",
+            f"the lists that describe the layers of the network {name} differ in length: it has "
+            f"{lengths}",
             "these lists to have the same length",
-            f"change {keys}",
+            f"add or remove entries in {keys} in your training settings",
         )

@@ -64,6 +64,7 @@ class ClassificationConfig(ImageLevelTaskConfig):
     def _require_classes_for_a_positive_one(self) -> Self:
         if self.positive_class is not None and not isinstance(self.label, str):
             raise ValueError(
-                "positive_class needs a label that is one column of classes, not a list of columns"
+                "positive_class names the diseased one of two classes, so it needs a label that "
+                "is one column of classes, not a list of columns"
             )
         return self

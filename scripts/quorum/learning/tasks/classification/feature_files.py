@@ -31,7 +31,12 @@ def add_features(samples: SampleSet, path: Path | None) -> None:
         return
     errors = (OSError, KeyError, ValueError, safetensors.SafetensorError)
     with (
-        reading(path, "the features of every sample", "recreate it with extract_features", errors),
+        reading(
+            path,
+            "a file with the features that a pretrained network computed for every image",
+            "compute them again, by running Snakemake with --forcerun extract_features",
+            errors,
+        ),
         safetensors.safe_open(path, "numpy") as file,
     ):
         row_type = np.dtype((np.float32, file.get_tensor(samples.sample_id[0]).shape))

@@ -13,7 +13,10 @@ from quorum.data.samples.shards import SampleSet
 from quorum.folders.parsers.findings import NO_FINDING, split_findings
 from quorum.folders.tables.class_names import class_order, positive_last
 
-_FIX = "correct task.label"
+_FIX = (
+    "set task.label in your training settings to the column, or columns, that the classifier "
+    "should predict"
+)
 
 
 class ClassifierLabels(NamedTuple):
@@ -42,10 +45,11 @@ class ClassifierLabels(NamedTuple):
             counts = zip((self.target[labelled] == 1).sum(0), self.classes, strict=True)
             listed = ", ".join(f"{count} {name}" for count, name in counts)
             raise InputError(
-                f"{part_name} has {len(labelled)} samples with a label, "
-                f"all of one class ({listed})",
-                "samples of at least two classes in every fold that a run uses",
-                "use fewer folds, add patients, or choose another task.label",
+                f"the classifier can't be trained or scored, because {part_name} has "
+                f"{len(labelled)} samples with a label, all of one class ({listed})",
+                "at least two classes in every fold",
+                "lower split_patients.num_folds in your config file, add patients of the other "
+                "classes, or predict another column with task.label",
             )
         return labelled
 
@@ -70,7 +74,12 @@ def read_labels(
         target = np.stack([samples.columns[name] for name in label], 1).astype(np.float32)
         if others := set(target[np.isfinite(target)].tolist()) - {0, 1}:
             what = f"the labels {', '.join(label)} include the value {min(others):g}"
-            raise InputError(what, "0, 1, or no value for a label that is unknown", _FIX)
+            raise InputError(
+                what,
+                "only 0, 1 or an empty cell (for unknown), since each of these columns is a "
+                "yes-or-no label",
+                _FIX,
+            )
         return ClassifierLabels(list(label), target)
 
     rules = list(RULES) if "ratings" in samples.columns else []

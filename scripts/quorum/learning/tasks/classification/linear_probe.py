@@ -48,8 +48,9 @@ def fit_linear_probe(
     columns = data.samples.columns
     if FEATURES not in columns:
         raise InputError(
-            "the linear probe has no features",
-            "the file of features that the rule extract_features writes",
+            "the linear probe (a logistic regression on the features of a pretrained network) "
+            "has no features to learn from",
+            "the file of features that the script extract_features.py writes",
             "pass that file as --features",
         )
     train = data.parts.train

@@ -251,8 +251,9 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
             thresholds.append(threshold)
         if fixed_classes and not self.is_exclusive:
             LOG.warning(
-                "warning: there are no held-out predictions to choose a threshold for %s from, so "
-                "the threshold is set to the prevalence in the training data",
+                "warning: there are no held-out predictions from which to choose the "
+                "classifier's decision threshold for %s, so the threshold is set to the "
+                "prevalence in the training data",
                 ", ".join(fixed_classes),
             )
         return tuple(thresholds)

@@ -38,11 +38,12 @@ class DetectionConfig(TaskConfig):
         has_two_stages = isinstance(network, TwoStageDetectorConfig)
         if self.stage == 2 and not (has_two_stages and weights):
             raise InputError(
-                "task.stage is 2, which trains the detector's second stage, but no trained first "
-                "stage is given or the network has no second stage",
-                "the network two_stage_detector, with a trained local_detector in "
-                "start_from.weights",
-                "start from a copy of the experiment two_stage_detector, which has these settings",
+                "you asked to train the detector's second stage (task.stage is 2), but gave it "
+                "no trained first stage to start from, or chose a network that has only one stage",
+                "`network.name: two_stage_detector`, and a trained first stage (local_detector) "
+                "in start_from.weights",
+                "copy the bundled file two_stage_detector.yaml from config/experiments, which "
+                "has these settings, and edit your copy",
             )
 
     def required_fields(self) -> tuple[str, ...]:
@@ -62,5 +63,8 @@ class DetectionConfig(TaskConfig):
     @model_validator(mode="after")
     def _require_crops_to_mine(self) -> Self:
         if self.mined_crops > self.screened_crops:
-            raise ValueError("mined_crops is larger than screened_crops")
+            raise ValueError(
+                "mined_crops is larger than screened_crops, but the crops with the worst false "
+                "positives (mined_crops) are picked from the screened ones"
+            )
         return self

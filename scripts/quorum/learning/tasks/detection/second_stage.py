@@ -187,10 +187,11 @@ class SecondStageTask(DetectionTask):
             )
         if not nodules or not negatives:
             raise InputError(
-                f"the detector's second stage has {len(nodules)} nodules and {len(negatives)} "
-                "false positives to learn from",
-                "at least one nodule and one false positive among the first stage's candidates",
-                "add scans, or use the first stage alone",
+                "the detector's second stage, which learns to reject the first stage's false "
+                f"positives, has {len(nodules)} nodules and {len(negatives)} false positives to "
+                "learn from",
+                "at least one of each among the first stage's detections",
+                "add more scans, or train only the first stage (the experiment local_detector)",
             )
         return SecondStageData(nodules, negatives)
 

@@ -117,15 +117,24 @@ class DetectionTask(Task[DetectionBatch, DetectionCalibration]):
         """
         if "nodules" not in samples.columns or np.isnan(samples.columns["nodules"][indices]).all():
             raise InputError(
-                f"{part_name} has no nodule to detect",
-                "scans with the boxes of nodules",
-                "choose another data set, or use fewer folds",
+                f"{part_name} has no nodule to detect, so the detector can't be trained or scored",
+                "scans with annotated nodules in every fold",
+                "lower split_patients.num_folds in your config file, or choose a data set with "
+                "boxes around nodules",
             )
         self.run = self.run.replace(spacing_zyx_mm=samples.spacing_zyx_mm)
         if IS_CUBE.name in samples.columns:
             if samples.columns[IS_CUBE.name][indices].all():
-                expected = "lungs to count false positives in"
-                raise InputError(f"{part_name} has no whole scan", expected, "use fewer folds")
+                expected = (
+                    "whole CT scans in every fold, in which the detector's false positives can "
+                    "be counted"
+                )
+                raise InputError(
+                    f"{part_name} has no whole scan, only small crops around nodules",
+                    expected,
+                    "lower split_patients.num_folds in your config file, so that each fold gets "
+                    "more scans",
+                )
             self.columns = (*DETECTION_COLUMNS, IS_CUBE.name, ONLY_TRAINED.name)
             samples.cache_bytes = _CACHE_BYTES
         return indices

@@ -99,9 +99,11 @@ class MassTask(Task[MassBatch, Calibration]):
             usable = [index for index in indices if is_usable_background(samples, index)]
         if not usable:
             raise InputError(
-                f"{part_name} has no scan that can serve as a background for synthetic tumours",
+                "this model learns from synthetic tumours that are pasted into lungs, but "
+                f"{part_name} has no scan to paste them into",
                 f"a scan of whole lungs without a lesion of {MIN_TUMOUR_MM:.0f} mm or more",
-                "choose another data set, or use fewer folds",
+                "lower split_patients.num_folds in your config file, or choose a data set with "
+                "such scans",
             )
         self.run = self.run.replace(spacing_zyx_mm=samples.spacing_zyx_mm)
         return sorted(usable, key=lambda index: str(samples.sample_id[index]))

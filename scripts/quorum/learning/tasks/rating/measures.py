@@ -65,9 +65,11 @@ def summarize(
     scores = scores[scores["num_readers"] >= min_readers]
     if scores.empty:
         raise InputError(
-            f"no nodule was segmented by {min_readers} readers",
-            "some nodules that at least task.min_readers readers segmented",
-            "lower task.min_readers, or select other nodules",
+            "the predicted ratings of nodules can't be scored, because no nodule was segmented "
+            f"by {min_readers} readers",
+            "some nodules with at least as many readers as the setting task.min_readers requires",
+            "lower task.min_readers in your training settings, or select nodules with more "
+            "readers under select_nodules",
         )
     bootstrap = Bootstrap(resamples, seed)
     rows = []

@@ -36,10 +36,11 @@ class SegmentationConfig(TaskConfig):
         """Refuse batches in which no nodule would be left to chance."""
         if len(self.oversampling) >= batch_size:
             raise InputError(
-                f"oversampling by {' and '.join(self.oversampling)} would choose every sample of "
-                "a batch, leaving none to be drawn at random",
+                f"the batch is too small for oversampling by {' and '.join(self.oversampling)}: "
+                "each such setting reserves one sample of a batch for a difficult nodule, "
+                "leaving none to be drawn at random",
                 f"a batch size of at least {len(self.oversampling) + 1}",
-                "increase batch_size",
+                "increase batch_size in your training settings",
             )
 
     def required_fields(self) -> tuple[str, ...]:

@@ -173,9 +173,10 @@ class SegmentationTask(Task[AnySegmentationBatch, CalibrationT]):
         selected = [index for index in indices if samples.num_readers[index]]
         if not selected:
             raise InputError(
-                f"the {len(indices)} samples of {part_name} have no masks",
-                "masks in every fold that a run uses",
-                "add masks, use fewer folds, or choose another task",
+                f"a segmentation model can't be trained or scored, because the {len(indices)} "
+                f"samples of {part_name} have no masks",
+                "labelled cases in every fold",
+                "add masks for more cases, or lower split_patients.num_folds in your config file",
             )
         return selected
 
@@ -247,8 +248,8 @@ class SegmentationTask(Task[AnySegmentationBatch, CalibrationT]):
         if isinstance(batch, CategoricalBatch):
             raise InputError(
                 f"the network {self.settings.network.name} has a loss of its own, which doesn't "
-                "work with a softmax",
-                "a sigmoid, which predicts each structure independently",
+                "work with a softmax (`activation: softmax` in your training settings)",
+                "a sigmoid output, which predicts each structure independently",
                 "set train_model.activation to sigmoid",
             )
 
@@ -366,9 +367,17 @@ class WholeImageTask(SegmentationTask[WholeImageCalibration]):
             self.monitor = Monitor("overlap", "max")
             self._training_dice = TrainingDice(run.structures, run.settings, "overlap")
         for name in self.settings.largest_component:
-            check_name(name, run.structures, "structure", "correct train_model.largest_component")
+            check_name(
+                name,
+                run.structures,
+                "structure",
+                "list only structures of your masks in the setting train_model.largest_component",
+            )
         for name in self.settings.try_largest_component:
-            remedy = "correct train_model.try_largest_component"
+            remedy = (
+                "list only structures of your masks in the setting "
+                "train_model.try_largest_component"
+            )
             check_name(name, run.structures, "structure", remedy)
         if self.settings.lesion_crop_share:
             self.columns = (*self.columns, whole_images.LESION_CENTERS)

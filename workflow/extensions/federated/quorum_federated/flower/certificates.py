@@ -39,7 +39,7 @@ def read_public_key(certificate: Path) -> ec.EllipticCurvePublicKey:
     with _reading(certificate):
         key = x509.load_pem_x509_certificate(certificate.read_bytes()).public_key()
         if not isinstance(key, ec.EllipticCurvePublicKey):
-            raise ValueError("its key isn't on a NIST curve")
+            raise ValueError("its key isn't an elliptic-curve key on a NIST curve, such as P-256")
     return key
 
 
@@ -49,14 +49,16 @@ def read_private_key(certificate: Path) -> ec.EllipticCurvePrivateKey:
     with _reading(path):
         key = load_pem_private_key(path.read_bytes(), password=None)
         if not isinstance(key, ec.EllipticCurvePrivateKey):
-            raise ValueError("it isn't on a NIST curve")
+            raise ValueError("it isn't an elliptic-curve key on a NIST curve, such as P-256")
     return key
 
 
 def _reading(what: str | Path) -> AbstractContextManager[None]:
     return reading(
         what,
-        "a certificate (.pem) and its key (.key, without a password)",
-        "correct the path, or make both as in the README.md of the extension federated",
+        "a certificate (.pem) and its key (.key, without a password), which identify a site or "
+        "the server in federated training",
+        "correct the path, or create both files as workflow/extensions/federated/README.md "
+        "describes",
         (OSError, TypeError, ValueError),
     )

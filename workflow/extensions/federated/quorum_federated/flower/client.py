@@ -53,9 +53,10 @@ def take_part(
     assignment = unpack_document(_receive(node, GREET), Assignment, _SERVER)
     if assignment != agreed:
         raise InputError(
-            "the server names other sites or numbers of samples than were agreed",
+            "the server of the federated training names other sites or numbers of samples than "
+            "this site's --sites",
             f"the numbers of samples {agreed.counts}, with this site named {agreed.site}",
-            "give the server and all sites the same --sites",
+            "start the server and every site with the same list after --sites",
         )
     trainer = start_training()
     untrained = trainer.weight_vector()
@@ -78,9 +79,10 @@ def _receive(node: SuperNode, message_type: str) -> RecordDict:
         raise InputError(abort.what, abort.expected, abort.fix)
     if message.metadata.message_type != message_type:
         raise InputError(
-            f"the server sent a message of type {message.metadata.message_type!r}",
-            repr(message_type),
-            "use the same version of Quorum everywhere",
+            "the server of the federated training sent a message of type "
+            f"{message.metadata.message_type!r}",
+            f"a message of type {message_type!r}",
+            "install the same version of Quorum on the server and at every site",
         )
     return message.content
 
@@ -89,14 +91,15 @@ def _receive_weights(node: SuperNode, message_type: str, num_weights: int) -> We
     weights = unpack_weights(_receive(node, message_type), _SERVER)
     if len(weights) != num_weights:
         raise InputError(
-            f"the server sent {len(weights)} weights",
+            f"the server of the federated training sent {len(weights)} weights, so its network "
+            "differs from this site's",
             f"{num_weights} weights, as in this site's network",
-            "give all sites the same experiment, and images with the same channels",
+            "give all sites the same experiment file, and images with the same channels",
         )
     if not is_bounded(weights):
         raise InputError(
-            "the server sent weights that aren't finite, or are huge",
-            "the mean of the sites' weights",
-            "ask whoever runs the server",
+            "the server of the federated training sent weights that aren't finite, or are huge",
+            "the average of the networks that the sites have trained",
+            "ask whoever runs the server to check its messages, and to start the training again",
         )
     return weights

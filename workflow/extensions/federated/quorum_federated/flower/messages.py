@@ -105,7 +105,7 @@ def reading_message(sender: str, errors: type[Exception]) -> AbstractContextMana
     """Return a context manager that turns `errors` from reading a message into an `InputError`."""
     return reading(
         f"the message of {sender}",
-        "a message from the script serve_sites or join_sites",
-        "use the same version of Quorum everywhere",
+        "a message of Quorum's federated training (from serve_sites.py or join_sites.py)",
+        "install the same version of Quorum on the server and at every site",
         errors,
     )

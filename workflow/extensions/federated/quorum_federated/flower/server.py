@@ -127,15 +127,17 @@ class _Sites:
                 self._leave_out(
                     name,
                     InputError(
-                        f"the site {name} timed out", limit, "raise --minutes to wait longer"
+                        f"the site {name} timed out in the federated training",
+                        limit,
+                        "start the server with a higher --minutes, so that it waits longer",
                     ),
                 )
             elif reply.has_error():
                 reason = reply.error.reason[:_MAX_QUOTED_CHARACTERS]
                 error = InputError(
-                    f"the site {name} has failed ({reason})",
+                    f"the site {name} has failed during the federated training ({reason})",
                     "a reply from that site",
-                    "read the error messages at that site",
+                    "ask that site to look for the cause in the output of its script join_sites.py",
                 )
                 has_ended = reply.error.code == ErrorCode.CLIENT_APP_RAISED_EXCEPTION
                 self._leave_out(name, error, has_ended=has_ended)
@@ -195,7 +197,7 @@ class _Sites:
 
     def _leave_out(self, name: str, error: InputError, *, has_ended: bool = False) -> None:
         """Go on without a site, note why, and tell it unless it has ended by itself."""
-        LOG.warning("going on without %s: %s", name, error)
+        LOG.warning("the federated training is going on without %s: %s", name, error)
         if not has_ended:
             self._abort(name, error)
         del self._node_ids[name]
@@ -236,8 +238,8 @@ def _check_agreement(
     replies = sites.ask(GREET, assignments)
     if failures := list(sites.left_out.values()):
         raise InputError(
-            f"a site is missing ({failures[0]})",
-            "every site to take part",
+            f"the federated training can't start, because a site is missing ({failures[0]})",
+            "every site in --sites to take part",
             "correct that site's problem, and start the training again",
         )
 
@@ -247,16 +249,18 @@ def _check_agreement(
     for name, greeting in greetings.items():
         if greeting.num_samples != counts[name]:
             raise InputError(
-                f"{name} has {greeting.num_samples} training samples",
-                f"{counts[name]}, as agreed in --sites",
-                "correct --sites of the server, or the site's data",
+                f"the site {name} has {greeting.num_samples} training samples",
+                f"{counts[name]}, the number that the server of the federated training was given "
+                "in --sites",
+                "correct that number in --sites, or check that the site uses the agreed data",
             )
         differences = describe_differences(shared, greeting.model_dump(exclude={"num_samples"}))
         if differences:
             quoted = "; ".join(differences)[:_MAX_QUOTED_CHARACTERS]
             raise InputError(
-                f"{first_site} and {name} train differently: {quoted}",
-                "the same experiment and seed at every site",
+                f"in the federated training, the sites {first_site} and {name} train differently: "
+                f"{quoted}",
+                "the same training settings and random seed at every site",
                 "give all sites the same experiment file and seed",
             )
     strategy = FederatedConfig.parse(

@@ -136,9 +136,10 @@ def _register(state: LinkState, certificate: Path) -> int:
     public_key = public_key_to_bytes(read_public_key(certificate))
     if state.get_node_id_by_public_key(public_key) is not None:
         raise InputError(
-            f"{certificate} has the key of another site",
-            "a different key for each site",
-            "correct --sites",
+            f"the certificate {certificate} has the key of another site",
+            "a different key for each site of the federated training",
+            "create a new key and certificate for that site, and list the new certificate in "
+            "--sites",
         )
     return state.create_node(
         NOOP_FLWR_AID, NOOP_ACCOUNT_NAME, public_key, HEARTBEAT_DEFAULT_INTERVAL
@@ -223,7 +224,7 @@ def _listen(address: str) -> socket.socket:
         return socket.create_server((host, int(port)))
     except (OSError, OverflowError, ValueError) as error:
         raise InputError(
-            f"the server can't listen at {address} ({error})",
-            "host:port of this machine, with a free port",
-            "correct --address",
+            f"the federated training's server can't listen at {address} ({error})",
+            "an address of this machine as host:port, with a port that isn't in use",
+            "pass another host or port as --address",
         ) from error

@@ -75,9 +75,10 @@ class SuperNode:
             self._node.node_id = self._fleet.ActivateNode(request).node_id
         except _CONNECTION_ERRORS as error:
             raise InputError(
-                f"the server {self._server} can't be joined ({_describe(error)})",
-                "a server that runs serve_sites at this host:port, certificates that both sides "
-                "know, and a correct clock",
+                f"the federated training's server {self._server} can't be joined "
+                f"({_describe(error)})",
+                "the script serve_sites.py to be running at that address, each side to have the "
+                "other's certificate, and both machines' clocks to be right",
                 "check --server, --certificate and --server-certificate, or start the server",
             ) from error
         # While joining, a broken connection meant that the server refused this site. From now on,
@@ -183,8 +184,8 @@ def _explaining_lost_connection() -> Iterator[None]:
     except _CONNECTION_ERRORS as error:
         raise InputError(
             f"the connection ended before the federated training was finished ({_describe(error)})",
-            "a connection to the server until the last round",
-            "see the server's messages, then start again",
+            "a connection to the server until the last round of training",
+            "look for the cause in the server's output, then start the server and the sites again",
         ) from error
 
 

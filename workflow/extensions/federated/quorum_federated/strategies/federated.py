@@ -44,9 +44,9 @@ class FederatedConfig(Strategy):
         """
         if not isinstance(settings.strategy, cls):
             raise InputError(
-                "the experiment isn't a federated training",
-                "strategy: {name: federated, rounds: ...}",
-                "add this strategy to the experiment's file",
+                "the experiment isn't a federated training, but it was given to a script for one",
+                "a line such as `strategy: {name: federated, rounds: 10}` in its settings",
+                "add that line to the experiment's YAML file",
             )
         return settings.strategy
 
@@ -62,9 +62,10 @@ class FederatedConfig(Strategy):
         """
         if settings.has_validation_fold or settings.clinical:
             raise InputError(
-                "a federated training has no common validation fold, and can't use clinical data",
-                "has_validation_fold: false, and clinical: []",
-                "set these two in the experiment's file or in the configuration",
+                "a federated training has no common validation fold, and can't use clinical "
+                "data, but your settings ask for one of these",
+                "`has_validation_fold: false` and `clinical: []`",
+                "write these two lines into the experiment's YAML file",
             )
 
     def train(

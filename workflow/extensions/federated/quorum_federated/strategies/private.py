@@ -41,10 +41,11 @@ class PrivacyConfig(Strategy):
         """Refuse a voxel size that is chosen from the images: the model would hold it."""
         if self.epsilon is not None and samples.spacing_mm is None:
             raise InputError(
-                "the voxel size is taken from the data, outside the privacy budget, so it could "
-                "reveal something about the patients",
+                "you are training with differential privacy, but the voxel size is taken from "
+                "the data, outside the privacy budget, so it could reveal something about the "
+                "patients",
                 "a voxel size that was chosen without looking at these patients",
-                "set make_samples.spacing_mm",
+                "set make_samples.spacing_mm in your config file, for example to [1, 1, 1]",
             )
 
     def check(self, settings: TrainingConfig) -> None:
@@ -53,41 +54,44 @@ class PrivacyConfig(Strategy):
             return
         if settings.auto:
             raise InputError(
-                f"`auto` takes {', '.join(settings.auto)} from the data, outside the privacy "
-                "budget, so they could reveal something about the patients",
+                "you are training with differential privacy, but `auto` takes "
+                f"{', '.join(settings.auto)} from the data, outside the privacy budget, so these "
+                "settings could reveal something about the patients",
                 "values that were chosen without looking at these patients",
                 "give these settings fixed values in the experiment's file",
             )
         weights = settings.start_from.weights
         if weights and not settings.start_from.is_published:
             raise InputError(
-                f"the starting weights {weights} may have seen the same patients, without privacy "
-                "protection",
+                f"you are training with differential privacy, but the starting weights {weights} "
+                "may have seen the same patients without that protection",
                 "published starting weights, or none",
-                "change start_from.weights",
+                "remove start_from.weights from the experiment's YAML file, or set it to the URL "
+                "of published weights",
             )
         # Other tasks store some training samples in the model. Without a validation fold, the
         # model's threshold would be chosen on training samples.
         if not isinstance(settings.task, SegmentationConfig) or not settings.has_validation_fold:
             raise InputError(
-                "private training would put more than the weights into the model file (training "
-                "samples, or a threshold chosen on them), which differential privacy doesn't "
-                "protect",
-                "the task segmentation, with has_validation_fold: true",
-                "set these two in the experiment's file",
+                "with this task or without a validation fold, the model file would hold more "
+                "than the weights (training samples, or a threshold chosen on them), which "
+                "differential privacy doesn't protect",
+                "`task: {name: segmentation}` and `has_validation_fold: true` for training "
+                "with differential privacy",
+                "write these two lines into the experiment's YAML file",
             )
         if settings.task.oversampling:
             raise InputError(
                 f"the setting {settings.task.oversampling[0]} chooses one nodule of each batch on "
-                "purpose",
+                "purpose, to oversample difficult nodules",
                 "batches that are drawn entirely at random, as differential privacy requires",
-                "set it to false",
+                f"set task.{settings.task.oversampling[0]} to false in the experiment's YAML file",
             )
         if settings.clinical:
             raise InputError(
-                "private training would put the mean clinical data into the model file, which "
-                "differential privacy doesn't protect",
-                "no clinical inputs",
+                "training with clinical data would put their mean values into the model file, "
+                "which differential privacy doesn't protect",
+                "no clinical inputs when you train with differential privacy",
                 "set clinical: [] in the experiment's file",
             )
 

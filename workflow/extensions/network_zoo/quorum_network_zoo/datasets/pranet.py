@@ -77,8 +77,9 @@ class PraNetSource(CaseSource):
         if not folder.is_dir():
             raise InputError(
                 f"{folder.parent} has no folder {TRAINING_FOLDER}",
-                f"PraNet's archives, unpacked there into the folders {TRAINING_FOLDER} and "
-                f"{TEST_FOLDER}",
-                "give the path of the folder that contains these two",
+                "the polyp images that PraNet's authors published, unpacked there into the "
+                f"folders {TRAINING_FOLDER} and {TEST_FOLDER}",
+                "unpack both archives, and give the path of the folder that contains these two "
+                "folders",
             )
         return folder

@@ -64,10 +64,12 @@ class UNETRConfig(NetworkConfig):
         super().check_crop(crop_vox)
         if tuple(crop_vox) != self.image_vox:
             raise InputError(
-                f"a crop of {list(crop_vox)} voxels is not supported by {self.name}",
+                f"a crop of {list(crop_vox)} voxels is not supported by {self.name}, which is "
+                "built for one fixed input size",
                 f"a crop of exactly network.image_vox, {list(self.image_vox)}, in training as "
                 "well as in prediction",
-                "remove network.image_vox, and set training_crop_vox to null",
+                "remove network.image_vox from your training settings, and set training_crop_vox "
+                "to null, so that crop_vox is used everywhere",
             )
 
     @override

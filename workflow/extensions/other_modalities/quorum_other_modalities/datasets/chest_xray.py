@@ -136,9 +136,9 @@ class ChestXRaySource(SourceConfig):
             table = read_foreign_csv(root / "labels.csv", ("file", "label", "split_as_found"))
             return [_Entry(row.file, row.label, row.split_as_found) for row in table.itertuples()]
         raise InputError(
-            f"{root} has no table of ChestX-ray14",
-            "Data_Entry_2017_v2020.csv, or labels.csv",
-            "set source.root to the folder with the table and the images",
+            f"{root} has no table of ChestX-ray14's labels",
+            "the file Data_Entry_2017_v2020.csv, or labels.csv",
+            "set source.root in your config file to the folder with that table and the images",
         )
 
 
@@ -148,7 +148,8 @@ def _read_test_list(root: Path) -> set[str]:
     if not path.is_file():
         raise InputError(
             f"{path} is missing",
-            "the official list of test images",
-            "download it to the table's folder, or set source.published_split: false",
+            "the official list of ChestX-ray14's test images",
+            "download it from the data set's site to that path; or, to let Quorum split the "
+            "patients itself, set source.published_split: false in your config file",
         )
     return set(path.read_text(encoding="utf-8").split())

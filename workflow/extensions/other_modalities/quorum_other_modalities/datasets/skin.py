@@ -131,8 +131,8 @@ def _find_metadata(root: Path) -> Path:
     paths = sorted(root.rglob("*metadata*"))
     if not paths:
         raise InputError(
-            f"{root} has no table of HAM10000",
-            "HAM10000_metadata.csv next to the photographs",
-            "set source.root to the folder of the unpacked download",
+            f"{root} has no table of HAM10000's diagnoses",
+            "the file HAM10000_metadata.csv next to the skin photographs",
+            "set source.root in your config file to the folder of the unpacked download",
         )
     return paths[0]

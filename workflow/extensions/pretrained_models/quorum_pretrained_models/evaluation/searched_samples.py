@@ -79,6 +79,7 @@ def _downloaded_folder(series_uid: str, results: Path) -> Path:
             return folder
     raise InputError(
         f"the series {series_uid} is no longer in {results / 'download_images'}",
-        "the scans that the detector was scored on",
-        "run its study again with source.keep_dicom: true and --forcerun download_images",
+        "the DICOM files of the scans that the detector was scored on",
+        "download them again: repeat the command that trained the detector, with "
+        "source.keep_dicom: true in the config file and the flag --forcerun download_images",
     )

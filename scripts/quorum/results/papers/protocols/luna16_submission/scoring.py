@@ -72,8 +72,10 @@ def _translate(series: pd.Series, numbers: list[str], series_uids: list[str]) ->
     uids = series.str.lstrip("0").map(uid_of)
     if uids.isna().any():
         raise InputError(
-            f"the submission has the unknown series {series[uids.isna()].iloc[0]}",
-            "only the numbers that series_numbers lists",
-            "correct the paper's protocol",
+            "the LUNA16 submission (a table of detected nodules) has the unknown series "
+            f"{series[uids.isna()].iloc[0]}",
+            "only scan numbers that are listed in the file named by series_numbers",
+            "check that the block `protocol` in the paper's YAML file names a submission and a "
+            "series_numbers file that belong together",
         )
     return uids

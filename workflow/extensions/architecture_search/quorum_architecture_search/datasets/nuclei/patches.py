@@ -31,7 +31,10 @@ HELD_OUT = fold_name(0)
 # ASSUME: MoNuSeg's coordinates count from 1 (as MATLAB does, in which its masks are drawn).
 _FIRST_PIXEL = 1
 _TNBC_TILE = re.compile(r"Slide_(?P<patient>\d\d)/\d\d_\d+\.png")
-_FIX = "unpack the whole download into the folder source.root, once"
+_FIX = (
+    "unpack one complete copy of the download into the folder that source.root names in your "
+    "config file"
+)
 
 
 @dataclass(frozen=True)
@@ -92,7 +95,8 @@ def _list_monuseg(
         masks = [path for path in files if path.parent.name == "masks"]
         if len(images) != 1 or len(outlines) > 1 or not (outlines or masks):
             raise InputError(
-                f"MoNuSeg's {name} has {len(images)} image files and {len(outlines)} XML files",
+                f"the image {name} of the data set MoNuSeg has {len(images)} image files and "
+                f"{len(outlines)} XML files",
                 "one image file and one XML file, or one image file and a mask per nucleus in "
                 f"{name}/masks",
                 _FIX,
@@ -117,8 +121,8 @@ def _list_tnbc(paths: Sequence[Path]) -> list[ListedSample]:
                 )
     if len(samples) not in (0, NUM_TNBC_TILES):
         raise InputError(
-            f"TNBC has {len(samples)} tiles with a mask",
-            f"{NUM_TNBC_TILES}, such as Slide_01/01_1.png with GT_01/01_1.png",
+            f"your copy of the data set TNBC has {len(samples)} tiles with a mask",
+            f"{NUM_TNBC_TILES} tiles, such as Slide_01/01_1.png with its mask GT_01/01_1.png",
             _FIX,
         )
     return samples
@@ -132,7 +136,12 @@ def _read_annotated(
     image, _ = read_usable_image(path)
     is_nucleus = np.zeros(image.shape[1:], bool)
     for annotation in annotations:
-        with reading(annotation, f"the nuclei of {path.name}", _FIX, (KeyError, ValueError)):
+        with reading(
+            annotation,
+            f"MoNuSeg's outlines of the nuclei in {path.name}",
+            _FIX,
+            (KeyError, ValueError),
+        ):
             if annotation.suffix == ".xml":
                 _fill_outlines(is_nucleus[0], annotation, first_pixel)
             else:

@@ -59,7 +59,7 @@ class BiXNetConfig(NetworkConfig):
 
     @model_validator(mode="after")
     def _check_skips(self) -> Self:
-        fix = "correct network.skips"
+        fix = "correct the list of skip connections, network.skips, in the experiment's YAML file"
         blocks = {block.name: block for block in BLOCKS}
         for source, target in self.skips:
             check_name(target, blocks, "block", fix)
@@ -68,7 +68,8 @@ class BiXNetConfig(NetworkConfig):
         needed = {LAST_BLOCK, *(skip.source for skip in live)}
         if without_input := needed - {STEM, *(skip.target for skip in live)}:
             raise InputError(
-                f"in bixnas, no skip leads to {', '.join(sorted(without_input))}",
+                f"in the network bixnas, no skip leads to {', '.join(sorted(without_input))}, "
+                "which therefore gets no input",
                 f"a chain of skip connections from the {STEM} to {LAST_BLOCK}, and to every block "
                 "that feeds it",
                 fix,

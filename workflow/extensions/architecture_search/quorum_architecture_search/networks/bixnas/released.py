@@ -32,7 +32,7 @@ def load_released(path: Path) -> nn.Module:
         name="bixnas", dimensions=2, shares_convolutions=False, has_attention=has_attention
     )
     network = config.build(num_inputs=3, num_outputs=1)
-    expected = "a checkpoint of BiX-Net by its authors"
+    expected = "the file of trained weights that the authors of BiX-Net published"
     with reading(path, expected, "download it again", (KeyError, RuntimeError)):
         network.load_state_dict(
             {name: theirs[released_name(name)] for name in network.state_dict()}

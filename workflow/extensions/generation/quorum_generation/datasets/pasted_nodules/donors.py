@@ -89,8 +89,10 @@ def _read_generated(folder: str | None) -> pd.DataFrame:
     if not path.is_file():
         raise InputError(
             f"there are no generated nodules in {folder}",
-            "a folder with volumes.csv, images and masks",
-            "run the study that generates them first, or correct source.generated",
+            "a folder of synthetic nodules, with the file volumes.csv and the folders images and "
+            "masks",
+            "generate them first, as workflow/extensions/generation/README.md describes, and set "
+            "source.generated in your config file to their folder",
         )
     table = read_foreign_csv(path, _GENERATED_COLUMNS)
     return table.assign(file=f"{folder}/" + table["file"])

@@ -63,8 +63,10 @@ class PastingSettings(LidcScansConfig):
         """
         if not self.cut_outs:
             raise InputError(
-                "source.cut_outs is empty",
-                "the folder of the nodules to paste",
-                "set it to a folder that the rule cut_out_nodules has written",
+                "source.cut_outs is empty, so there are no nodules to paste into the training "
+                "scans",
+                "the path of a folder of nodules that were cut out of other scans",
+                "set source.cut_outs in your config file to a folder that the Snakemake rule "
+                "cut_out_nodules has written",
             )
         return expand_path(self.cut_outs, "source.cut_outs") / "volumes.csv"

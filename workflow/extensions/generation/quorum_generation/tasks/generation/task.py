@@ -92,9 +92,9 @@ class GenerationTask(Task[GenerationBatch, GenerationCalibration]):
         """
         if samples.spacing_mm != 1:
             raise InputError(
-                f"the samples have voxels of {samples.spacing_mm:g} mm",
-                "voxels of 1 mm, which the generation of nodules needs",
-                "set make_samples.spacing_mm to 1",
+                f"the preprocessed images have voxels of {samples.spacing_mm:g} mm",
+                "voxels of 1 mm, which the network that generates synthetic nodules needs",
+                "set make_samples.spacing_mm to [1, 1, 1] in your config file",
             )
         return indices
 

@@ -50,9 +50,12 @@ class SuspicionRater:
         model.check_data_kind(data_kind)
         if max(model.settings.crop_vox) > FIELD_MM:
             raise InputError(
-                f"the rating network {path} sees crops of {list(model.settings.crop_vox)} voxels",
+                f"the network {path}, which rates how suspicious the nodules in the denoised "
+                "scans look, needs too large an input: it sees crops of "
+                f"{list(model.settings.crop_vox)} voxels",
                 f"crops of up to {FIELD_MM} voxels a side",
-                "name another network as task.rater",
+                "set task.rater in the experiment's YAML file to a rating model with a smaller "
+                "crop_vox",
             )
         self._settings = model.settings
         self._judge = RatingJudge(model)

@@ -145,9 +145,11 @@ class RestorationTask(Task[RestorationBatch, Calibration]):
         """
         if self.detect is None:
             raise InputError(
-                "no detector reads the scans, so the restored scans can't be scored",
-                "an experiment that detects nodules",
-                "name such an experiment in task.judge",
+                "the denoised scans are scored by how well nodules are detected in them, but no "
+                "detector was given",
+                "a nodule detector to apply to those scans",
+                "set task.judge in the experiment's YAML file to the name of an experiment that "
+                "trains a detector",
             )
         arrays = scan.arrays | {"image": image_hu[None, None]}
         rows = self.detect(MemoryStore(scan.sample_id, arrays, scan.columns, scan.shape_vox))

@@ -239,7 +239,12 @@ SETS = {entry.title.lower(): entry for entry in _SETS}
 
 
 def _require_known(name: str) -> str:
-    check_name(name, SETS, "set of MedMNIST", "correct the name")
+    check_name(
+        name,
+        SETS,
+        "set of MedMNIST",
+        "write the name of one of MedMNIST's data sets into your config file",
+    )
     return name
 
 

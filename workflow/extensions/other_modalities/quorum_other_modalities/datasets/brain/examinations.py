@@ -63,9 +63,10 @@ def list_examinations(root: Path) -> list[FolderCase]:
     cases = _nifti_cases(root) or _dicom_cases(root)
     if not cases:
         raise InputError(
-            f"{root} contains no examinations of UPENN-GBM or BraTS",
-            "UPENN-GBM's DICOM series, or BraTS2021_00000_t1.nii.gz and so on",
-            "set source.root to the folder with the unpacked download",
+            f"{root} contains no examinations of the brain MR data sets UPENN-GBM or BraTS",
+            "UPENN-GBM's DICOM series, or BraTS's files with names such as "
+            "BraTS2021_00000_t1.nii.gz",
+            "set source.root in your config file to the folder with the unpacked download",
         )
     return cases
 
@@ -122,7 +123,10 @@ def _dicom_cases(root: Path) -> list[FolderCase]:
         segments = _best_segments(index, uids[0], root) if "t1" in series_by_channel else []
         dropped: DropReason | None
         if any(len(channel_uids) > 1 for channel_uids in series_by_channel.values()):
-            dropped = DropReason("unclear channels", "several series with the same contrast")
+            dropped = DropReason(
+                "unclear channels",
+                "the examination has several series with the same MR contrast",
+            )
         else:
             present = {*series_by_channel, _MASK} if segments else set(series_by_channel)
             dropped = _why_incomplete(present)

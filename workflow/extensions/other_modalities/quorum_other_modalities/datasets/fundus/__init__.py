@@ -75,9 +75,11 @@ class FundusSource(CaseSource):
         ]
         if not cases or len(cases) < len(paths):
             raise InputError(
-                f"{root} has no photographs of CHASE_DB1, or other files Image_*.jpg",
-                "Image_01L.jpg with Image_01L_1stHO.png and Image_01L_2ndHO.png, and so on",
-                "set source.root to the folder of the unpacked CHASEDB1.zip",
+                f"{root} has no photographs of CHASE_DB1 (a data set of retinal images), or has "
+                "files named Image_*.jpg that don't belong to it",
+                "photographs such as Image_01L.jpg, each with its two masks Image_01L_1stHO.png "
+                "and Image_01L_2ndHO.png",
+                "set source.root in your config file to the folder of the unpacked CHASEDB1.zip",
             )
         return [to_listed(case) for case in cases]
 

@@ -47,10 +47,11 @@ class UltrasoundSource(SourceConfig):
                 samples.append(ListedSample(name, name, recipe=path, category=category))
         if not samples:
             raise InputError(
-                f"{root} has no images of BUSI",
-                f"the folders {', '.join(_CLASSES)} with benign (1).png, benign (1)_mask.png, "
-                "and so on",
-                "set source.root to the folder of the unpacked Dataset_BUSI.zip",
+                f"{root} has no images of BUSI, the breast ultrasound data set",
+                f"the folders {', '.join(_CLASSES)}, with files such as benign (1).png and benign "
+                "(1)_mask.png",
+                "set source.root in your config file to the folder of the unpacked "
+                "Dataset_BUSI.zip",
             )
         return samples
 

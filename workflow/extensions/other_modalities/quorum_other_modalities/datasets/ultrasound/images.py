@@ -28,7 +28,10 @@ def read_tumours(mask_paths: Iterable[Path], shape: tuple[int, ...]) -> ReaderBi
         channels, _ = read_usable_image(path)
         mask = channels[:1]
         if mask.shape != shape:
-            raise Dropped("other size", f"{path} is {mask.shape[2:]} pixels, unlike its image")
+            raise Dropped(
+                "other size",
+                f"the mask {path} is {mask.shape[2:]} pixels, which isn't the size of its image",
+            )
         tumours |= mask > 0
     return tumours
 

@@ -83,7 +83,11 @@ def list_cubes(folder: Path, reference: Luna16Reference, nodules: Path) -> list[
         for path in sorted(folder.glob(f"{uid}_dcm_*.mha"))
     ]
     if not cubes:
-        raise InputError(f"{folder} has no cube", "NODE21's .mha files", "correct source.cubes")
+        raise InputError(
+            f"{folder} has no cube (a small CT crop around a nodule)",
+            "the .mha files of the data set NODE21",
+            "set source.cubes in your config file to the folder with those files",
+        )
     return cubes
 
 
@@ -130,7 +134,12 @@ def _list_cube(path: Path, reference: Luna16Reference, rated: pd.DataFrame) -> L
     nearest = np.linalg.norm(balls[:, :3] - cube.index_to_lps(half_sides_vox), axis=1).argmin()
     nodule = balls[nearest]
     if (np.abs(cube.lps_to_index(nodule[:3]) - half_sides_vox) > half_sides_vox).any():
-        return replace(sample, dropped=DropReason("no nodule", "the cube misses LUNA16's nodules"))
+        return replace(
+            sample,
+            dropped=DropReason(
+                "no nodule", "this CT crop contains none of the nodules that LUNA16 annotates"
+            ),
+        )
     texture = _texture(nodule, rated)
     others = np.delete(_all_marks(uid, reference), nearest, axis=0)
     recipe = MarkedImage(path, others.tolist(), nodule=nodule.tolist(), texture=texture)

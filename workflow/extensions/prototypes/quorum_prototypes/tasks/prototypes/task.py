@@ -69,15 +69,18 @@ class PrototypesTask(ClassificationTask):
         self._num_cycles = config.num_cycles
         if not isinstance(self.settings.network, XProtoNetConfig):
             raise InputError(
-                f"the network {self.settings.network.name} has no prototypes",
-                "xprotonet, the network that the task prototypes needs",
-                "change network.name",
+                "the task `prototypes` classifies images by comparing them with learned "
+                f"examples, but the network {self.settings.network.name} has no prototypes",
+                "the network xprotonet",
+                "set network.name to xprotonet in the experiment's YAML file",
             )
         if self.settings.clinical:
             raise InputError(
-                "the task prototypes doesn't support clinical data",
-                "an empty train_model.clinical",
-                "remove it, or use the task classification",
+                "the task prototypes doesn't support clinical data, but the setting "
+                "train_model.clinical lists some",
+                "images as the only input",
+                "set `clinical: []` in the experiment's YAML file, or change task.name to "
+                "classification",
             )
 
     def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:

@@ -251,8 +251,9 @@ class ProbingTask(Task[Tensor, ProbeCalibration], ABC):
         if not isinstance(network, SelfSupervised):
             raise InputError(
                 f"the network {self.settings.network.name} can't learn without labels",
-                f"an encoder for the task {self.settings.task.name}",
-                "change network.name",
+                f"a self-supervised encoder, which the task {self.settings.task.name} needs",
+                "set network.name in the experiment's YAML file to such an encoder, as the "
+                "bundled experiment encoder_contrastive does",
             )
         return network
 

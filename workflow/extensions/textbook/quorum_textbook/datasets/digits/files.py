@@ -55,10 +55,14 @@ def read_mnist(root: Path, part: str) -> Digits:
 
 def _read_idx(root: Path, name: str, *, num_axes: int) -> NDArray[np.uint8]:
     """Return the array in the file `name*` of MNIST's format IDX; an InputError if it is wrong."""
-    expected = f"MNIST's four files, such as {name}.gz"
+    expected = f"the four files of the MNIST data set, such as {name}.gz"
     paths = sorted(root.glob(f"{name}*"))
     if not paths:
-        raise InputError(f"{root} has no {name}*", expected, "correct source.root")
+        raise InputError(
+            f"{root} has no {name}*",
+            expected,
+            "set source.root in your config file to the folder with those files",
+        )
 
     path = paths[0]
     damaged = InputError(f"{path} is damaged", expected, "download it again")

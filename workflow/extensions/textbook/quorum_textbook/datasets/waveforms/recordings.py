@@ -68,7 +68,11 @@ def list_windows(root: Path | None, window_s: float) -> list[ListedSample]:
     else:
         paths = [str(path) for path in sorted(root.rglob("*")) if path.is_file()]
     if not paths:
-        raise InputError(f"{root} has no files", "DICOM waveforms", "correct source.root")
+        raise InputError(
+            f"{root} has no files",
+            "DICOM files with waveforms, such as ECGs",
+            "set source.root in your config file to the folder with those files",
+        )
 
     samples = []
     for number, path in enumerate(paths):
@@ -130,7 +134,10 @@ def scalogram(lead: Lead, window_index: int, window_s: float) -> NDArray[np.floa
     # Where each column of the result begins and ends, as indices into the lead.
     column_edges = (window_index + np.linspace(0, 1, NUM_COLUMNS + 1)) * window_s * lead.rate_hz
     if column_edges[-1] > len(lead.values) or column_edges[-1] - column_edges[0] < NUM_COLUMNS:
-        detail = f"{len(lead.values)} values at {lead.rate_hz:g} Hz"
+        detail = (
+            f"the recording has {len(lead.values)} values at {lead.rate_hz:g} Hz, and is cut into "
+            f"time windows of {window_s:g} s"
+        )
         raise Dropped("shorter than a window, or the window is too short", detail)
 
     # One second more on both sides, for the wavelets at the ends.

@@ -151,7 +151,11 @@ class LossTrial:
         logits = logits.clone().requires_grad_()
         shape = tuple(masks.squeeze(2).shape)
         what = f"fails on {loss.inputs} of {shape} with the target {loss.target or 'masks'}"
-        with loss.explaining(what, "a loss with a gradient", "correct it or its init_args"):
+        with loss.explaining(
+            what,
+            "your custom loss to return a finite number that has a gradient",
+            "correct the loss's code, or its arguments under init_args in your YAML file",
+        ):
             if loss.takes_label_map or (loss.has_background and self.has_softmax):
                 is_foreground, structures = masks.max(1, keepdim=True)
                 classes = (structures + 1) * is_foreground

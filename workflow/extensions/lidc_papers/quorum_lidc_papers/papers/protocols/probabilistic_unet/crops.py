@@ -44,8 +44,11 @@ def read_crops(path: Path) -> ReleasedCrops:
     Raises:
         InputError: If the archive is damaged, has no images, or an image lacks a mask.
     """
-    expected = f"grey PNG files of {RELEASED_PX} x {RELEASED_PX} pixels in images/ and gt/"
-    fix = "delete it, and fetch the paper's files again"
+    expected = (
+        "the archive of LIDC crops that the authors of the Probabilistic U-Net released, with "
+        f"grey PNG files of {RELEASED_PX} x {RELEASED_PX} pixels in images/ and gt/"
+    )
+    fix = "delete the file, and repeat your command to download it again"
     with reading(path, expected, fix, ARCHIVE_ERRORS), tarfile.open(path) as archive:
         members = {member.name: member for member in archive if member.isfile()}
         matches = [match for name in sorted(members) if (match := _IMAGE_NAME.fullmatch(name))]

@@ -53,9 +53,11 @@ class UNetTraining:
         mean_loss = float(torch.stack(losses).mean())
         if not math.isfinite(mean_loss):
             raise InputError(
-                f"the loss of seed {self._seed} became {mean_loss} before step {end_step}",
+                f"the training of the Probabilistic U-Net diverged: the loss of seed {self._seed} "
+                f"became {mean_loss} before step {end_step}",
                 "a finite loss",
-                "report this run as failed, and choose another seed in protocol.seeds",
+                "replace that seed under protocol.seeds in the paper's YAML file, and mention "
+                "the failed training when you report the results",
             )
         LOG.info("step %d of %d: loss %.1f", end_step, self._protocol.num_steps, mean_loss)
 

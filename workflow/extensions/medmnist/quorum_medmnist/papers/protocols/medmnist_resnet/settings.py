@@ -52,15 +52,18 @@ class ResNetSettings(PaperProtocol):
         entry = SETS[self.set]
         if len(entry.classes) != 2:
             raise InputError(
-                f"{self.set} has {len(entry.classes)} classes",
-                "a set with two classes",
-                "choose another set of MedMNIST",
+                f"MedMNIST's data set {self.set} has {len(entry.classes)} classes",
+                "a data set with two classes, the only kind that this reproduction of the "
+                "MedMNIST paper supports",
+                "name such a data set in protocol.set, in the paper's YAML file",
             )
         for network in self.networks:
             if (network.convolution == "2d") != (entry.dimensions == 2):
                 raise InputError(
-                    f"{network.label} can't read the {entry.dimensions}D images of {self.set}",
-                    "the convolution 2d for 2D images, and another for volumes",
-                    "change it in protocol.networks",
+                    f"the network {network.label} can't read the {entry.dimensions}D images of "
+                    f"{self.set}",
+                    "`convolution: 2d` for 2D images, and another kind of convolution for volumes",
+                    "change this network's `convolution` under protocol.networks, in the paper's "
+                    "YAML file",
                 )
         return self

@@ -44,8 +44,8 @@ def list_frames(bundle: Path, test_set: str) -> list[PolypFrame]:
     if unpaired := images.keys() ^ masks.keys():
         raise InputError(
             f"{len(unpaired)} frames in {folder}, such as {min(unpaired)}, lack an image or a mask",
-            "files of the same names in its folders images and masks",
-            "unpack the test set again",
+            "a file of the same name in both subfolders, images and masks",
+            "unpack the archive of PraNet's polyp test sets again, completely",
         )
     return [PolypFrame(name, images[name], masks[name]) for name in sorted(images)]
 

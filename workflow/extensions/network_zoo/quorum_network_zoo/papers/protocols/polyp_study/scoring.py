@@ -113,6 +113,6 @@ def _require_same_size(path: Path, probability: Array, reference: BoolArray) -> 
     if probability.shape != reference.shape:
         raise InputError(
             f"{path} has {probability.shape} pixels, but its mask has {reference.shape}",
-            "the same size",
-            "use the files of PraNet's test sets unchanged",
+            "an image and a mask of the same size",
+            "unpack the archive of PraNet's polyp test sets again, and don't resize its files",
         )
