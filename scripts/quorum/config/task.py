@@ -83,13 +83,14 @@ class TaskConfig(Settings):
         return None
 
 
-class ImageLevelTaskConfig(TaskConfig):
-    """A task with one prediction per image. With `crop_vox: auto`, its crop is the whole image."""
+class DownsamplingTaskConfig(TaskConfig):
+    """A task whose network may see its crops at a lower resolution, which makes steps cheaper."""
 
     downsampling: Shape = (1, 1, 1)
     """How many voxels along z, y and x are averaged into one input of the network.
 
-    With `crop_vox: auto`, large images are downsampled unless it is set to more than 1.
+    With `crop_vox: auto`, the planner may raise it, unless you have set it to more than 1. A
+    segmenter's logits are interpolated back to the crop's size.
     """
 
     def input_vox(self, crop_vox: Shape) -> Shape:
@@ -109,6 +110,10 @@ class ImageLevelTaskConfig(TaskConfig):
             )
         z, y, x = (side // factor for side, factor in sides)
         return z, y, x
+
+
+class ImageLevelTaskConfig(DownsamplingTaskConfig):
+    """A task with one prediction per image. With `crop_vox: auto`, its crop is the whole image."""
 
 
 TASKS: ConfigRegistry[TaskConfig] = ConfigRegistry("task", "quorum.learning", "tasks")

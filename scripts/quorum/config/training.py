@@ -590,6 +590,10 @@ class TrainingConfig(AugmentationSettings):
             # A plugin checks its own block, and doesn't know which file that is from.
             raise InputError(f"in {origin}, {error.what}", error.expected, error.fix) from error
 
+    def network_for(self, crop_vox: Shape) -> NetworkConfig:
+        """Return the network's settings for a crop (z, y, x), which the task may downsample."""
+        return self.network.for_crop(self.task.input_vox(crop_vox))
+
     def as_written(self) -> Block:
         """Return only the settings that were given, with `auto` where it was given."""
         content = self.model_dump(mode="json", exclude_unset=True, exclude={"auto"})
@@ -628,7 +632,7 @@ class TrainingConfig(AugmentationSettings):
         self.network.check_inputs(self.inputs)
         if "crop_vox" in self.auto:
             return
-        network = self.network.for_crop(self.crop_vox)
+        network = self.network_for(self.crop_vox)
         network.check_crop(self.task.input_vox(self.crop_vox))
         if "training_crop_vox" not in self.auto:
             network.check_crop(self.task.input_vox(self.train_crop_vox))

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from quorum.config.experiment import Experiment
-from quorum.config.task import ImageLevelTaskConfig
+from quorum.config.task import DownsamplingTaskConfig
 from quorum.config.training import selects_other_plugin
 from quorum.config.types import expand_path
 from quorum.core.errors import InputError, reading
@@ -132,7 +132,7 @@ class EarlierStudy:
             inherited["network"] = merge(earlier["network"], changes)
         if not overrides.keys() & {"network", "crop_vox", "training_crop_vox"}:
             keys += ["crop_vox", "training_crop_vox"]
-            if isinstance(run.settings.task, ImageLevelTaskConfig):
+            if isinstance(run.settings.task, DownsamplingTaskConfig):
                 downsampling = {"downsampling": earlier["task"]["downsampling"]}
                 inherited["task"] = merge(downsampling, overrides.get("task", {}))
         inherited |= {key: earlier[key] for key in keys if key not in overrides}

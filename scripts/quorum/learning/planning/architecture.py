@@ -20,7 +20,7 @@ import numpy as np
 from numpy.typing import ArrayLike
 
 from quorum.config.network import NETWORKS, NetworkConfig
-from quorum.config.task import ImageLevelTaskConfig
+from quorum.config.task import DownsamplingTaskConfig, ImageLevelTaskConfig
 from quorum.config.training import GPU_BUDGET
 from quorum.config.types import Shape
 from quorum.core.arrays import FloatArray
@@ -35,8 +35,11 @@ from quorum.learning.networks.blocks.settings import (
     DINOV2_WEIGHTS,
     Dinov2Config,
 )
+from quorum.learning.networks.custom import CustomNetworkConfig
 from quorum.learning.planning.costs import (
     GROWTH_EXPONENT,
+    MIN_SMALL_CROPS,
+    WANTED_STEPS,
     NetworkCost,
     affordable_crop_voxels,
     affordable_voxels,
@@ -100,6 +103,11 @@ _NNUNET_MIN_LEVELS = 3
 MIN_BATCH_SIZE = 2
 # ASSUME: with fewer steps than this, a smaller crop is the better use of the budget.
 _MIN_GPU_STEPS = 20_000
+
+# ASSUME: a costly network sees 2D images at half their resolution, as the compact U-Net does, if
+# that leaves it 60 x 60 pixels (tried with BiX-Net on a part of Kvasir-SEG's training images).
+_HALVING = (1, 2, 2)
+_MIN_HALVED_PIXELS = 60 * 60
 
 # ASSUME: a classifier's crop is at most twice as wide as the median image, so that one very large
 # image doesn't leave the others mostly padding.
@@ -398,8 +406,16 @@ def _plan_unet(draft: Draft) -> None:
     if not draft.is_open("crop_vox"):
         return
     divisors = _divisors(draft, np.rint(wanted_vox))
-    crop_vox = _within_cubes(draft, wanted_vox, divisors)
     reason = "as much of an image as the budget affords, with equal sides in mm"
+    if not is_compact and _is_short_of_steps(draft, _within_cubes(draft, wanted_vox, divisors)):
+        draft.is_short_of_steps = True
+        if _may_halve(draft, wanted_vox, divisors):
+            task = settings.task.replace(downsampling=_HALVING)
+            draft.settings = draft.settings.replace(task=task)
+            reason += "; the network sees it at half the resolution, which affords more steps"
+    if isinstance(draft.settings.task, DownsamplingTaskConfig):
+        divisors = as_shape(np.multiply(divisors, draft.settings.task.downsampling))
+    crop_vox = _within_cubes(draft, wanted_vox, divisors)
     if data.largest_lesion_vox and not is_2d:
         largest_vox = next_multiples(_crop_around(data.largest_lesion_vox, data), divisors)
         if is_compact:
@@ -425,6 +441,32 @@ def _plan_unet(draft: Draft) -> None:
         )
     else:
         draft.choose({"crop_vox": crop_vox}, reason)
+
+
+def _is_short_of_steps(draft: Draft, crop_vox: Shape) -> bool:
+    """Return whether the budget affords a bundled network too few steps to learn 2D images."""
+    settings = draft.settings
+    network = settings.network
+    task = settings.task
+    is_segmented = draft.data.is_2d and task.predicts_masks and not draft.data.are_cubes
+    is_untouched = isinstance(task, DownsamplingTaskConfig) and max(task.downsampling) == 1
+    is_pretrained = settings.start_from.weights or isinstance(network, Dinov2Config)
+    # A user's class hasn't been tried yet, and may refuse this crop or a smaller one.
+    is_bundled = not isinstance(network, CustomNetworkConfig)
+    is_planned = settings.budget and draft.is_open("max_steps") and not draft.given_crop_vox
+    if is_pretrained or not (is_segmented and is_untouched and is_bundled and is_planned):
+        return False
+    step_work = draft.cost_of(network, crop_vox).work(MIN_SMALL_CROPS)
+    return step_work * WANTED_STEPS > draft.total_work
+
+
+def _may_halve(draft: Draft, wanted_vox: ArrayLike, divisors: Shape) -> bool:
+    """Return whether the structures, and the network's levels, survive half the resolution."""
+    data = draft.data
+    halved_vox = nearest_multiples(np.divide(wanted_vox, _HALVING), divisors)
+    has_room = math.prod(halved_vox) >= _MIN_HALVED_PIXELS and halved_vox != divisors
+    is_coarse = not (data.object_kind or _has_thin_structures(data))
+    return has_room and is_coarse and not draft.settings.network.num_sampled_masks
 
 
 def _crop_around(lesion_vox: Shape, data: Fingerprint) -> Shape:

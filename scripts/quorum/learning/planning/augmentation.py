@@ -98,7 +98,9 @@ def choose_intensity_augmentation(draft: Draft) -> None:
         )
     window = draft.settings.intensity_window
     has_whole_range = data.window == window == EIGHT_BIT_WINDOW
-    if data.is_bright_colour and has_whole_range and draft.settings.task.predicts_masks:
+    # Learning to ignore colours takes steps: after 300, BiX-Net had a Dice of 0.32 instead of 0.45.
+    can_learn_stains = draft.settings.task.predicts_masks and not draft.is_short_of_steps
+    if data.is_bright_colour and has_whole_range and can_learn_stains:
         draft.choose(_OTHER_STAINS, "colour images differ in their stain or their lighting")
 
     shifts, noises = [], []

@@ -15,6 +15,11 @@ WORK_PER_BUDGET = 1.6e13
 """The operations that a budget of 1 buys: a few minutes of one laptop core."""
 GROWTH_EXPONENT = 0.2
 """A network's width, its crops and its batches each grow with this power of the budget."""
+# ASSUME: both are choices. On Kvasir-SEG, most networks learned little from scratch in 450 steps.
+WANTED_STEPS = 1000
+"""Batches shrink, and costly networks see smaller images, to leave this many steps."""
+MIN_SMALL_CROPS = 4
+"""The smallest batch of slices, 2D images or a classifier's volumes."""
 FLOAT32_MEMORY_FACTOR = 2
 """A step in float32 takes up to this many times the planned memory, which assumes 16 bits."""
 MEMORY_MARGIN = 0.2

@@ -35,6 +35,8 @@ class Draft:
         max_crop_voxels: A limit on the network's input, if a larger one didn't fit into memory.
         consensus: The study's.
         choices: What was chosen so far, and why.
+        is_short_of_steps: Whether the user's choice of network starts from random weights, and is
+            too costly for the budget. It is known once the network's crops are chosen.
     """
 
     def __init__(
@@ -49,6 +51,7 @@ class Draft:
         self.max_crop_voxels = max_crop_voxels
         self.consensus = consensus
         self.choices: list[Choice] = []
+        self.is_short_of_steps = False
 
     @property
     def budget(self) -> float:

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from itertools import cycle
 
 from quorum.config.experiment import Experiment, Recipe
-from quorum.config.task import ImageLevelTaskConfig
+from quorum.config.task import DownsamplingTaskConfig
 from quorum.config.training import PretrainedConfig, TrainingConfig, selects_other_plugin
 from quorum.config.types import Window, join_windows, list_windows
 from quorum.core.errors import InputError
@@ -28,10 +28,10 @@ def inherit_plan(draft: Draft, recipe: Recipe, base: TrainingConfig) -> None:
         draft.settings = draft.settings.with_changes({"network": adjusted}, "the plan")
 
     if "crop_vox" in inherited and draft.is_open("crop_vox"):
-        if isinstance(base.task, ImageLevelTaskConfig):
+        if isinstance(base.task, DownsamplingTaskConfig):
             task = draft.settings.task.replace(downsampling=base.task.downsampling)
             draft.settings = draft.settings.replace(task=task)
-        elif not (is_same_class or draft.data.are_cubes):
+        if base.task.predicts_masks and not (is_same_class or draft.data.are_cubes):
             draft.choose(
                 {"crop_vox": draft.given_crop_vox or base.train_crop_vox},
                 "it predicts on the crop that it trains on, as its layers may depend on the size",
@@ -113,5 +113,5 @@ def _unit_error(
 
 def _has_same_size(draft: Draft, base: TrainingConfig) -> bool:
     crop_vox = draft.given_crop_vox or base.train_crop_vox
-    own = draft.cost_of(draft.settings.network.for_crop(crop_vox), crop_vox)
+    own = draft.cost_of(draft.settings.network_for(crop_vox), crop_vox)
     return own.num_weights == draft.cost_of(base.network, base.train_crop_vox).num_weights

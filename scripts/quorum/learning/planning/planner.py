@@ -22,7 +22,12 @@ from quorum.learning.planning.augmentation import (
     choose_window,
     why_labels_are_scarce,
 )
-from quorum.learning.planning.costs import GROWTH_EXPONENT, NetworkCost
+from quorum.learning.planning.costs import (
+    GROWTH_EXPONENT,
+    MIN_SMALL_CROPS,
+    WANTED_STEPS,
+    NetworkCost,
+)
 from quorum.learning.planning.draft import Draft
 from quorum.learning.planning.fingerprint import Fingerprint
 from quorum.learning.planning.nnunet_differences import follows_nnunet, with_differences_from_nnunet
@@ -34,9 +39,6 @@ _MAX_BATCH_SIZE = 16
 # ASSUME: a crop that is too large for the memory shrinks by this factor, down to 64 x 64 (choice).
 _CROP_SHRINKAGE = 0.8
 _MIN_CROP_VOXELS = 64 * 64
-# ASSUME: batches shrink to leave this many steps, but slices and classes need at least four each.
-_WANTED_STEPS = 1000
-_MIN_SMALL_CROPS = 4
 # ASSUME: nnU-Net's limits (Isensee 2021, doi 10.1038/s41592-020-01008-z).
 _MAX_BATCH_SHARE_OF_DATA = 0.05
 _MAX_STEPS = 250_000
@@ -157,7 +159,7 @@ def _choose_all(draft: Draft) -> tuple[TrainingConfig, ExperimentPlan]:
 
 def _count_cost(draft: Draft) -> NetworkCost:
     crop_vox = draft.settings.train_crop_vox
-    network = draft.settings.network.for_crop(crop_vox)
+    network = draft.settings.network_for(crop_vox)
     network.check_inputs(draft.settings.inputs)
     network.check_crop(draft.settings.task.input_vox(crop_vox))
     try:
@@ -182,12 +184,12 @@ def _choose_batch_size(draft: Draft, cost: NetworkCost | None) -> None:
     batch_voxels = _BATCH_VOXELS if settings.task.predicts_masks else _CLASSIFIER_BATCH_VOXELS
     size = min(int(batch_voxels * draft.budget**GROWTH_EXPONENT / crop_voxels), _MAX_BATCH_SIZE)
     if cost:
-        size = min(size, int(draft.total_work / _WANTED_STEPS / cost.work(batch_size=1)))
+        size = min(size, int(draft.total_work / WANTED_STEPS / cost.work(batch_size=1)))
         while size > 1 and cost.memory_gb(size) > settings.gpu_memory_gb:
             size -= 1
     has_3d_masks = settings.task.predicts_masks and settings.train_crop_vox[0] > 1
     draft.choose(
-        {"batch_size": max(size, MIN_BATCH_SIZE if has_3d_masks else _MIN_SMALL_CROPS)},
+        {"batch_size": max(size, MIN_BATCH_SIZE if has_3d_masks else MIN_SMALL_CROPS)},
         "small batches leave the budget for more steps",
     )
 
@@ -214,7 +216,7 @@ def _choose_steps(draft: Draft, cost: NetworkCost) -> None:
     min_steps = math.ceil(_MIN_STEPS * min(draft.budget, 1))
     if num_steps < min_steps:
         num_steps = min_steps
-        reason = "the fewest with which a network learns"
+        reason = "no training is shorter, even if it exceeds the budget"
     draft.choose({"max_steps": num_steps}, reason)
 
     num_steps = draft.settings.max_steps

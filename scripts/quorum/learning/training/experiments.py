@@ -67,7 +67,7 @@ def complete_experiment(
         settings, plan = make_plan(draft.settings, fingerprint, experiment.consensus)
         plan = plan.replace(choices=(*draft.choices, *plan.choices), auto=experiment.settings.auto)
         experiment = experiment.replace(plan=plan)
-    network = settings.network.for_crop(settings.crop_vox)
+    network = settings.network_for(settings.crop_vox)
     settings = settings.replace(network=network)
     has_activation = isinstance(network, CustomNetworkConfig) and network.returns_probabilities
     if has_activation and settings.speed.precision == "auto":

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Sequence
 from pathlib import PurePath
 
-from quorum.config.task import ImageLevelTaskConfig
+from quorum.config.task import DownsamplingTaskConfig
 from quorum.config.training import TrainingConfig
 from quorum.config.types import list_windows
 from quorum.data.splits.split import MAX_VALIDATION_SAMPLES
@@ -59,7 +59,7 @@ def describe_crops(settings: TrainingConfig) -> str:
         size = f"{format_shape(plane)} pixels"
     size += _describe_resizing(settings)
     task = settings.task
-    if isinstance(task, ImageLevelTaskConfig) and max(task.downsampling) > 1:
+    if isinstance(task, DownsamplingTaskConfig) and max(task.downsampling) > 1:
         size += f", downsampled by {format_shape(task.downsampling)} (z, y, x)"
     return size
 

@@ -1,12 +1,12 @@
 """Segmentation: a nodule around a given point, or the structures of whole images."""
 
 from quorum.config.network import NetworkConfig
-from quorum.config.task import TASKS, TaskConfig
+from quorum.config.task import TASKS, DownsamplingTaskConfig
 from quorum.core.errors import InputError
 
 
 @TASKS.register
-class SegmentationConfig(TaskConfig):
+class SegmentationConfig(DownsamplingTaskConfig):
     """Predict, for each voxel, the share of the readers whose mask holds it."""
 
     name: str = "segmentation"
@@ -33,7 +33,15 @@ class SegmentationConfig(TaskConfig):
         return [name for name in is_enabled if is_enabled[name]]
 
     def check_training(self, network: NetworkConfig, weights: str | None, batch_size: int) -> None:
-        """Refuse batches in which no nodule would be left to chance."""
+        """Refuse batches that leave no nodule to chance, and downsampling for sampled masks."""
+        if max(self.downsampling) > 1 and network.num_sampled_masks:
+            raise InputError(
+                f"the network {network.name} samples several masks of each image, and can't do "
+                "that for downsampled images (the setting task.downsampling)",
+                "images at their full resolution",
+                "remove task.downsampling from the experiment's YAML file; if it comes from "
+                "another experiment through `recipe_of`, set crop_vox yourself",
+            )
         if len(self.oversampling) >= batch_size:
             raise InputError(
                 f"the batch is too small for oversampling by {' and '.join(self.oversampling)}: "

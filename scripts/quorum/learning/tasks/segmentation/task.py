@@ -9,9 +9,11 @@ from torch import Tensor, nn
 from quorum.agreement.voting import reader_indices
 from quorum.chest.rating_scales import RATINGS, TEXTURES
 from quorum.config.losses import LossTerm
+from quorum.config.task import DownsamplingTaskConfig
 from quorum.core.errors import InputError, check_name
 from quorum.data.samples.shards import SampleSet
 from quorum.learning.networks import HasSegmentationLoss
+from quorum.learning.networks.blocks.downsampling import downsample_inputs
 from quorum.learning.networks.blocks.tensors import resize_to
 from quorum.learning.networks.compact_unet.model import CompactUNet
 from quorum.learning.tasks.segmentation import SegmentationConfig, nodules, whole_images
@@ -303,6 +305,14 @@ class NoduleTask(SegmentationTask[NoduleCalibration]):
 
     def __init__(self, run: RunSpec, config: SegmentationConfig) -> None:
         super().__init__(run)
+        if max(config.downsampling) > 1:
+            raise InputError(
+                "the setting task.downsampling is for whole images, but this study segments one "
+                "lesion in a small cube around it",
+                "cubes at their full resolution",
+                "remove task.downsampling from the experiment's YAML file; for larger voxels, set "
+                "make_samples.spacing_mm in your config file",
+            )
         self.config = config
         self._hard_sample_ids: set[str] = set()
         if config.favours_ground_glass:
@@ -392,6 +402,14 @@ class WholeImageTask(SegmentationTask[WholeImageCalibration]):
         if self.settings.lesion_crop_share and whole_images.LESION_CENTERS not in samples.columns:
             samples.columns[whole_images.LESION_CENTERS] = whole_images.lesion_centers(samples)
         return super().select(samples, indices, part_name)
+
+    def build_network(self, seed: int, device: str = "cpu") -> nn.Module:
+        """Return the run's network, which applies `task.downsampling` itself."""
+        network = super().build_network(seed, device)
+        config = self.settings.task
+        if isinstance(config, DownsamplingTaskConfig) and max(config.downsampling) > 1:
+            downsample_inputs(network, config.downsampling)
+        return network
 
     def sample_batch(self, store: Store, key: BatchKey) -> BatchSpec:
         """Return a random batch spec, in which some crops are near the foreground."""
