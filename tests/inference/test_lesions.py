@@ -95,6 +95,15 @@ def test_each_lesion_is_kept_or_dropped_by_its_own_peak_in_any_field_of_view(wid
         assert result.probabilities[1][dropped].min() > 0.5, "only the mask has lost it"
 
 
+@pytest.mark.parametrize(("never_absent", "num_kept"), [((), 0), (("tumour",), 1)])
+def test_only_a_model_that_has_seen_healthy_cases_may_drop_every_lesion(never_absent, num_kept):
+    predictor = predictor_with(min_confidences={"tumour": 0.999}, never_absent=never_absent)
+    result = predictor.predict(scan())
+    kept = [confidence for _, _, confidence, is_dropped in lesions_of(result) if not is_dropped]
+    assert kept == [0.99] * num_kept
+    assert result.mask("tumour").sum() == 512 * num_kept
+
+
 def test_a_narrow_peak_is_not_lowered_on_a_finer_grid():
     fine = sitk.Expand(scan(), [2, 2, 2], sitk.sitkNearestNeighbor)
     predictor = predictor_with(min_confidences={})

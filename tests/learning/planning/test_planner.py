@@ -468,3 +468,31 @@ def test_growing_images_afford_more_steps_for_the_same_work_and_memory():
     assert growing.settings.max_steps / fixed.settings.max_steps == pytest.approx(1.65, abs=0.1)
     assert growing.plan.work_tflop == pytest.approx(fixed.plan.work_tflop, rel=0.05)
     assert growing.plan.memory_gb == fixed.plan.memory_gb
+
+
+POLYPS = IMAGES_2D.replace(is_bright_colour=True)
+
+
+@pytest.mark.parametrize("name", ["segresnet", "unetr"])
+def test_a_costly_network_gets_more_steps_at_half_the_resolution_and_mild_colours(name):
+    halved = plan(POLYPS, network={"name": name}).settings
+    whole = plan(POLYPS, network={"name": name}, crop_vox=halved.crop_vox).settings
+    assert (halved.task.downsampling, whole.task.downsampling) == ((1, 2, 2), (1, 1, 1))
+    assert halved.max_steps > 2.5 * whole.max_steps
+    assert halved.channel_contrast.probability == 0 < whole.channel_contrast.probability
+
+
+@pytest.mark.parametrize(
+    ("images", "changes"),
+    [
+        (POLYPS, {"network": {"name": "segresnet"}, "budget": 20}),
+        (POLYPS, {"network": {"name": "segresnet"}, "max_steps": 5000}),
+        (POLYPS, {"network": {"name": "transfuse"}}),
+        (POLYPS, {"start_from": {"weights": None}, "budget": 0.1}),
+        (data((1, 154, 182), structures=[structure(thickness=3)]), {"network": {"name": "vnet"}}),
+        (data((64, 154, 182)), {"network": {"name": "segresnet"}}),
+    ],
+    ids=["larger budget", "given steps", "pretrained", "planner's own", "thin", "volumes"],
+)
+def test_other_segmenters_keep_the_full_resolution(images, changes):
+    assert plan(images, **changes).settings.task.downsampling == (1, 1, 1)

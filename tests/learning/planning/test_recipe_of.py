@@ -127,3 +127,10 @@ def test_a_file_that_replaces_a_bundled_recipe_causes_no_import(base, inherited)
     define(base, losses={"term": {"class_path": "a.Loss", "inputs": "logits"}})
     define("mine", recipe_of=base, network={"class_path": "b.Net"})
     assert Study.from_config({"experiments": ["mine"]}).named_classes() == {"b.Net", *inherited}
+
+
+def test_another_network_sees_the_images_at_the_recipes_resolution():
+    define("mine", recipe_of="segresnet", network={"name": "unetr"})
+    settings = plan("mine", shape_vox=(1, 154, 182)).settings
+    assert settings.task.downsampling == (1, 2, 2)
+    assert settings.network.image_vox == settings.task.input_vox(settings.crop_vox)

@@ -70,6 +70,26 @@ def test_a_study_can_turn_the_flip_off_for_new_images_too(photographs, tmp_path)
     assert asymmetry(ensemble.models[0]) > 1e-4
 
 
+def test_a_downsampling_segmenter_predicts_whole_crops_also_in_the_exported_file(
+    photographs, tmp_path
+):
+    halved = SLICES | {"task": {"name": "segmentation", "downsampling": [1, 2, 2]}}
+    path = photographs.train(photographs.write_experiment("halved", **halved), tmp_path / "run")
+    model = load_model(path)
+    graph = SegmenterGraph(model, describe_segmenter([model]))
+    crops = 255 * torch.rand(1, 3, 1, 32, 32)
+    with_swapped_neighbours = crops.unflatten(-1, (16, 2)).flip(-1).flatten(-2)
+    with torch.no_grad():
+        probabilities = graph(crops)
+        torch.testing.assert_close(graph(with_swapped_neighbours), probabilities)
+    assert probabilities.shape[-2:] == (32, 32)
+
+    export_onnx(models=[path], out_folder=tmp_path / "onnx")
+    session = onnxruntime.InferenceSession(next(tmp_path.glob("onnx/*.onnx")))
+    (exported,) = session.run(["output"], {session.get_inputs()[0].name: crops.numpy()})
+    np.testing.assert_allclose(exported, probabilities, atol=1e-4)
+
+
 @pytest.mark.slow
 def test_the_images_grow_and_a_resumed_run_is_exact(photographs, tmp_path, monkeypatch):
     sizes = []

@@ -31,7 +31,7 @@ class CustomLoss(UserClass, Loss):
     """What it takes as the target; if empty, `masks`, which is checked before the training.
 
     `masks` has a channel per structure, from 0 to 1, and `one_hot` also the background's. A
-    `label_map` has the majority's class in one channel, as MONAI and nnU-Net expect, and
+    `label_map` has the consensus' class in one channel, as MONAI and nnU-Net expect, and
     `class_indices` lacks that axis, as in PyTorch. These two need structures that don't overlap.
     Except with `masks`, the predicted channel 0 is the background.
     """
