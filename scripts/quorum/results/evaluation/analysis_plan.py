@@ -188,10 +188,9 @@ class AnalysisPlan(Settings):
         else:
             return
         raise InputError(
-            "the test set stays locked (nothing is scored on it), because it would give no "
-            f"verdict on whether the model is as good as a human reader: {problem}",
-            "these conditions to be met before the test set is first used, since only its first "
-            "use counts as a statistical test",
+            f"the test set stays locked, because {problem}. Only the first use of a test set can "
+            "show whether the model is as good as a human reader, and this one would be wasted",
+            "a study that meets its analysis plan before anything is scored on the test set",
             f"{fix}; or, to score on it all the same, set judge_fifth_reader.without_verdict to "
             "true",
         )

@@ -78,7 +78,8 @@ def read_labels(
                 what,
                 "only 0, 1 or an empty cell (for unknown), since each of these columns is a "
                 "yes-or-no label",
-                _FIX,
+                "recode these columns of your table as 0 and 1; or, if a column has more than "
+                "two classes, make it the only one in the setting task.label",
             )
         return ClassifierLabels(list(label), target)
 

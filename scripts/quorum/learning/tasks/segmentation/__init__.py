@@ -39,8 +39,8 @@ class SegmentationConfig(DownsamplingTaskConfig):
                 f"the network {network.name} samples several masks of each image, and can't do "
                 "that for downsampled images (the setting task.downsampling)",
                 "images at their full resolution",
-                "remove task.downsampling from the experiment's YAML file; if it comes from "
-                "another experiment through `recipe_of`, set crop_vox yourself",
+                "remove task.downsampling from the experiment's YAML file, or the line "
+                "`recipe_of` if that copies the setting from another experiment",
             )
         if len(self.oversampling) >= batch_size:
             raise InputError(
