@@ -249,7 +249,9 @@ class Trainer:
         # In fp16, an overflow is routine: the scaler skips the step, and lowers its scale.
         if not self._scaler.is_enabled() and not torch.isfinite(norm):
             raise self._divergence_error("the gradient", float(norm))
-        self._scaler.step(optimizer)
+        # For a wide network, Muon's matrix products in fp32 would take longer than its gradients.
+        with self.speed.autocast():
+            self._scaler.step(optimizer)
         self._scaler.update()
         self.zero_grad()
 

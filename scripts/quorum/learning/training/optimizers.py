@@ -68,7 +68,8 @@ def learning_rate(settings: TrainingConfig, step: int) -> float:
 class Muon(AdamW):
     """AdamW, but kernels take orthogonalised steps of the same length: they learn in fewer steps.
 
-    `torch.optim.Muon` takes no convolutions, and computes in bf16, which many CPUs only emulate.
+    `torch.optim.Muon` takes no convolutions, and always computes in bf16, which many CPUs only
+    emulate. This one follows `torch.autocast`.
 
     Source: Jordan 2024, kellerjordan.github.io/posts/muon; Liu 2025 (arXiv 2502.16982).
     """
@@ -95,7 +96,7 @@ class Muon(AdamW):
             direction = _orthogonalize(nesterov_gradient.flatten(1))
             # This gives the update the root mean square that is typical of AdamW's.
             scale = _ADAMW_UPDATE_RMS * max(direction.shape) ** 0.5
-            update = scale * direction.view(weight.shape)
+            update = scale * direction.reshape(weight.shape)
             weight -= group["lr"] * (update + group["weight_decay"] * weight)
             # AdamW skips weights without a gradient.
             weight.grad = None
@@ -108,6 +109,10 @@ def _orthogonalize(matrix: Tensor) -> Tensor:
     Normalising brings all singular values to at most 1. Each Newton-Schulz iteration then turns a
     singular value s into a s + b s^3 + c s^5, which moves it towards 1.
     """
+    num_rows, num_columns = matrix.shape
+    if num_rows > num_columns:
+        # The result is the same, but the cost grows with the cube of the number of rows.
+        return _orthogonalize(matrix.T).T
     a, b, c = _NEWTON_SCHULZ_COEFFICIENTS
     matrix = matrix / torch.linalg.vector_norm(matrix).clamp(min=1e-12)
     for _ in range(_NEWTON_SCHULZ_ITERATIONS):
