@@ -71,7 +71,7 @@ luna16/luna16_detection:
   auto: []
 recipe2021/recipe2021:
   spacing_mm: [1.0, 1.0, 1.0]
-  task: {name: segmentation, favours_ground_glass: false, favours_hard_shapes: false}
+  task: {name: segmentation, downsampling: [1, 1, 1], favours_ground_glass: false, favours_hard_shapes: false}
   budget: null
   gpu_memory_gb: 8.0
   fine_tuning_budget: 0
@@ -173,7 +173,7 @@ nuclei/bixnas_nuclei:
   budget: null
   fine_tuning_budget: 0.0
   gpu_memory_gb: 8.0
-  task: {name: segmentation, favours_ground_glass: false, favours_hard_shapes: false}
+  task: {name: segmentation, downsampling: [1, 1, 1], favours_ground_glass: false, favours_hard_shapes: false}
   method: network
   inputs: image
   clinical: []
@@ -309,7 +309,7 @@ polyps/polyps_transfuse:
   start_from: {frozen_steps: 0, sha256: null, study: null, weights: timm/resnet34.tv_in1k@1b7b21cca82ff974d341713f777bf740c2db38c4 + timm/deit_small_patch16_224.fb_in1k@91327a9c99f98fe6b524cd4d397b7226b80e1365}
   strategy: null
   target: consensus
-  task: {favours_ground_glass: false, favours_hard_shapes: false, name: segmentation}
+  task: {downsampling: [1, 1, 1], favours_ground_glass: false, favours_hard_shapes: false, name: segmentation}
   training_crop_vox: [24, 48, 48]
   training_patients: null
   training_samples: {}

@@ -162,7 +162,7 @@ def test_the_metadata_name_units_and_what_made_the_table(tmp_path):
 @pytest.mark.parametrize(
     ("frame", "phrase"),
     [
-        (one_row().drop(columns="count"), r"lacks \['count'\]"),
+        (one_row().drop(columns="count"), r"lacks the columns \['count'\]"),
         (one_row().assign(extra=1), r"unknown columns \['extra'\]"),
         (one_row(count="three"), "column count .* isn't a valid integer"),
         (one_row(size_mm="wide"), "column size_mm .* isn't a valid number"),

@@ -113,7 +113,7 @@ def require_known_inputs(losses: Mapping[str, Loss]) -> None:
         raise InputError(
             f"your custom loss {name} doesn't state its inputs, so Quorum can't tell whether to "
             "give it logits or probabilities",
-            "the key `inputs`, with the value logits, probabilities, or (for a loss like "
+            "the key 'inputs', with the value logits, probabilities, or (for a loss like "
             "NLLLoss) log_probabilities",
             "read its forward method, and put one of these lines into the experiment's file. If it "
             "applies a sigmoid or softmax itself, like BCEWithLogitsLoss, CrossEntropyLoss, or "

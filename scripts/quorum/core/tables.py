@@ -228,10 +228,9 @@ def _check_columns(values: _Columns, table: str, origin: str) -> _Columns:
     absent = sorted(expected_names - values.keys())
     fix = _remake_fix(schema)
     if unknown or absent:
-        what = (
-            f"the table {origin} has the wrong columns: it has the unknown columns {unknown}, and "
-            f"lacks the columns {absent}"
-        )
+        faults = {"has the unknown columns": unknown, "lacks the columns": absent}
+        stated = (f"{fault} {names}" for fault, names in faults.items() if names)
+        what = f"the table {origin} {', and '.join(stated)}"
         raise InputError(
             what, f"exactly the columns that workflow/schemas/tables/{table}.yaml lists", fix
         )

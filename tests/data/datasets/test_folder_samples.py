@@ -80,7 +80,7 @@ def test_the_round_trip_notices_masks_that_are_stored_mirrored(data, monkeypatch
 
     monkeypatch.setattr("quorum.data.samples.whole_images.to_grid", mirrored)
     with pytest.raises(
-        InputError, match=r"with their original files in 2 of 2 cases, such as c0 with 0\.00"
+        InputError, match=r"with their original files in 2 of 2 cases, such as c0 \(Dice 0\.00"
     ):
         make(data)
 

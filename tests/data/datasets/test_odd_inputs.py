@@ -322,7 +322,7 @@ def test_a_patients_images_are_channels_and_a_missing_one_is_named(tmp_path):
         write(tmp_path / name / f"{name}_seg.nii", MASK)
     (tmp_path / "P2/P2_t1.nii").unlink()
     samples = read(tmp_path)
-    assert str(samples.pop("P2")).endswith("lacks the channel t1")
+    assert "lacks the channel t1" in str(samples.pop("P2"))
     assert [sample.image.shape for sample in samples.values()] == [(3, *VOLUME.shape)] * 2
 
 

@@ -45,7 +45,7 @@ def test_a_wrong_checksum_leaves_no_file_and_stops_no_other_download(tmp_path):
         part = whole | {"names": ["a.csv"], "sha256": sha256_text("text")}
         wrong = whole | {"sha256": sha256_text("other")}
         sources = {"files": {"a.csv": part}, "archives": {"bad": wrong, "good": whole}}
-        with pytest.raises(InputError, match=r"^bad couldn't"):
+        with pytest.raises(InputError, match=r"^the test data bad couldn't"):
             download(tmp_path, sources)
     assert {path.name for path in tmp_path.glob("out/*")} == {"a.csv", "good"}
     assert (tmp_path / "out/a.csv").read_text() == "text"
@@ -74,7 +74,7 @@ def test_nodules_volumes_are_verified_and_placed_in_their_series(real_data, tmp_
             "sha256": hashlib.sha256(content).hexdigest(),
             "nodules": ["0001_R_1"],
         }
-        with pytest.raises(InputError, match=r"^bad couldn't"):
+        with pytest.raises(InputError, match=r"^the test data bad couldn't"):
             download(tmp_path, {"volumes": {"bad": good | {"nodules": ["0004_R_1"]}, "good": good}})
 
     (volume,) = pd.read_csv(tmp_path / "out/good/volumes.csv").itertuples()

@@ -38,7 +38,7 @@ def test_results_from_another_key_are_refused_even_after_an_interrupted_listing(
     pseudonym = Pseudonyms(Path("colleague.key")).of("4711")
     (RESULTS / "list_samples").mkdir(parents=True)
     write_text(RESULTS / "split_patients/splits.csv", f"patient_id,part\n{pseudonym},fold0\n")
-    with pytest.raises(InputError, match="is another one now"):
+    with pytest.raises(InputError, match="is no longer the same"):
         require_key_of(RESULTS)
 
 

@@ -172,5 +172,5 @@ def test_private_elements_count(
 )
 def test_a_missing_or_implausible_element_is_named(tmp_path, keyword, elements):
     write_pet(tmp_path, **elements)
-    with pytest.raises(Dropped, match=rf"no SUV: {keyword} \("):
+    with pytest.raises(Dropped, match=rf"no SUV: .* {keyword} \("):
         read_suv(tmp_path)

@@ -104,7 +104,7 @@ def test_a_window_that_hides_a_structure_gets_a_question_with_both_windows(first
         # Without a planner, the window is the default.
         training, unchosen = training | {"budget": None}, (-1000, 400)
 
-    with pytest.raises(InputError, match=rf"hides core \(median {core_hu}\);") as question:
+    with pytest.raises(InputError, match=rf"hides core \(median {core_hu}\),") as question:
         planned_window(folder, training)
     answers = map(yaml.safe_load, re.findall("'train_model=(.*?)'", str(question.value)))
     windows = [planned_window(folder, training | answer) for answer in answers]

@@ -194,7 +194,7 @@ def test_a_model_whose_masks_are_all_empty_gets_a_warning(study, masks, tmp_path
         assert "are empty" not in caplog.text
         save(path, 0 * SWAPPED_LABELS)
         imported(study, tmp_path / "fold0")
-    assert "all masks of mine" in caplog.text
+    assert "all masks that the model mine predicted" in caplog.text
 
 
 @pytest.mark.parametrize(

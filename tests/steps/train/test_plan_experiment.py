@@ -29,6 +29,7 @@ def test_the_file_holds_all_settings_and_reads_back(tmp_path):
     assert set(written["settings"]) == set(TrainingConfig.model_fields)
     assert written["settings"]["task"] == {
         "name": "segmentation",
+        "downsampling": [1, 1, 1],
         "favours_ground_glass": False,
         "favours_hard_shapes": False,
     }

@@ -78,7 +78,7 @@ def check_transforms(configs: Sequence[UserTransform], crops: Tensor) -> None:
     others = [config.non_defaults() for config, fault in pairs if not fault]
     raise InputError(
         "; ".join(f"{config.class_path} {fault}" for config, fault in pairs if fault),
-        "only random augmentations under `transforms`, with no preprocessing: they aren't "
+        "only random augmentations under 'transforms', with no preprocessing: they aren't "
         "applied at prediction, and the intensities that they receive are already scaled to the "
         "range -1 to 1",
         "put one of these lines into the experiment's file. If this effect is intended: "

@@ -111,10 +111,10 @@ def test_an_incomplete_or_double_download_is_refused(root, monkeypatch):
     with pytest.raises(InputError, match="TNBC has 1 tiles"):
         source_at(root).list_samples({})
     (root / "test/B.xml").unlink()
-    with pytest.raises(InputError, match="B has 1 image files and 0 XML"):
+    with pytest.raises(InputError, match=r"B of .* has 1 image files and 0 XML"):
         source_at(root).list_samples({})
     save(root / "again/A.tif", square(60, 1, 1))
-    with pytest.raises(InputError, match="A has 2 image files"):
+    with pytest.raises(InputError, match=r"A of .* has 2 image files"):
         source_at(root).list_samples({})
 
 
