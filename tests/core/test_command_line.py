@@ -99,7 +99,7 @@ def test_the_fields_of_settings_are_flags_with_their_defaults():
 
 
 def test_a_flag_outside_its_limits_is_one_sentence():
-    with pytest.raises(InputError, match="0 at num_folds.*; expected number of folds"):
+    with pytest.raises(InputError, match=r"0 at num_folds.*; expected number of folds"):
         call_with_flags(describe, ["--tables", "--out-table", "c", "--num-folds", 0])
 
 
