@@ -66,23 +66,26 @@ first_runs:
     dinov2_classifier: {task: *classes, network: {name: dinov2_classifier}}
     xprotonet_first_run: {recipe_of: xprotonet, budget: 1}
 
-# A paper's method, and then its baseline under the same recipe. The method trains for about half an hour.
+# A paper's method, and then its baseline under the same recipe. The method's steps are chosen for about
+# half an hour on one core without bf16.
 pairs:
   kvasir:
     mctrans_longer:
       network: {name: mctrans}
+      # As in its first run: half the resolution, and mild changes of colour.
+      task: {name: segmentation, downsampling: [1, 2, 2]}
+      intensity: {max_scale: 0.2, max_shift: 9, noise_std: 0}
+      channel_contrast: {probability: 0}
       crop_vox: [1, 160, 192]
       batch_size: 4
       max_steps: 900
-      optimizer: {name: adamw, learning_rate: 0.0003, weight_decay: 0, betas: [0.9, 0.99]}
-      schedule: {name: cosine}
     mctrans_baseline: {recipe_of: mctrans_longer, network: {name: mctrans, has_transformer: false}}
   isbi:
     normalized_inputs_longer:
       network: {name: normalized_inputs}
-      crop_vox: [1, 256, 256]
+      crop_vox: [1, 128, 128]
       batch_size: 4
-      max_steps: 2000
+      max_steps: 1800
       losses: {dice: 1}
       optimizer: {name: adamw, learning_rate: 0.001}
     normalized_inputs_baseline:
@@ -94,9 +97,9 @@ pairs:
       # The whole image, so that the crop's centre is the image's.
       crop_vox: [1, 224, 256]
       batch_size: 4
-      max_steps: 5000
+      max_steps: 1800
       losses: {cross_entropy: 1, dice: 1, residual_moment: 1}
     residual_moment_baseline: {recipe_of: residual_moment, losses: {cross_entropy: 1, dice: 1}}
   busi_classes:
-    xprotonet: null
-    xprotonet_baseline: null
+    xprotonet_longer: {recipe_of: xprotonet, crop_vox: &whole [1, 160, 192], max_steps: 600}
+    xprotonet_longer_baseline: {recipe_of: xprotonet_baseline, crop_vox: *whole, max_steps: 600}
