@@ -6,6 +6,7 @@ import shutil
 import numpy as np
 import pandas as pd
 import pytest
+from guides import PAPER_ROWS
 from image_folders import write
 from network_factory import names_of_kind
 from network_runs import FIRST_RUNS
@@ -27,6 +28,7 @@ from summarize import (
 from quorum.cli.workflow import clean
 from quorum.core.output_folders import check_rule_folders, file_digests
 from quorum.jobs.results_folder import is_claimed, known_results
+from quorum.results.papers.paper import find_paper
 
 
 def write_row(path, values):
@@ -167,6 +169,14 @@ def test_the_readme_gives_the_published_dice_of_the_original_recipe():
     model, reader = scores[["value", "reader_value"]].mean()
     readme = (PROJECT / "README.md").read_text("utf-8")
     assert f"a Dice of {model:.3f}, and the radiologists {reader:.3f}" in readme
+
+
+@pytest.mark.parametrize("paper", ["zhang2021_cpu", "wang2021_short", "wang2021_weights"])
+def test_the_guide_to_the_papers_gives_the_published_measurement(paper):
+    ((figure_name, stated),) = [(row[1], row[3]) for row in PAPER_ROWS if row[0] == paper]
+    (figure,) = [figure for figure in find_paper(paper).figures if figure.name == figure_name]
+    measured = pd.read_csv(PUBLISHED / f"papers/{paper}/measurements.csv", index_col="measurement")
+    assert stated == f"{measured.loc[figure.measurement, 'value']:.3f}"
 
 
 def test_the_published_results_are_small_and_have_no_images():

@@ -48,7 +48,6 @@ kvasir:
   seeds: {1: [0, 1, 2], 6: [0]}
   config: ["run_folds=[]"]
   published: PraNet 0.90
-  readme_task: ""
   sources:
     kvasir: images and masks of https://datasets.simula.no/kvasir-seg
 busi:

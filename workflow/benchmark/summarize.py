@@ -17,6 +17,7 @@ from sklearn.metrics import roc_auc_score
 from quorum.agreement.fifth_reader.wording import format_advantage, format_value
 from quorum.config.network import NETWORKS
 from quorum.pages.formatting import python_rows
+from quorum.results.papers.paper import find_paper
 
 PROJECT = Path(__file__).resolve().parents[2]
 PUBLISHED = PROJECT / "results/published"
@@ -37,6 +38,15 @@ ENDPOINT_TITLES = {
     "volume": "Relative volume error",
 }
 NETWORK_COLUMNS = ("Network", "Million weights", "Steps", "CPU minutes", "Score (95 % interval)")
+POLYPS = PUBLISHED / "papers/zhang2021_cpu"
+POLYP_SETS = {"Kvasir": "Kvasir", "CVC-ClinicDB": "ClinicDB", "CVC-ColonDB": "ColonDB"}
+POLYP_MODELS = {"transfuse": "TransFuse-S in Quorum", "default": "Quorum's default"}
+POLYP_EXPERIMENTS = {"transfuse": "polyps_transfuse_cpu", "default": "polyps_default"}
+POLYP_MEASURES = {
+    "mean_dice": "the paper's mean Dice",
+    "dice": "Dice at 0.5",
+    "mask_dice": "Dice after post-processing",
+}
 NEW_PATIENTS = "new_patients"
 """The part of the test set that had no share in the recipe's development."""
 
@@ -68,9 +78,14 @@ def read_runs(published: Path) -> pd.DataFrame:
 def with_current_tables(runs: pd.DataFrame) -> dict[Path, str]:
     """Return the text of each document, with its table made from the result of `read_runs`."""
     tables = {
-        PROJECT / "README.md": [_format_endpoints("test"), _format_first_runs(runs)],
+        PROJECT / "README.md": [
+            _format_endpoints("test"),
+            _format_first_runs(runs),
+            _format_polyps(),
+        ],
         PROJECT / "docs/explanations/benchmarks.md": [
             format_table(runs),
+            _format_polyps_by_measure(),
             format_networks(PUBLISHED, FIRST_RUNS, title="First run"),
             format_networks(PUBLISHED, PAIRED_RUNS, title="Method, then its baseline"),
             _format_endpoints("test"),
@@ -177,6 +192,43 @@ def _format_first_runs(runs: pd.DataFrame) -> str:
         }
         for _, run in shown.iterrows()
     ]
+    return _markdown(rows)
+
+
+def _format_polyps() -> str:
+    """Return the paper's mean Dice on polyps, followed by ours by the same measure."""
+    published = {figure.measurement: figure.value for figure in find_paper(POLYPS.name).figures}
+    measured = pd.read_csv(POLYPS / "measurements.csv", index_col="measurement")["value"]
+    training_s = json.loads((POLYPS / "run.json").read_text())["training_cpu_s"]
+
+    def row(
+        title: str, training: str, values: Mapping[Any, float], model: str
+    ) -> dict[str, object]:
+        scores = {
+            column: f"{values[f'{model}/{test_set}/mean_dice']:.3f}"
+            for test_set, column in POLYP_SETS.items()
+        }
+        return {"Mean Dice on polyps": title, "Training": training, **scores}
+
+    rows = [row("TransFuse-S, as published", "a GPU", published, "transfuse")]
+    for model, title in POLYP_MODELS.items():
+        minutes = training_s[POLYP_EXPERIMENTS[model]] / 60
+        rows.append(row(title, f"{minutes:.0f} minutes on one CPU core", measured, model))
+    return _markdown(rows)
+
+
+def _format_polyps_by_measure() -> str:
+    measured = pd.read_csv(POLYPS / "measurements.csv", index_col="measurement")
+    rows = []
+    for model, title in POLYP_MODELS.items():
+        for name, measure_title in POLYP_MEASURES.items():
+            cells: dict[str, object] = {"Model": title, "Measure (95 % interval)": measure_title}
+            for test_set, column in POLYP_SETS.items():
+                value, low, high = measured.loc[f"{model}/{test_set}/{name}"][
+                    ["value", "low", "high"]
+                ]
+                cells[column] = f"{value:.3f} ({low:.3f}\N{EN DASH}{high:.3f})"
+            rows.append(cells)
     return _markdown(rows)
 
 
