@@ -97,7 +97,7 @@ pairs:
       # The whole image, so that the crop's centre is the image's.
       crop_vox: [1, 224, 256]
       batch_size: 4
-      max_steps: 1800
+      max_steps: 1200
       losses: {cross_entropy: 1, dice: 1, residual_moment: 1}
     residual_moment_baseline: {recipe_of: residual_moment, losses: {cross_entropy: 1, dice: 1}}
   busi_classes:
