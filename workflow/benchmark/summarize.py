@@ -200,34 +200,35 @@ def _format_polyps() -> str:
     published = {figure.measurement: figure.value for figure in find_paper(POLYPS.name).figures}
     measured = pd.read_csv(POLYPS / "measurements.csv", index_col="measurement")["value"]
     training_s = json.loads((POLYPS / "run.json").read_text())["training_cpu_s"]
-
-    def row(
-        title: str, training: str, values: Mapping[Any, float], model: str
-    ) -> dict[str, object]:
-        scores = {
-            column: f"{values[f'{model}/{test_set}/mean_dice']:.3f}"
-            for test_set, column in POLYP_SETS.items()
-        }
-        return {"Mean Dice on polyps": title, "Training": training, **scores}
-
-    rows = [row("TransFuse-S, as published", "a GPU", published, "transfuse")]
+    rows = [_polyp_row("TransFuse-S, as published", "a GPU", published, "transfuse")]
     for model, title in POLYP_MODELS.items():
         minutes = training_s[POLYP_EXPERIMENTS[model]] / 60
-        rows.append(row(title, f"{minutes:.0f} minutes on one CPU core", measured, model))
+        training = f"{minutes:.0f} minutes on one CPU core"
+        rows.append(_polyp_row(title, training, measured, model))
     return _markdown(rows)
 
 
+def _polyp_row(
+    title: str, training: str, measurements: Mapping[Any, float], model: str
+) -> dict[str, object]:
+    cells: dict[str, object] = {"Mean Dice on polyps": title, "Training": training}
+    for test_set, column in POLYP_SETS.items():
+        mean_dice = measurements[f"{model}/{test_set}/mean_dice"]
+        cells[column] = f"{mean_dice:.3f}"
+    return cells
+
+
 def _format_polyps_by_measure() -> str:
+    """Return our models' scores on polyps by each measure, with their 95 % intervals."""
     measured = pd.read_csv(POLYPS / "measurements.csv", index_col="measurement")
     rows = []
     for model, title in POLYP_MODELS.items():
         for name, measure_title in POLYP_MEASURES.items():
             cells: dict[str, object] = {"Model": title, "Measure (95 % interval)": measure_title}
             for test_set, column in POLYP_SETS.items():
-                value, low, high = measured.loc[f"{model}/{test_set}/{name}"][
-                    ["value", "low", "high"]
-                ]
-                cells[column] = f"{value:.3f} ({low:.3f}\N{EN DASH}{high:.3f})"
+                score = measured.loc[f"{model}/{test_set}/{name}"]
+                interval = f"{score.low:.3f}\N{EN DASH}{score.high:.3f}"
+                cells[column] = f"{score.value:.3f} ({interval})"
             rows.append(cells)
     return _markdown(rows)
 
