@@ -107,8 +107,8 @@ def test_the_table_counts_the_false_positives_that_the_dice_leaves_out(tmp_path)
 def test_every_bundled_segmenter_and_classifier_has_a_first_run():
     names = {name.removesuffix("_first_run") for name in FIRST_RUNS}
     bundled = {*names_of_kind("segmenter"), *names_of_kind("classifier")}
-    # benchmarks.md explains these two, which only work on lung nodules.
-    assert names == bundled - {"measured", "position_unet"}
+    # It rates the nodules in `quorum read`, and its scores are in that model's card.
+    assert names == bundled - {"measured"}
 
 
 def test_a_networks_row_says_that_it_is_reduced_and_a_missing_run_isnt_hidden(tmp_path):

@@ -13,6 +13,11 @@ sets:
     measure: AUROC
     sources:
       busi: benign, malignant and normal of https://scholar.cu.edu.eg/?q=afahmy/pages/dataset
+  nodules:
+    title: LIDC-IDRI, lung nodules
+    measure: Dice
+    sources:
+      node21: the folder nodule_patches of https://github.com/node21challenge/node21_generation_baseline
   isbi:
     title: ISBI 2012, membranes
     measure: Dice
@@ -53,6 +58,9 @@ first_runs:
     unetplusplus: null
     unetr: null
     vnet: null
+  # It needs a crop's position in the chest.
+  nodules:
+    position_unet: null
   busi_classes:
     alexnet: {task: &classes {name: classification, label: class}, network: {name: alexnet}}
     class_map: {task: *classes, network: {name: class_map}}

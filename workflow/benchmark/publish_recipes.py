@@ -23,7 +23,7 @@ def main() -> None:
     parser.add_argument("experiments", nargs="+", choices=RECIPE_TITLES)
     options = parser.parse_args()
     for name in options.experiments:
-        scores = _nodule_scores(options.results / "score_segmentations" / name / f"{_RUN}.csv")
+        scores = nodule_scores(options.results / "score_segmentations" / name / f"{_RUN}.csv")
         out = RECIPES / name
         out.mkdir(parents=True, exist_ok=True)
         if name.startswith("nnunet"):
@@ -53,7 +53,7 @@ def describe_training(folder: Path) -> dict[str, object]:
     }
 
 
-def _nodule_scores(path: Path) -> pd.DataFrame:
+def nodule_scores(path: Path) -> pd.DataFrame:
     """Return the study's own Dice against the other readers: the model's, and a reader's.
 
     Each is the mean over the left-out readers, for a click at the centre of a nodule that fits

@@ -50,6 +50,16 @@ def describe_origin() -> dict[str, object]:
     }
 
 
+def describe_network(folder: Path) -> dict[str, object]:
+    """Return the size, the steps and the settings of the model in a folder of `train_model`."""
+    trained = json.loads((folder / "record.json").read_text(encoding="utf-8"))
+    return {
+        "num_weights": trained["training"]["num_parameters"],
+        "num_steps": trained["training"]["num_steps"],
+        "settings": trained["run"]["experiment"]["settings"],
+    }
+
+
 def write_record(record: dict[str, object], path: Path) -> None:
     """Write a run's record as JSON."""
     write_text(path, json.dumps(record, indent=1) + "\n")

@@ -1,12 +1,11 @@
 """Train an experiment of networks.yaml on one core, predict the held-out images, and record it."""
 
 import argparse
-import json
 from pathlib import Path
 
 import yaml
 from network_runs import NETWORK_RUNS, NETWORK_SETS
-from records import describe_origin, run_timed, write_record
+from records import describe_network, describe_origin, run_timed, write_record
 
 from quorum.core.files import write_text
 
@@ -39,16 +38,13 @@ def main() -> None:
         study, f"{name}_prediction", "predict", data / "held_out/images", *paths
     )
 
-    trained = json.loads((study / model).with_name("record.json").read_text(encoding="utf-8"))
     record = {
         "set": data_set,
         "measure": NETWORK_SETS[data_set]["measure"],
         **origin,
         "training_cpu_s": training_s,
         "prediction_cpu_s": prediction_s,
-        "num_weights": trained["training"]["num_parameters"],
-        "num_steps": trained["training"]["num_steps"],
-        "settings": trained["run"]["experiment"]["settings"],
+        **describe_network(study / model.parent),
     }
     write_record(record, options.out_record)
 
