@@ -91,7 +91,7 @@ def test_another_consensus_needs_no_server(project, server):
 def test_a_new_version_and_new_wording_keep_all_steps_and_checkpoints(project):
     before = code_digests(project)
     edit(project, "__init__.py", __version__, "99.0")
-    edit(project, "core/tables.py", "the unknown columns", "the strange columns")
+    edit(project, "core/tables.py", "exactly the columns", "just the columns")
     edit(project, "learning/training/checkpoints.py", "is corrupt", "is damaged")
     assert code_digests(project) == before
 
