@@ -4,7 +4,7 @@ import argparse
 from pathlib import Path
 
 import yaml
-from network_runs import NETWORK_RUNS, NETWORK_SETS
+from network_runs import FOLDER_RUNS, NETWORK_RUNS, NETWORK_SETS
 from records import describe_network, describe_origin, run_timed, write_record
 
 from quorum.core.files import write_text
@@ -16,7 +16,7 @@ RUN = "fold5_seed0"
 def main() -> None:
     """Make or resume the run that the command line describes."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("name", choices=NETWORK_RUNS)
+    parser.add_argument("name", choices=FOLDER_RUNS)
     parser.add_argument("data", type=Path, help="the output of lay_out.py")
     parser.add_argument("study", type=Path, help="the working directory of all runs on this set")
     parser.add_argument("out_record", type=Path)

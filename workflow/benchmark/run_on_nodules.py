@@ -4,7 +4,7 @@ import argparse
 from pathlib import Path
 
 import yaml
-from network_runs import NETWORK_RUNS, NETWORK_SETS
+from network_runs import NETWORK_SETS, NODULE_RUNS
 from publish_recipes import nodule_scores
 from records import describe_network, describe_origin, run_timed, write_record
 
@@ -16,7 +16,7 @@ RUN = "fold0_seed0"
 def main() -> None:
     """Make or resume the run that the command line describes."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("name", choices=NETWORK_RUNS)
+    parser.add_argument("name", choices=NODULE_RUNS)
     parser.add_argument("cubes", type=Path, help="the folder of NODE21's cubes")
     parser.add_argument("study", type=Path, help="the working directory")
     parser.add_argument("out_record", type=Path)
