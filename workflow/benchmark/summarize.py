@@ -227,13 +227,14 @@ def _format_polyps_by_measure() -> str:
             cells: dict[str, object] = {"Model": title, "Measure (95 % interval)": measure_title}
             for test_set, column in POLYP_SETS.items():
                 score = measured.loc[f"{model}/{test_set}/{name}"]
-                interval = f"{score.low:.3f}\N{EN DASH}{score.high:.3f}"
+                interval = _format_interval([score.low, score.high], digits=3)
                 cells[column] = f"{score.value:.3f} ({interval})"
             rows.append(cells)
     return _markdown(rows)
 
 
 def _format_endpoints(part: str) -> str:
+    """Return the fifth-reader test's table for one value of `part` in endpoints.csv."""
     endpoints = pd.read_csv(FIFTH_READER / "endpoints.csv")
     kind = "training" if part == "cross_validation" else "test"
     rows = []
@@ -279,8 +280,12 @@ def _format_minutes(run: pd.Series, *, digits: int = 0) -> str:
 
 
 def _format_score(run: pd.Series, *, digits: int) -> str:
-    interval = "\N{EN DASH}".join(f"{end:.{digits}f}" for end in run.interval)
+    interval = _format_interval(run.interval, digits=digits)
     return f"{run.measure} {run.value:.{digits}f} ({interval or 'too few patients'})"
+
+
+def _format_interval(ends: Sequence[float], *, digits: int) -> str:
+    return "\N{EN DASH}".join(f"{end:.{digits}f}" for end in ends)
 
 
 def _markdown(rows: list[dict[str, object]]) -> str:
@@ -349,6 +354,7 @@ def _draw(runs: pd.DataFrame, path: Path) -> None:
 
 
 def _draw_validation(path: Path) -> None:
+    """Plot each recipe's validation Dice against the number of training crops."""
     figure = Figure(figsize=(6, 3.5), layout="constrained")
     axes = figure.subplots()
     for table in sorted(RECIPES.glob("*/validation.csv"), reverse=True):
