@@ -6,6 +6,7 @@ from pathlib import Path
 import h5py
 
 from quorum.core.errors import InputError, reading
+from quorum.core.formats import VERSION_KEY, StoredFormat
 
 # HDF5 caches 8 MB of each dataset by default, which is too much for hundreds of open shards.
 _CHUNK_CACHE_BYTES = 1 << 20
@@ -13,21 +14,20 @@ _CHUNK_CACHE_BYTES = 1 << 20
 _MAX_BYTES = 4 << 30
 
 
-def open_hdf5(path: str | Path, schema: str, version: int, *, made_by: str) -> h5py.File:
-    """Open one of our files for reading.
+def open_hdf5(path: str | Path, stored_format: StoredFormat, *, made_by: str) -> h5py.File:
+    """Open one of our files for reading. It may be of any version that a release wrote.
 
     Args:
         path: The file.
-        schema: What its attribute `schema` must be.
-        version: What its attribute `schema_version` must be.
+        stored_format: The format that it must have.
         made_by: The rule that writes it, for the error message.
 
     Raises:
-        InputError: If it is damaged, or of another schema or version.
+        InputError: If it is damaged, of another format, or from a later release.
     """
     expected = (
-        f"a complete HDF5 file in the format {schema} version {version}, as Quorum's step "
-        f"{made_by} writes it"
+        f"a complete HDF5 file in the format {stored_format.name}, as Quorum's step {made_by} "
+        "writes it"
     )
     with reading(
         path,
@@ -37,20 +37,17 @@ def open_hdf5(path: str | Path, schema: str, version: int, *, made_by: str) -> h
     ):
         # Complete files never change, so they need no lock; some network file systems refuse one.
         file = h5py.File(path, "r", locking=False, rdcc_nbytes=_CHUNK_CACHE_BYTES)
-    actual_schema = file.attrs.get("schema")
-    actual_version = file.attrs.get("schema_version")
-    if actual_schema != schema or actual_version != version:
+    try:
+        if (schema := file.attrs.get("schema")) != stored_format.name:
+            raise InputError(
+                f"{path} is another kind of file: it has the schema {schema!r}",
+                expected,
+                "check the path",
+            )
+        stored_format.checked_version(file.attrs.get(VERSION_KEY), path)
+    except InputError:
         file.close()
-        what = (
-            f"{path} is another kind of file, or was written by another version of Quorum: it has "
-            f"the schema {actual_schema!r} version {actual_version}"
-        )
-        raise InputError(
-            what,
-            expected,
-            "check the path; if it is right, delete the file and run the same command again, so "
-            f"that {made_by} writes it anew",
-        )
+        raise
     return file
 
 

@@ -21,12 +21,10 @@ from quorum.agreement.consensus import ConsensusMethod
 from quorum.core.arrays import Array, IntArray
 from quorum.core.errors import InputError, reading
 from quorum.core.files import atomic_file
+from quorum.core.formats import CONSENSUS_FORMAT
 from quorum.core.hdf5 import checked_dataset, checked_member, open_hdf5
 from quorum.core.provenance import current_provenance
 from quorum.images.label_map import LabelMap
-
-SCHEMA = "quorum-consensus"
-SCHEMA_VERSION = 1
 
 # A training reads crops of a label map, and so only some of its chunks.
 _MAX_CHUNK_VOX = (32, 128, 128)
@@ -77,8 +75,7 @@ def write_consensus_file(
     content = io.BytesIO()
     with h5py.File(content, "w", libver=("earliest", "v110")) as file:
         file.attrs.update(
-            schema=SCHEMA,
-            schema_version=SCHEMA_VERSION,
+            CONSENSUS_FORMAT.header,
             consensus=str(method.setting),
             shard_sha256=_digest_shard(shard_columns),
             made_by=json.dumps(current_provenance(), sort_keys=True),
@@ -232,4 +229,4 @@ def _digest_shard(columns: Mapping[str, Array]) -> str:
 
 
 def _open_file(path: str | Path) -> h5py.File:
-    return open_hdf5(path, SCHEMA, SCHEMA_VERSION, made_by="build_consensus")
+    return open_hdf5(path, CONSENSUS_FORMAT, made_by="build_consensus")

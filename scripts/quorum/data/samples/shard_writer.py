@@ -15,6 +15,7 @@ from numpy.typing import ArrayLike, DTypeLike, NDArray
 from quorum.core.arrays import Array, reader_dtype
 from quorum.core.data_kinds import DATA_KINDS
 from quorum.core.errors import InputError
+from quorum.core.formats import SHARD_FORMAT
 from quorum.core.provenance import current_provenance
 from quorum.data.samples.fields import COMMON_FIELDS, GRID, TEXT, SampleField, structure_fields
 from quorum.data.samples.native_masks import NATIVE_MASKS, write_native_masks
@@ -22,8 +23,6 @@ from quorum.data.samples.sample import MAX_READERS, Sample, common_kind
 from quorum.data.samples.shards import (
     IS_COLUMN,
     MIN_ARRAY_AXES,
-    SCHEMA,
-    SCHEMA_VERSION,
     LengthUnit,
     padding_value,
 )
@@ -99,8 +98,7 @@ class ShardWriter:
         self._stream = _ErrorKeepingFile(path, "w+")
         self._file = h5py.File(self._stream, "w", libver=("earliest", "v110"))
         self._file.attrs.update(
-            schema=SCHEMA,
-            schema_version=SCHEMA_VERSION,
+            SHARD_FORMAT.header,
             axis_order=GRID,
             spacing_mm=self._spacing_mm,
             made_by=json.dumps(current_provenance(), sort_keys=True),

@@ -28,6 +28,7 @@ from quorum.config.types import Consensus
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, ReaderBits, paste
 from quorum.core.errors import InputError, reading
 from quorum.core.files import is_file_name
+from quorum.core.formats import SHARD_FORMAT
 from quorum.core.hdf5 import open_hdf5
 from quorum.core.pseudonyms import key_id
 from quorum.data.samples.consensus_files import ConsensusFiles, StoredTable
@@ -50,8 +51,6 @@ from quorum.images.sample_grid import as_stored, nominal_geometry
 if TYPE_CHECKING:
     import pandas as pd
 
-SCHEMA = "quorum-shard"
-SCHEMA_VERSION = 6
 
 NODULE = "nodule"
 """The structure of cubes whose legend names none."""
@@ -705,7 +704,7 @@ def _join_column(parts: list[Array]) -> Array:
 
 
 def _open_file(path: str) -> h5py.File:
-    return open_hdf5(path, SCHEMA, SCHEMA_VERSION, made_by="make_samples")
+    return open_hdf5(path, SHARD_FORMAT, made_by="make_samples")
 
 
 def _checked_datasets(file: h5py.File, path: str, names: Iterable[str]) -> _Datasets:

@@ -42,15 +42,13 @@ from numpy.typing import ArrayLike, DTypeLike, NDArray
 
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, paste
 from quorum.core.errors import InputError, reading
+from quorum.core.formats import PREDICTIONS_FORMAT
 from quorum.core.hdf5 import open_hdf5
 from quorum.core.tables import Row
 from quorum.data.samples.shards import WHOLE_BOX, SampleSet
 from quorum.images.instances import PredictedObject
 from quorum.images.label_map import LabelMap
 from quorum.images.mask import pack_masks, unpack_masks
-
-SCHEMA = "quorum-predictions"
-SCHEMA_VERSION = 3
 
 ENSEMBLE = -1
 """The fold and the seed of an ensemble's predictions."""
@@ -156,7 +154,7 @@ class PredictionsWriter:
         self._shape_vox = tuple(shape_vox)
 
         self._file = h5py.File(path, "w", libver=("earliest", "v110"))
-        self._file.attrs.update(schema=SCHEMA, schema_version=SCHEMA_VERSION, shape_vox=shape_vox)
+        self._file.attrs.update(PREDICTIONS_FORMAT.header, shape_vox=shape_vox)
         made_by = json.dumps(attributes["made_by"], sort_keys=True)
         stored = {"postprocess": "none", **attributes, "made_by": made_by}
         self._file.attrs.update(
@@ -421,7 +419,7 @@ def can_store_probabilities(images: SampleSet) -> bool:
 
 def open_predictions(path: str | Path) -> h5py.File:
     """Open one run's predictions for reading, as `open_hdf5` does."""
-    return open_hdf5(path, SCHEMA, SCHEMA_VERSION, made_by="predict_samples")
+    return open_hdf5(path, PREDICTIONS_FORMAT, made_by="predict_samples")
 
 
 def read_fold_masks(

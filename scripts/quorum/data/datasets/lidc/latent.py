@@ -21,11 +21,10 @@ from numpy.typing import ArrayLike
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_file
+from quorum.core.formats import LATENT_FORMAT
 from quorum.core.hdf5 import open_hdf5
 
 FILE_NAME = "latent.h5"
-SCHEMA = "quorum-latent"
-SCHEMA_VERSION = 1
 
 
 @dataclass(frozen=True)
@@ -53,7 +52,7 @@ def write_latent(
         **attributes: The file's images_uid, series_uid and seed.
     """
     with atomic_file(path) as temporary, h5py.File(temporary, "w") as file:
-        file.attrs.update(schema=SCHEMA, schema_version=SCHEMA_VERSION, data_kind="phantom")
+        file.attrs.update(LATENT_FORMAT.header, data_kind="phantom")
         file.attrs.update(attributes)
         file["z_mm"] = np.asarray(z_mm, float)
         for sample_id, latent in sorted(latents.items()):
@@ -72,7 +71,7 @@ def read_latent(path: str | Path, sample_id: str) -> tuple[Latent, FloatArray]:
     Raises:
         InputError: If the file is damaged, or lacks the nodule.
     """
-    with open_hdf5(path, SCHEMA, SCHEMA_VERSION, made_by="simulate_images") as file:
+    with open_hdf5(path, LATENT_FORMAT, made_by="simulate_images") as file:
         dataset = file.get(_dataset_name(sample_id))
         if dataset is None:
             raise InputError(

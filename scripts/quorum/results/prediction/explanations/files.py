@@ -18,10 +18,8 @@ import h5py
 import numpy as np
 
 from quorum.core.arrays import FloatArray
+from quorum.core.formats import EXPLANATIONS_FORMAT
 from quorum.core.hdf5 import open_hdf5
-
-SCHEMA = "quorum-explanations"
-SCHEMA_VERSION = 1
 
 METHOD_LABELS = {
     "grad_cam": "Grad-CAM",
@@ -64,7 +62,7 @@ def write_explanations(
 ) -> None:
     """Write a run's maps, each (n, methods, z, y, x). Call it inside `atomic_file`."""
     with h5py.File(path, "w", libver=("earliest", "v110")) as file:
-        file.attrs.update(schema=SCHEMA, schema_version=SCHEMA_VERSION)
+        file.attrs.update(EXPLANATIONS_FORMAT.header)
         for name, value in attributes.items():
             file.attrs[name] = json.dumps(value) if name in ("methods", "made_by") else value
         file["sample_id"] = np.array(sample_id, h5py.string_dtype("utf-8"))
@@ -111,7 +109,7 @@ class Explanations:
         return labelled_maps
 
     def _open(self) -> h5py.File:
-        return open_hdf5(self.path, SCHEMA, SCHEMA_VERSION, made_by="explain_predictions")
+        return open_hdf5(self.path, EXPLANATIONS_FORMAT, made_by="explain_predictions")
 
 
 def _write_maps(file: h5py.File, name: str, maps: FloatArray) -> None:
