@@ -34,7 +34,6 @@ files:
 protocol:
   name: luna16_submission
   submission: dpn26bs32.csv
-  separator: "\t"
   series_numbers: newseriesuids.csv
 
 figures:

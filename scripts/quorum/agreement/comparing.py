@@ -23,7 +23,8 @@ from quorum.core.files import write_text
 from quorum.core.logs import LOG, recording_libraries
 from quorum.core.output_folders import check_output_folder, fill_folder
 from quorum.folders.model_objects import model_folder
-from quorum.folders.settings import FolderSettings
+from quorum.folders.parsers.spreadsheets import StatedEncoding
+from quorum.folders.settings import FolderSettings, read_settings
 
 _CONSENSUS = "consensus"
 
@@ -44,8 +45,8 @@ def compare(
         folder: The readers' masks, with or without images, in any layout that training takes.
         out_folder: Where to write the page, the tables and the consensus; by default nowhere.
         models: By a model's name, the folder of its masks.
-        ratings: A CSV file with the columns `case`, `reader`, and one per class or rating.
-        subgroups: A CSV file with the column `case`. Each other column, such as the site, divides
+        ratings: A table with the columns `case`, `reader`, and one per class or rating.
+        subgroups: A table with the column `case`. Each other column, such as the site, divides
             the cases into subgroups.
         description: What can't be inferred from the files, with the keys of quorum.yaml.
         **settings: As the flags of `quorum compare`, such as `ties` and `margin_dice`.
@@ -68,13 +69,15 @@ def compare(
         )
     model_folders = {name: model_folder(Path(path)) for name, path in (models or {}).items()}
     _check_folders([Path(folder), *model_folders.values()] if folder else [], out_folder)
-    rating_table = read_ratings(Path(ratings)) if ratings else None
-    case_columns = read_case_columns(Path(subgroups)) if subgroups else None
+    overrides = FolderSettings.parse(description or {}, "the description")
+    folder_settings = read_settings(Path(folder), overrides) if folder else overrides
+    encoding = StatedEncoding.of_flag(folder_settings.encoding)
+    rating_table = read_ratings(Path(ratings), encoding) if ratings else None
+    case_columns = read_case_columns(Path(subgroups), encoding) if subgroups else None
 
     source = None
     log = io.StringIO()
     if folder:
-        overrides = FolderSettings.parse(description or {}, "the description")
         with recording_libraries(log):
             source = ComparedFolder.describe(
                 Path(folder), model_folders, overrides, config.reader_names

@@ -12,8 +12,9 @@ from quorum.agreement.scales import Scale, read_scales
 from quorum.agreement.subgroups import list_subgroups
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
-from quorum.core.tables import Row, read_foreign_csv
+from quorum.core.tables import Row
 from quorum.folders.names import natural_order
+from quorum.folders.parsers.spreadsheets import ONLY_UNICODE, StatedEncoding, read_user_table
 from quorum.metrics import reliability
 from quorum.metrics.bootstrap import Bootstrap, CohortEstimate
 
@@ -33,8 +34,8 @@ class Statistic(NamedTuple):
         return reliability.estimate(self.terms, patients, self.function, bootstrap, self.resampled)
 
 
-def read_ratings(path: Path) -> pd.DataFrame:
-    """Read a CSV file with the columns `case`, `reader`, the ratings, and perhaps `patient`.
+def read_ratings(path: Path, encoding: StatedEncoding = ONLY_UNICODE) -> pd.DataFrame:
+    """Read a table with the columns `case`, `reader`, the ratings, and perhaps `patient`.
 
     A column `repeat` tells a reader's readings of one case apart.
 
@@ -43,7 +44,7 @@ def read_ratings(path: Path) -> pd.DataFrame:
     Raises:
         InputError: If it has no ratings, or a reader has two rows for a case.
     """
-    table = read_foreign_csv(path, ["case", "reader"]).dropna(how="all")
+    table = read_user_table(path, ["case", "reader"], [*_KEYS, "site"], encoding)
     if table.empty or table.columns.difference(_KEYS).empty:
         raise InputError(
             f"{path} has no ratings",
@@ -51,14 +52,12 @@ def read_ratings(path: Path) -> pd.DataFrame:
             "as malignancy), and a row for each case and reader",
             "add the ratings to that file, or leave out --ratings",
         )
-    table = table.apply(lambda column: column.str.strip())
-    table = table.mask(table == "")
     keys = table.filter(_KEYS)
     is_wrong = keys.isna().any(axis="columns") | keys.duplicated()
     if "patient" in table:
         is_wrong |= table.groupby("case")["patient"].transform("nunique") > 1
     if is_wrong.any():
-        line = is_wrong.idxmax() + 2
+        line = is_wrong.idxmax()
         raise InputError(
             f"line {line} of {path} lacks the name of its case or reader, or conflicts with "
             "another line",

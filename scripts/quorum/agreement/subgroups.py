@@ -9,7 +9,7 @@ import pandas as pd
 
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
-from quorum.core.tables import read_foreign_csv
+from quorum.folders.parsers.spreadsheets import StatedEncoding, read_user_table
 
 # ASSUME: numbers are divided into thirds. Texts are names if they have more than twelve values, and
 # these have fewer than two cases on average (choice).
@@ -24,14 +24,14 @@ _SITE_COLUMN = re.compile(
 )
 
 
-def read_case_columns(path: Path) -> pd.DataFrame:
-    """Read a CSV file with a column `case`. Return its other columns as texts, by case.
+def read_case_columns(path: Path, encoding: StatedEncoding) -> pd.DataFrame:
+    """Read a table with a column `case`. Return its other columns as texts, by case.
 
     Raises:
         InputError: If it can't be read, or has two lines for a case.
     """
-    table = read_foreign_csv(path, ["case"]).apply(lambda column: column.str.strip())
-    columns = table.mask(table == "").dropna(subset="case").set_index("case")
+    table = read_user_table(path, ["case"], encoding=encoding)
+    columns = table.dropna(subset="case").set_index("case")
     if columns.index.has_duplicates:
         case = columns.index[columns.index.duplicated()][0]
         raise InputError(

@@ -36,6 +36,7 @@ def compare_folder(
     ratings: Path | None = None,
     subgroups: Path | None = None,
     patient: str | None = None,
+    encoding: str | None = None,
     description: Path | None = None,
     config: ComparisonConfig,
 ) -> None:
@@ -52,10 +53,11 @@ def compare_folder(
         images: A pattern of the images' paths, such as `images/{case}.png`. Repeat the flag for
             more patterns.
         masks: A pattern of the readers' masks' paths, such as `{reader}/{case}.png`; repeatable.
-        ratings: A CSV file with the columns `case`, `reader`, and one per class or rating.
-        subgroups: A CSV file with the column `case`. Each other column, such as the site, divides
+        ratings: A table with the columns `case`, `reader`, and one per class or rating.
+        subgroups: A table with the column `case`. Each other column, such as the site, divides
             the cases into subgroups.
         patient: Regular expression that finds the patient in a case's name.
+        encoding: The encoding of CSV files that aren't in UTF-8, such as cp1252 or gbk.
         description: A YAML file whose settings override those in the folder's quorum.yaml.
         config: Ties, further consensus methods, tolerance, margins, and the ratings' scales.
 
@@ -65,6 +67,8 @@ def compare_folder(
     overrides = settings_from_flags(description, images, masks)
     if patient:
         overrides = overrides.replace(patient=patient)
+    if encoding:
+        overrides = overrides.replace(encoding=encoding)
     comparison = compare(
         folder,
         out_folder,

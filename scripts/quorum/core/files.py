@@ -1,9 +1,12 @@
 """Write files atomically, and compute their digests."""
 
+import codecs
 import contextlib
 import errno
 import glob
 import hashlib
+import io
+import json
 import os
 import re
 import shutil
@@ -26,6 +29,11 @@ _LOCK_MODE = 0o666
 # Some network file systems have no locks. There, a file's existence is the lock.
 _NO_LOCKS = (errno.ENOLCK, errno.ENOTSUP, errno.EOPNOTSUPP)
 _IS_PRIVATE = ContextVar("is_private", default=False)
+_HEAD_BYTES = 1 << 14
+
+
+class EncodingError(ValueError):
+    """A file's bytes aren't text in the expected encoding."""
 
 
 @contextlib.contextmanager
@@ -149,21 +157,45 @@ def make_new_folder(path: Path) -> Path:
             return folder
 
 
-def read_text(path: str | Path, max_mb: int, encoding: str = "utf-8") -> str:
-    """Return the text of an untrusted file.
+def read_text(path: str | Path, max_mb: int, encoding: str | None = None) -> str:
+    """Return the text of an untrusted file, with universal newlines.
+
+    Args:
+        path: The file. It is decoded as its byte-order mark says, or else as UTF-8.
+        max_mb: The limit of its size.
+        encoding: The one that the user has stated for files that are neither. None is guessed.
 
     Raises:
         OSError: If it can't be read.
-        ValueError: If it is too large, in another encoding, or a pipe or device, which may not end.
+        EncodingError: If it is in another encoding.
+        ValueError: If it is too large, or a pipe or device, which may not end.
     """
     status = os.stat(path)
     if not stat.S_ISREG(status.st_mode):
         raise ValueError("it is not a regular file")
     if status.st_size > max_mb << 20:
         raise ValueError(f"the file is larger than the limit of {max_mb} MB")
-    with open(path, encoding=encoding) as stream:
+    with open(path, "rb") as stream:
         # Files in /proc have more content than their size says.
-        return stream.read(status.st_size)
+        content = stream.read(status.st_size)
+    return _decode(content, encoding)
+
+
+def read_head(path: str | Path, num_bytes: int = _HEAD_BYTES, encoding: str | None = None) -> str:
+    """Return a file's first lines, to recognise its format; nothing if it can't be opened.
+
+    It is decoded as by `read_text`, but bytes that don't fit are replaced.
+    """
+    # Opening a pipe would wait for ever.
+    if not os.path.isfile(path):
+        return ""
+    try:
+        with open(path, "rb") as stream:
+            # The last line is completed: the start of a polygon's would look like a box.
+            head = stream.read(num_bytes) + stream.readline(num_bytes)
+    except OSError:
+        return ""
+    return _decode(head, encoding, errors="replace")
 
 
 def write_text(path: str | Path, text: str) -> None:
@@ -288,6 +320,28 @@ def sha256_file(path: str | Path) -> str:
 def sha256_text(text: str) -> str:
     """Return the hexadecimal SHA-256 of a text in UTF-8."""
     return hashlib.sha256(text.encode()).hexdigest()
+
+
+def _decode(content: bytes, stated: str | None, errors: str = "strict") -> str:
+    """Return bytes as text: by their byte-order mark, or else as UTF-8, or else as stated."""
+    encoding = json.detect_encoding(content)
+    if stated and not _is_in(content, encoding):
+        encoding = stated
+    try:
+        return io.TextIOWrapper(io.BytesIO(content), encoding, errors).read()
+    except UnicodeDecodeError as error:
+        line = len(error.object[: error.start + 1].splitlines())
+        name = encoding.upper().removesuffix("-SIG")
+        raise EncodingError(f"line {line} isn't text in the encoding {name}") from error
+
+
+def _is_in(content: bytes, encoding: str) -> bool:
+    """Return whether bytes are text in an encoding. Their last character may be cut off."""
+    try:
+        codecs.getincrementaldecoder(encoding)().decode(content)
+    except UnicodeDecodeError:
+        return False
+    return True
 
 
 def _error_number(error: BaseException | None) -> int | None:

@@ -123,28 +123,6 @@ def check_table(frame: pd.DataFrame, table: str, origin: str) -> pd.DataFrame:
     return _as_frame(_check_columns(dict(frame.items()), table, origin))
 
 
-def read_foreign_csv(
-    path: str | Path, columns: Sequence[str], separator: str = ","
-) -> pd.DataFrame:
-    """Read a CSV file that another program wrote. All values are text; empty cells are nan.
-
-    Raises:
-        InputError: If it can't be read, or lacks one of `columns`.
-    """
-    expected = f"a CSV with the columns {', '.join(columns)}"
-    get_again = "download or export that file again"
-    with reading(f"the table {path}", expected, f"correct its path, or {get_again}"):
-        frame = _read_csv(path, dtype=str, sep=separator)
-    if absent := [name for name in columns if name not in frame]:
-        what = f"the table {path} lacks the columns {', '.join(absent)}"
-        raise InputError(
-            what,
-            expected,
-            f"add these columns or correct their names in the file's first line; or {get_again}",
-        )
-    return frame
-
-
 def read_columns(path: str | Path, *names: str) -> pd.DataFrame:
     """Read some columns of one of our own CSV tables, whatever its schema.
 

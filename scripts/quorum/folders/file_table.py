@@ -23,7 +23,7 @@ from quorum.folders.facts import Fact
 from quorum.folders.names import UNSUPPORTED_SUFFIXES, group_similar_paths
 from quorum.folders.parsers.outlines import file_of
 from quorum.folders.parsers.patterns import WILDCARDS, Pattern, parse_pattern
-from quorum.folders.parsers.spreadsheets import Spreadsheet, find_spreadsheets
+from quorum.folders.parsers.spreadsheets import Spreadsheet, StatedEncoding, find_spreadsheets
 from quorum.folders.settings import SETTINGS_FILE, FolderSettings
 from quorum.images.local_files import FileIndex, read_index
 from quorum.images.suffixes import IMAGE_SUFFIXES
@@ -80,6 +80,11 @@ class FolderQuery:
         """Those of `paths` that are in an image format other than DICOM."""
         return [path for path in self.paths if path.lower().endswith(IMAGE_SUFFIXES)]
 
+    @property
+    def encoding(self) -> StatedEncoding:
+        """That of its CSV files which aren't in Unicode."""
+        return StatedEncoding.of_folder(self.settings.encoding)
+
     @functools.cached_property
     def spreadsheets(self) -> list[Spreadsheet]:
         """Its tables, except those that the setting `join_by` ignores.
@@ -87,7 +92,7 @@ class FolderQuery:
         Raises:
             InputError: If that setting gives a column of another table.
         """
-        files = {file.name: file for file in find_spreadsheets(self.root)}
+        files = {file.name: file for file in find_spreadsheets(self.root, self.encoding)}
         choices = self.settings.join_by or {}
         for name, choice in choices.items():
             # A table of boxes may be in a subfolder.

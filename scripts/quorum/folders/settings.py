@@ -48,6 +48,14 @@ def _check_regex(pattern: str) -> str:
     return compile_regex(pattern).pattern
 
 
+def _check_encoding(name: str) -> str:
+    try:
+        "a".encode(name)
+    except LookupError as error:
+        raise ValueError("it isn't the name of a text encoding") from error
+    return name
+
+
 def _parse_entries(value: object) -> object:
     """Return patterns as a tuple, also a single one. Fixed values become texts."""
     entries: list[PatternEntry] = []
@@ -166,6 +174,8 @@ class FolderSettings(Settings):
     """Which of two classes sensitivity is measured on; by default a guess from their names."""
     spacing_mm: tuple[PositiveFloat, PositiveFloat, PositiveFloat] | None = None
     """The spacing along z, y and x of images whose files have none, such as PNGs [mm]."""
+    encoding: Annotated[str, AfterValidator(_check_encoding)] | None = None
+    """The encoding of CSV files that aren't in UTF-8, such as `cp1252` or `gbk`."""
     join_by: dict[str, str | None] | None = None
     """For a spreadsheet, the column that names the cases, as in `{labels.csv: patient_id}`.
 

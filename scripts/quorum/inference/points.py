@@ -10,7 +10,8 @@ from quorum.core.errors import DropReason, InputError
 from quorum.core.logs import LOG
 from quorum.folders.cases import FolderCase
 from quorum.folders.facts import joined
-from quorum.folders.parsers.spreadsheets import sniff_csv
+from quorum.folders.parsers.spreadsheets import StatedEncoding, sniff_csv
+from quorum.folders.settings import read_settings
 from quorum.folders.tables.columns import IMAGE_COLUMNS, find_column
 from quorum.images.points import Point
 from quorum.pages.formatting import format_count
@@ -65,7 +66,7 @@ def with_points(
 
 
 def _read_points(path: Path, cases: Sequence[FolderCase], root: Path) -> dict[str, list[Point]]:
-    file = sniff_csv(path)
+    file = sniff_csv(path, StatedEncoding.of_folder(read_settings(root).encoding))
     if file is None:
         raise InputError(
             f"{path} can't be read as a CSV",

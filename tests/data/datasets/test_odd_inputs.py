@@ -461,6 +461,7 @@ def write_table(root, lines: list[str], encoding="utf-8"):
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "cp1252"])
 def test_tables_from_spreadsheets_and_windows_are_read(tmp_path, lines, encoding):
     write_table(tmp_path, lines, encoding)
+    (tmp_path / "quorum.yaml").write_text("encoding: cp1252")
     sample = read(tmp_path)["a"]
     assert sample.labels == {"age": 4.5}
     assert sample.readers.sum() == MASK.sum()

@@ -58,7 +58,7 @@ def test_deeplungs_candidates_score_as_in_the_challenges_script(real_data, tmp_p
         shutil.copy(real_data / "luna16" / name, tmp_path)
     packed = (real_data / "luna16/submission_deeplung.csv.gz").read_bytes()
     (tmp_path / "dpn26bs32.csv").write_bytes(gzip.decompress(packed))
-    protocol = find_paper("zhu2018").protocol.replace(separator=",", series_numbers=None)
+    protocol = find_paper("zhu2018").protocol.replace(series_numbers=None)
     measurements = protocol.measure(PaperInputs(files=tmp_path))
     reproduction = Reproduction("zhu2018", find_paper("zhu2018"), measurements)
     assert reproduction.count_statuses() == {"reproduced": 8}

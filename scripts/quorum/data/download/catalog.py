@@ -128,7 +128,7 @@ def read_series_list(path: str | Path, name: str) -> "pd.DataFrame":
     Raises:
         InputError: If the collection has none, or it can't be read.
     """
-    from quorum.core.tables import read_foreign_csv
+    from quorum.folders.parsers.spreadsheets import read_user_table
 
     file_name = idc_collection(path, name).series_list
     if file_name is None:
@@ -139,7 +139,7 @@ def read_series_list(path: str | Path, name: str) -> "pd.DataFrame":
             "set source.series_list in your config file to the name of such an entry, such as "
             "pretrained_series",
         )
-    return read_foreign_csv(Path(path).parent / file_name, ["series_uid", "patient_id", "licence"])
+    return read_user_table(Path(path).parent / file_name, ["series_uid", "patient_id", "licence"])
 
 
 def _parse_entry(name: object, entry: object, path: str | Path) -> IdcCollection | ManualCollection:

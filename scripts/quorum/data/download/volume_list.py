@@ -6,8 +6,8 @@ from pathlib import Path
 import pandas as pd
 
 from quorum.core.errors import InputError
-from quorum.core.tables import read_foreign_csv
 from quorum.core.walking import UnusedFile
+from quorum.folders.parsers.spreadsheets import read_user_table
 from quorum.images.limits import BadFile, checked_uid
 from quorum.images.local_files import FileIndex, ImageFile, volume_file
 from quorum.images.suffixes import VOLUME_SUFFIXES
@@ -18,7 +18,6 @@ _SHAPE_COLUMNS = ("num_slices", "num_rows", "num_columns")
 _ORIGIN_COLUMNS = ("series_origin_x_mm", "series_origin_y_mm")
 _NUMBER_COLUMNS = (*_OFFSET_COLUMNS, *_SHAPE_COLUMNS, *_ORIGIN_COLUMNS)
 # Line 1 is the header.
-_FIRST_LINE = 2
 
 
 def index_volumes(root: Path, volume_list: Path, series: pd.DataFrame) -> FileIndex:
@@ -36,8 +35,8 @@ def index_volumes(root: Path, volume_list: Path, series: pd.DataFrame) -> FileIn
     files = []
     unused = []
     seen_names = set()
-    for index, entry in _read_list(volume_list).iterrows():
-        origin = f"line {index + _FIRST_LINE} of {volume_list}"
+    for line, entry in _read_list(volume_list).iterrows():
+        origin = f"line {line} of {volume_list}"
         path = _find_volume(root, volume_list.parent, str(entry["file"]), origin)
         name = str(path.relative_to(root))
         series_uid = checked_uid(entry["series_uid"], origin)
@@ -58,7 +57,7 @@ def index_volumes(root: Path, volume_list: Path, series: pd.DataFrame) -> FileIn
 
 def _read_list(path: Path) -> pd.DataFrame:
     """Read a user's list of volumes; optional columns are added, and numbers are checked."""
-    table = read_foreign_csv(path, ("file", "series_uid"))
+    table = read_user_table(path, ("file", "series_uid"), ("patient_id", *_NUMBER_COLUMNS))
     table = table.reindex(columns=["file", "series_uid", "patient_id", *_NUMBER_COLUMNS])
     for column in _NUMBER_COLUMNS:
         numbers = pd.to_numeric(table[column], errors="coerce")
@@ -67,7 +66,7 @@ def _read_list(path: Path) -> pd.DataFrame:
         # An empty cell is allowed.
         invalid = table[column][table[column].notna() & ~is_valid]
         if len(invalid):
-            line = invalid.index[0] + _FIRST_LINE
+            line = invalid.index[0]
             raise InputError(
                 f"line {line} of {path} has {invalid.iloc[0]!r} in the column {column}",
                 "a whole number" if must_be_whole else "a number",

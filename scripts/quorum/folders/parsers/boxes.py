@@ -58,7 +58,7 @@ def read_xml(path: Path) -> ElementTree.Element:
         ValueError: If it is malformed, or declares a document type.
     """
     # The text is decoded first, so that no other encoding can hide a document type.
-    text = read_text(path, _MAX_FILE_MB, "utf-8-sig")
+    text = read_text(path, _MAX_FILE_MB)
     if "<!DOCTYPE" in text:
         raise ValueError(
             "the XML file declares a document type (DOCTYPE), which Quorum refuses for security "
@@ -142,7 +142,7 @@ def read_yolo_declaration(path: Path) -> YoloDeclaration:
         if path.suffix in (".yaml", ".yml"):
             content = load_yaml(path)
         else:
-            content = {"names": read_text(path, _MAX_FILE_MB, "utf-8-sig").strip().splitlines()}
+            content = {"names": read_text(path, _MAX_FILE_MB).strip().splitlines()}
         if "kpt_shape" in content:
             raise ValueError("the data set's labels are keypoints, which Quorum doesn't learn")
         names = content["names"]

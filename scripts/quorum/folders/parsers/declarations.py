@@ -112,7 +112,7 @@ def read_json_object(path: Path) -> Block:
         "correct the file in a text editor, or export it again from the program that wrote it",
         (OSError, ValueError, RecursionError),
     ):
-        text = read_text(path, _MAX_FILE_MB, "utf-8-sig")
+        text = read_text(path, _MAX_FILE_MB)
         content = json.loads(text)
         if _ESCAPED_SURROGATE.search(text):
             # Raises for half of a pair, which is no character, and can't be written anywhere.

@@ -161,7 +161,7 @@ def read_yolo(path: Path) -> list[tuple[str, FloatArray]]:
     A box has two opposite corners. A damaged file raises an `OSError` or one of `MALFORMED`.
     """
     shapes = []
-    for line in filter(str.strip, read_text(path, _MAX_YOLO_MB, "utf-8-sig").splitlines()):
+    for line in filter(str.strip, read_text(path, _MAX_YOLO_MB).splitlines()):
         number, *values = map(float, line.split())
         if len(values) < 4 or len(values) % 2:
             raise ValueError(

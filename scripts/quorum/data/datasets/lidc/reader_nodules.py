@@ -12,11 +12,11 @@ import numpy as np
 import pandas as pd
 
 from quorum.core.errors import InputError
-from quorum.core.table_schemas import column_names
-from quorum.core.tables import read_table
+from quorum.core.table_schemas import column_names, load_schema
 from quorum.data.datasets.lidc.marks import AnnotationTables, marks_by_series, z_by_series
 from quorum.data.datasets.lidc.nodule_table import Grouping
 from quorum.data.datasets.lidc.reader_grouping import Action, Override, group_readers
+from quorum.folders.parsers.spreadsheets import read_user_table
 from quorum.images.contours import split_annotation_id
 
 # ASSUME: a point belongs to a nodule if it is in the bounding box of its contours, extended by
@@ -57,20 +57,22 @@ def read_overrides(path: Path | None, annotation_ids: Iterable[str]) -> list[Ove
     actions = typing.get_args(Action)
     known_ids = set(annotation_ids)
     overrides = []
-    for line, row in enumerate(read_table(path, "overrides").itertuples(), start=2):
-        unknown_ids = [name for name in row.annotation_ids if name not in known_ids]
-        if row.action not in actions or len(row.annotation_ids) < 2 or unknown_ids:
+    table = read_user_table(path, [column.name for column in load_schema("overrides").columns])
+    for line, row in table.fillna("").iterrows():
+        action, ids = row["action"].lower(), row["annotation_ids"].split()
+        unknown_ids = [name for name in ids if name not in known_ids]
+        if action not in actions or len(ids) < 2 or unknown_ids:
             expected = f"an action ({' or '.join(actions)}) and two or more annotation IDs"
             if unknown_ids:
                 expected += f" (there is no annotation {unknown_ids[0]})"
             raise InputError(
                 f"{path}, line {line}, is not a valid correction of how annotations are grouped "
-                f"into nodules: it has the action {row.action!r} for the annotations "
-                f"{row.annotation_ids}",
+                f"into nodules: it has the action {action!r} for the annotations "
+                f"{ids}",
                 expected,
                 "correct that line, or remove it if it was written for other annotation files",
             )
-        overrides.append(Override(row.action, list(row.annotation_ids)))
+        overrides.append(Override(action, ids))
     return overrides
 
 

@@ -9,11 +9,11 @@ import pandas as pd
 
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
-from quorum.core.tables import read_foreign_csv
 from quorum.data.datasets._nodule_boxes import NoduleBoxes
 from quorum.data.datasets.lidc import pylidc_database
 from quorum.data.datasets.lidc.marks import enclosed_pixels, voxel_points
 from quorum.data.datasets.lidc.pylidc_grouping import group_series
+from quorum.folders.parsers.spreadsheets import read_user_table
 from quorum.images.contours import SliceContour, contours_by_annotation
 from quorum.images.geometry import Geometry, ball_box
 from quorum.images.scans import Raster
@@ -87,7 +87,7 @@ def listed_nodules(scan_path: Path, grid: Geometry) -> NoduleBoxes:
     table_path = scan_path.with_name("nodules.csv")
     if not table_path.is_file():
         return NoduleBoxes.without_readers([])
-    table = read_foreign_csv(table_path, ["file", *_BALL_COLUMNS])
+    table = read_user_table(table_path, ["file", *_BALL_COLUMNS])
     if missing := sorted(
         name for name in set(table["file"]) if not scan_path.with_name(name).exists()
     ):

@@ -8,15 +8,15 @@ import pandas as pd
 
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError, reading
-from quorum.core.tables import read_foreign_csv
+from quorum.core.files import read_text
+from quorum.folders.parsers.spreadsheets import read_user_table
 
 COORDINATES = ["coordX", "coordY", "coordZ"]
 """The columns of a position: x, y and z in LPS [mm]."""
 UNKNOWN_DIAMETER_MM = 10.0
 """What a diameter of -1 counts as."""
 
-# Lines count from 1, and the first is the header.
-_FIRST_DATA_LINE = 2
+_MAX_LIST_MB = 16
 
 
 class Luna16Reference(NamedTuple):
@@ -46,26 +46,26 @@ def read_reference(folder: Path) -> Luna16Reference:
     )
 
 
-def read_findings(path: Path, value_column: str, separator: str = ",") -> pd.DataFrame:
+def read_findings(path: Path, value_column: str) -> pd.DataFrame:
     """Read a CSV of findings: `seriesuid`, the `COORDINATES`, and the numeric `value_column`.
 
     Raises:
         InputError: If a line lacks its series, or a value isn't finite.
     """
     numeric_columns = [*COORDINATES, value_column]
-    findings = read_foreign_csv(path, ["seriesuid", *numeric_columns], separator)
+    findings = read_user_table(path, ["seriesuid", *numeric_columns])
     findings[numeric_columns] = findings[numeric_columns].apply(pd.to_numeric, errors="coerce")
     is_complete = np.isfinite(findings[numeric_columns]).all(axis=1) & findings["seriesuid"].notna()
-    bad_rows = np.flatnonzero(~is_complete)
+    bad_rows = findings.index[~is_complete]
     if len(bad_rows):
         raise InputError(
-            f"line {bad_rows[0] + _FIRST_DATA_LINE} of {path} lacks a value, or has one that isn't "
+            f"line {bad_rows[0]} of {path} lacks a value, or has one that isn't "
             f"a number (such lines in all: {len(bad_rows)})",
             "a seriesuid, and a finite number in each of the columns "
             f"{', '.join(numeric_columns)}, on every line",
             "correct or remove these lines",
         )
-    return findings
+    return findings.reset_index(drop=True)
 
 
 def read_series_uids(path: Path) -> list[str]:
@@ -79,7 +79,7 @@ def read_series_uids(path: Path) -> list[str]:
         "a text file that lists the scans, with one SeriesInstanceUID per line",
         "check the file's path (for `quorum score detections`, it is the flag --series)",
     ):
-        lines = path.read_text(encoding="utf-8-sig").splitlines()
+        lines = read_text(path, _MAX_LIST_MB).splitlines()
     uids = [line.strip() for line in lines if line.strip()]
     num_repeated = len(uids) - len(set(uids))
     if not uids or num_repeated:

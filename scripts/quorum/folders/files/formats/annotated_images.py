@@ -9,7 +9,7 @@ from itertools import chain, combinations
 from pathlib import Path, PurePosixPath
 
 from quorum.core.errors import Dropped, InputError, reading
-from quorum.core.files import read_text
+from quorum.core.files import read_head, read_text
 from quorum.core.logs import LOG
 from quorum.folders.facts import joined
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery, match_patterns, may_be_dicom
@@ -231,7 +231,7 @@ class AnnotatedImages:
     @functools.cached_property
     def _has_yolo_boxes(self) -> bool:
         paths = self._formats["YOLO"] or filter(is_yolo, self._paths)
-        heads = (annotations.read_head(self._query.root / path) for path in paths)
+        heads = (read_head(self._query.root / path) for path in paths)
         return any(map(_YOLO_BOX.search, heads))
 
     @functools.cached_property
@@ -253,7 +253,11 @@ class AnnotatedImages:
         choices = query.settings.join_by or {}
         nested = [path for path in self._paths if "/" in path and path.lower().endswith(".csv")]
         files = [(file.path.name, file) for file in query.spreadsheets]
-        files += [(path, file) for path in nested if (file := sniff_csv(query.root / path))]
+        files += [
+            (path, file)
+            for path in nested
+            if (file := sniff_csv(query.root / path, query.encoding))
+        ]
         files = [(path, file) for path, file in files if choices.get(file.name, "") is not None]
         return {path: table for path, file in files if (table := BoxTable.of(file, query.settings))}
 
@@ -341,7 +345,7 @@ class AnnotatedImages:
                 "per line",
                 "check that the file can be opened, and save it as UTF-8 text",
             ):
-                lines = read_text(root / path, _MAX_LIST_MB, "utf-8-sig").splitlines()
+                lines = read_text(root / path, _MAX_LIST_MB).splitlines()
             yield from ((line.strip().replace("\\", "/"), part, path) for line in lines)
         for end, origin in test_sets.items():
             yield from ((image, "test", origin) for image in images if f"/{end}/" in f"/{image}")

@@ -8,6 +8,7 @@ from pathlib import Path, PurePosixPath
 from typing import NamedTuple
 
 from quorum.core.errors import InputError, reading
+from quorum.core.files import read_head
 from quorum.folders.file_table import FolderQuery
 from quorum.folders.files.layouts.name_clues import IMAGE_FOLDER
 from quorum.folders.names import PART_NAME, image_stem
@@ -17,7 +18,6 @@ from quorum.folders.parsers.outlines import POINT_SHAPES, CocoFile, read_coco, s
 _NUM_OPENED_FILES = 20
 # So many files are searched for a first annotation. Most images may have none.
 _NUM_SEARCHED_FILES = 300
-_HEAD_BYTES = 1 << 14
 _LABELME = re.compile(r'"shapes"\s*:\s*\[')
 _COCO = re.compile(r'"(?:file_name|category_id|supercategory|licenses)"\s*:')
 _TO_COCO = "convert it to COCO, for example with Datumaro"
@@ -253,17 +253,6 @@ def _labelme_image(path: Path) -> str:
     except InputError:
         # Its image is found by the file's name, and its mask is reported as unusable.
         return path.name
-
-
-def read_head(path: Path) -> str:
-    """Return how a file starts; nothing if it can't be opened."""
-    try:
-        with open(path, "rb") as stream:
-            # The start of a polygon's line would look like a box.
-            head = stream.read(_HEAD_BYTES) + stream.readline(_HEAD_BYTES)
-    except OSError:
-        return ""
-    return head.decode("utf-8-sig", errors="replace")
 
 
 def num_shared(parts: Sequence[str], others: Sequence[str]) -> int:

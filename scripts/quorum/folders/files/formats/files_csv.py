@@ -72,7 +72,7 @@ def _find_table(query: FolderQuery) -> Spreadsheet | None:
     if not query.settings.files:
         return next(filter(_lists_files, query.spreadsheets), None)
     path = query.root / os.path.expanduser(query.settings.files)
-    file = sniff_csv(path)
+    file = sniff_csv(path, query.encoding)
     if file is None or not _lists_files(file):
         raise InputError(
             f"the setting `files` names {path}, which is not a table of files",

@@ -121,10 +121,10 @@ class ChestXRaySource(SourceConfig):
 
     def _read_entries(self, root: Path) -> list[_Entry]:
         """Read the collection's official table, or else the labels.csv of a republished part."""
-        from quorum.core.tables import read_foreign_csv
+        from quorum.folders.parsers.spreadsheets import read_user_table
 
         if official_tables := sorted(root.glob("Data_Entry_2017*.csv")):
-            table = read_foreign_csv(official_tables[0], ("Image Index", "Finding Labels"))
+            table = read_user_table(official_tables[0], ("Image Index", "Finding Labels"))
             test_files = _read_test_list(root) if self.published_split else set()
             return [
                 _Entry(file, findings, "test" if file in test_files else "train")
@@ -133,7 +133,7 @@ class ChestXRaySource(SourceConfig):
                 )
             ]
         if (root / "labels.csv").is_file():
-            table = read_foreign_csv(root / "labels.csv", ("file", "label", "split_as_found"))
+            table = read_user_table(root / "labels.csv", ("file", "label", "split_as_found"))
             return [_Entry(row.file, row.label, row.split_as_found) for row in table.itertuples()]
         raise InputError(
             f"{root} has no table of ChestX-ray14's labels",

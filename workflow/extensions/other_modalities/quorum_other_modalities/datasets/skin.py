@@ -57,10 +57,10 @@ class SkinSource(SourceConfig):
         """Return one sample per photograph. Those of one lesion stay together."""
         import pandas as pd
 
-        from quorum.core.tables import read_foreign_csv
+        from quorum.folders.parsers.spreadsheets import read_user_table
 
         root = self.require_root()
-        metadata = read_foreign_csv(_find_metadata(root), _COLUMNS)
+        metadata = read_user_table(_find_metadata(root), _COLUMNS)
         metadata["age"] = pd.to_numeric(metadata["age"], errors="coerce")
         metadata = metadata.fillna({name: "" for name in _COLUMNS if name != "age"})
         photographs = {path.stem: path for path in root.rglob("ISIC_*.jpg")}

@@ -32,7 +32,7 @@ def read_submission(
     folder: Path, protocol: SubmissionSettings, reference: Luna16Reference
 ) -> pd.DataFrame:
     """Return the protocol's candidates in a folder, with their series' UIDs."""
-    candidates = read_findings(folder / protocol.submission, "probability", protocol.separator)
+    candidates = read_findings(folder / protocol.submission, "probability")
     if protocol.series_numbers:
         numbers = read_series_uids(folder / protocol.series_numbers)
         candidates["seriesuid"] = _translate(

@@ -8,7 +8,5 @@ class SubmissionSettings(PaperProtocol):
 
     submission: str
     """The file of the candidates, among the paper's files."""
-    separator: str = ","
-    """What separates its columns."""
     series_numbers: str | None = None
     """If it has numbers for series, the file that lists them in the order of seriesuids.csv."""

@@ -8,8 +8,8 @@ import numpy as np
 import pandas as pd
 
 from quorum.core.errors import InputError
-from quorum.core.tables import read_foreign_csv
 from quorum.data.datasets.lidc_scans.labels import pylidc_textures
+from quorum.folders.parsers.spreadsheets import read_user_table
 from quorum_generation.datasets.pasted_nodules.settings import (
     CopyRecipe,
     NodulePool,
@@ -66,7 +66,7 @@ def _eligible_donors(config: PastingSettings, pool: NodulePool, scan_index: int)
         return list(map(Donor, usable["file"].map(Path), usable["texture"].map(float)))
 
     table_path = config.require_cut_outs_table()
-    cut_outs = read_foreign_csv(table_path, ["file", "patient_id", "annotation_ids"])
+    cut_outs = read_user_table(table_path, ["file", "patient_id", "annotation_ids"])
     generator_patients = set(generated["patient_id"])
     patients: Collection[str]
     if pool == "few":
@@ -94,5 +94,5 @@ def _read_generated(folder: str | None) -> pd.DataFrame:
             "generate them first, as workflow/extensions/generation/README.md describes, and set "
             "source.generated in your config file to their folder",
         )
-    table = read_foreign_csv(path, _GENERATED_COLUMNS)
+    table = read_user_table(path, _GENERATED_COLUMNS)
     return table.assign(file=f"{folder}/" + table["file"])
