@@ -17,8 +17,8 @@ from quorum.core.output_folders import (
     UNFINISHED_NAME,
     atomic_folder,
     check_output_folder,
-    check_rule_folders,
     fill_folder,
+    find_users_files,
 )
 
 
@@ -210,18 +210,10 @@ def test_folders_with_similar_names_can_be_written_at_once(tmp_path):
         assert first.is_dir()
 
 
-def test_a_run_stops_for_a_users_file_only_where_snakemake_may_delete_it(tmp_path, earlier_output):
-    (earlier_output / "notes.txt").touch()
-    check_rule_folders(tmp_path)
-    (earlier_output / ".snakemake_timestamp").touch()
-    with pytest.raises(InputError, match="notes"):
-        check_rule_folders(tmp_path)
-
-
-def test_a_run_stops_for_an_edited_file_but_not_for_a_touched_one(tmp_path, earlier_output):
+def test_added_and_edited_files_are_the_users_but_a_touched_one_is_not(earlier_output):
     (earlier_output / ".snakemake_timestamp").touch()
     (earlier_output / "old.txt").touch()
-    check_rule_folders(tmp_path)
+    assert find_users_files(earlier_output) == []
     (earlier_output / "old.txt").write_text("own")
-    with pytest.raises(InputError, match=r"old\.txt"):
-        check_rule_folders(tmp_path)
+    (earlier_output / "notes.txt").touch()
+    assert [path.name for path in find_users_files(earlier_output)] == ["notes.txt", "old.txt"]

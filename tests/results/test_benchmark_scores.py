@@ -26,7 +26,7 @@ from summarize import (
 )
 
 from quorum.cli.workflow import clean
-from quorum.core.output_folders import check_rule_folders, file_digests
+from quorum.core.output_folders import file_digests
 from quorum.jobs.results_folder import is_claimed, known_results
 from quorum.results.papers.paper import find_paper
 
@@ -191,6 +191,5 @@ def test_the_published_results_are_no_study_and_are_not_cleaned(tmp_path, monkey
     shutil.copytree(PUBLISHED, results / "published")
     assert not is_claimed(results)
     assert not known_results(tmp_path)
-    check_rule_folders(results)
     clean(earlier_models=True)
     assert file_digests(results / "published") == file_digests(PUBLISHED)

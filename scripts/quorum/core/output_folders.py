@@ -316,33 +316,21 @@ def publish_folder(finished: Path, destination: Path) -> None:
     remove(finished)
 
 
-def check_rule_folders(results: Path) -> None:
-    """Check that nobody added or edited a file in a folder that Snakemake deletes to repeat a rule.
+def find_users_files(folder: Path) -> list[Path]:
+    """Return the files that were added or edited in a folder that has a manifest.
 
-    These folders can hold a whole collection of scans. So DICOM files aren't read, nor are files
-    that are older than the manifest.
-
-    Raises:
-        InputError: If there is such a file.
+    It can hold a whole collection of scans, so the DICOM files that Quorum wrote aren't read.
     """
-    for parent, subfolders, names in os.walk(results):
-        if MANIFEST_NAME not in names:
-            continue
-        subfolders.clear()
-        if _SNAKEMAKE_MARKER not in names:
-            continue
-        folder = Path(parent)
-        manifest = Manifest.read(folder / MANIFEST_NAME).digests
-        published_ns = (folder / MANIFEST_NAME).stat().st_mtime_ns
-        for name in _content_names(folder):
-            path = folder / name
-            may_be_edited = path.suffix != ".dcm" and path.lstat().st_mtime_ns >= published_ns
-            if name not in manifest or (may_be_edited and sha256_file(path) != manifest[name]):
-                raise _in_the_way_error(
-                    path,
-                    "is new or edited, and would be lost, because Snakemake may delete and rewrite "
-                    "the results folder that it is in",
-                )
+    if not (folder / MANIFEST_NAME).is_file():
+        return []
+    digests = Manifest.read(folder / MANIFEST_NAME).digests
+    paths = {name: folder / name for name in _content_names(folder)}
+    return [
+        path
+        for name, path in paths.items()
+        if path.is_file() and not path.is_symlink()
+        if name not in digests or (path.suffix != ".dcm" and sha256_file(path) != digests[name])
+    ]
 
 
 def file_digests(folder: Path) -> dict[str, str]:

@@ -21,7 +21,6 @@ from snakemake.shell import shell
 from quorum.core.advice import DEPLOYED_BY
 from quorum.core.code_digest import save_code_summaries
 from quorum.core.errors import InputError, one_line_errors
-from quorum.core.output_folders import check_rule_folders
 from quorum.core.saved_listings import IN_JOB
 from quorum.core.terminal import say
 from quorum.core.user_code import allow_classes
@@ -29,6 +28,7 @@ from quorum.core.yaml_files import Block
 from quorum.data.samples.project_key import require_key_of
 from quorum.jobs.console import other_study_lines, outcome_lines
 from quorum.jobs.deployment import adopt_deployment
+from quorum.jobs.edited_files import keep_edits
 from quorum.jobs.environment import (
     CONDA_SHELL_PREFIX,
     check_extension_packages,
@@ -58,6 +58,7 @@ from quorum.jobs.results_folder import (
 from quorum.jobs.slurm import check_gpu_type, check_slurm, keep_slurm_conf
 from quorum.jobs.snakemake_internals import (
     before_dag,
+    before_replacing,
     check_major_version,
     check_reruns,
     command_line_files,
@@ -112,6 +113,7 @@ def load_study(workflow: "WorkflowExecutorInterface", config: Block) -> Study:
         if workflow.is_main_process:
             require_key_of(study.config.results)
             before_dag(workflow, lambda: _check_reruns_are_noticed(workflow, study))
+            before_replacing(workflow, lambda outputs: keep_edits(study.config.results, outputs))
     use_folders(workflow, study)
     return study
 
@@ -162,7 +164,6 @@ def start_run(workflow: "WorkflowExecutorInterface", study: Study) -> None:
         for config in configs:
             mark_unrecorded_plans(config.results, due_outputs(workflow))
             claim_results(config.results, config.source)
-            check_rule_folders(config.results)
             force_trainings(config.results, forced_outputs(workflow))
     if executor != "local":
         logs = [Path(config.pathvars.resolve("<logs>")) for config in configs]
@@ -255,4 +256,5 @@ def _remove_leftover_images(study: Study) -> None:
     for shard in results.glob("make_samples/shard*.h5"):
         images = results / source.series_rule / shard.stem
         if images.is_dir():
+            keep_edits(results, {images: None})
             shutil.rmtree(images)

@@ -20,6 +20,7 @@ from quorum.jobs.call import SnakemakeCall, snakemake_environment
 from quorum.jobs.console import description_lines, other_study_lines, outcome_lines
 from quorum.jobs.display import Warnings, closing_line, error_lines, open_progress
 from quorum.jobs.dry_run import DryRunError, plan_run
+from quorum.jobs.edited_files import KEPT_EDITS
 from quorum.jobs.gpus import check_gpus, may_use_gpu
 from quorum.jobs.slurm import check_requests, refuse_queued_jobs
 from quorum.jobs.snakemake_internals import has_locks
@@ -120,6 +121,7 @@ def _run_snakemake(call: SnakemakeCall, results: Path, warnings: Warnings) -> in
         copier.join(_WAIT_FOR_OUTPUT_S)
     output = captured.getvalue().decode(errors="replace")
 
+    warnings.show(line for line in output.splitlines() if line.startswith(KEPT_EDITS))
     if status.jobs:
         say(closing_line(status))
     if received_signals:

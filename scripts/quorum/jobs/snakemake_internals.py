@@ -11,7 +11,7 @@ import importlib.metadata
 import subprocess
 import sys
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -220,6 +220,40 @@ def before_dag(workflow: Any, action: Callable[[], None]) -> None:
 
     if not _around_dag(workflow, act_and_build_dag):
         action()
+
+
+def before_replacing(workflow: Any, action: Callable[[dict[Path, float | None]], None]) -> None:
+    """Call a function before a job deletes or touches its outputs, or `--delete-all-output` does.
+
+    It gets the outputs, each with the time that Snakemake has recorded for it, if any. Unlike
+    `onstart`, this sees what happens during a run, and `--no-hooks` doesn't skip it.
+    """
+
+    def act(outputs: Iterable[Any]) -> None:
+        records = {Path(path): workflow.persistence.metadata(path) for path in outputs}
+        with one_line_errors():
+            action({path: record and record.endtime for path, record in records.items()})
+
+    def register_running(original: Callable[[Any], None], jobs: Any) -> None:
+        if not is_dry_run(workflow):
+            # A group of jobs hides the files that its members pass to each other.
+            members = (each for job in jobs for each in (job.jobs if job.is_group() else [job]))
+            for job in members:
+                act(job.output)
+        original(jobs)
+
+    def clean(original: Callable[..., object], only_temp: bool, dryrun: bool) -> object:
+        if not dryrun:
+            outputs = (path for job in workflow.dag.jobs for path in job.output)
+            act(path for path in outputs if path.is_temp or not only_temp)
+        return original(only_temp=only_temp, dryrun=dryrun)
+
+    def wrap_methods() -> None:
+        dag = workflow.dag
+        dag.register_running = functools.partial(register_running, dag.register_running)
+        dag.clean = functools.partial(clean, dag.clean)
+
+    before_dag(workflow, wrap_methods)
 
 
 def ignores_params(workflow: Any) -> bool:
