@@ -3,6 +3,7 @@
 cube = Wz . image . Wy^T . Wx^T, with one small matrix per axis over only the voxels needed.
 """
 
+import math
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
@@ -36,6 +37,8 @@ COVERAGE_RULE = (
 ROUNDING_HU = 1e-6
 # A smaller sum of weights is zero, but for rounding.
 _MIN_WEIGHT = 1e-9
+# Headers round a spacing by less than this.
+_SAME_SPACING_RATIO = 1.01
 # Labels are resampled in slabs of about this many voxels, which bounds the memory.
 _SLAB_VOX = 1 << 24
 # This many values stay in the processor's cache while they are transposed.
@@ -106,6 +109,24 @@ def resample_all(array: ArrayLike, geometry: Geometry, grid: Geometry) -> NDArra
     Unlike `resample_image`, it knows no padding, doesn't round, and suits large arrays.
     """
     return interpolate(array, grid_weights(geometry, grid))
+
+
+def average_to_voxel_size(
+    array: Array, geometry: Geometry, grid: Geometry
+) -> tuple[NDArray[np.float32], Geometry]:
+    """Return an array (z, y, x) averaged over voxels as large as a grid's, and its new geometry.
+
+    The axes keep their directions, and those that are coarse enough keep their voxels. If the grid
+    is parallel, the new voxels are its own, so that interpolating them onto it adds no blur.
+    """
+    # A voxel of the grid is this long along each of the array's axes.
+    steps_mm = geometry.direction.T @ grid.affine[:, :3]
+    lengths_mm = np.linalg.norm(steps_mm, axis=1)[::-1]
+    anchors_mm = geometry.along_axes_mm(grid.index_to_lps((0, 0, 0)))
+    z, y, x = map(_coarsened, geometry.axes, lengths_mm, anchors_mm)
+    weights = list(map(_overlap_weights, geometry.axes, (z, y, x)))
+    averaged = interpolate(array, weights)
+    return averaged, Geometry((z, y, x), geometry.origin_lps_mm, geometry.direction)
 
 
 def interpolate(array: ArrayLike, weights: Sequence[FloatArray]) -> NDArray[np.float32]:
@@ -279,6 +300,26 @@ def apply_weights(array: Array, weights: Sequence[FloatArray]) -> FloatArray:
         planes[index] = (sparse_x @ new_rows.T).T
     resampled: FloatArray = np.tensordot(weights_z, planes, axes=1)
     return resampled
+
+
+def _coarsened(axis: GridAxis, spacing_mm: float, anchor_mm: float) -> GridAxis:
+    """Return larger voxels, in line with an anchor, as far as their centres are in an axis."""
+    first = math.ceil((axis.lower_mm[0] - anchor_mm) / spacing_mm)
+    stop = math.ceil((axis.upper_mm[-1] - anchor_mm) / spacing_mm)
+    if spacing_mm <= axis.spacing_mm * _SAME_SPACING_RATIO or stop == first:
+        return axis
+    return GridAxis.regular(stop - first, spacing_mm, first_mm=anchor_mm + first * spacing_mm)
+
+
+def _overlap_weights(axis: GridAxis, new: GridAxis) -> FloatArray:
+    """Return the share (new voxels, voxels) that each voxel has of a new one's length."""
+    if new is axis:
+        return np.eye(len(axis))
+    upper_mm = np.minimum(new.upper_mm[:, None], axis.upper_mm)
+    lower_mm = np.maximum(new.lower_mm[:, None], axis.lower_mm)
+    overlaps_mm = (upper_mm - lower_mm).clip(min=0)
+    weights: FloatArray = overlaps_mm / overlaps_mm.sum(axis=1, keepdims=True)
+    return weights
 
 
 def _multiply_along(

@@ -15,6 +15,7 @@ from quorum.images.geometry import Geometry, flip_array
 from quorum.images.image_files import as_itk
 from quorum.images.limits import MAX_VALUES
 from quorum.images.nifti_forms import are_alike
+from quorum.images.resampling import average_to_voxel_size
 from quorum.images.scans import Scan
 from quorum.images.suffixes import RASTER_SUFFIXES
 from quorum.images.usable_files import require_same_grid
@@ -156,9 +157,10 @@ def channels_on_grid(
 ) -> tuple[Array, float]:
     """Return a file's channels (channel, z, y, x) on another's grid, and the share that they cover.
 
-    If the grids differ, as with PET and CT, they are interpolated linearly. Where they don't reach,
-    they have their lowest value. If a frame of reference shows that the file `is_aligned` with the
-    grid, it may be far smaller: a CT's field of view is often less than half of its PET's.
+    If the grids differ, as with PET and CT, they are averaged over larger voxels, and interpolated
+    linearly onto smaller ones. Where they don't reach, they have their lowest value. If a frame of
+    reference shows that the file `is_aligned` with the grid, it may be far smaller: a CT's field of
+    view is often less than half of its PET's.
 
     Raises:
         Dropped: If they show another region, or are 2D images of another size.
@@ -353,7 +355,7 @@ def _resample(labels: Array, geometry: Geometry, grid: Geometry, outside: int) -
 
 def _interpolate(channel: Array, geometry: Geometry, grid: Geometry) -> tuple[Array, float]:
     reference = as_itk(np.zeros(grid.shape, np.uint8), grid)
-    moving = as_itk(channel.astype(np.float32), geometry)
+    moving = as_itk(*average_to_voxel_size(channel, geometry, grid))
     resampled = sitk.Resample(moving, reference, sitk.Transform(), sitk.sitkLinear, np.nan)
     values: Array = sitk.GetArrayFromImage(resampled)
     shared_volume = float(np.isfinite(values).mean())
