@@ -18,9 +18,9 @@ from quorum.core.errors import InputError
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
 from quorum.data.samples.shards import open_shards
-from quorum.learning.networks.dinov2_probe.model import Dinov2Probe
+from quorum.learning.networks.dinov2_probe.model import Dinov2Probe, merge_windows
 from quorum.learning.tasks.classification.feature_files import write_features
-from quorum.learning.tasks.classification.task import ClassificationTask
+from quorum.learning.tasks.classification.task import ClassificationTask, large_images
 from quorum.learning.training.crops import EVALUATION_BATCH_SIZE, center_crops
 from quorum.learning.training.devices import choose_device
 from quorum.learning.training.run_spec import RunSpec
@@ -40,7 +40,8 @@ def extract_features(
 ) -> None:
     """Compute each sample's frozen features, which all folds of a linear probe share.
 
-    It reads no label, and a sample's features depend on no other sample.
+    It reads no label, and a sample's features depend on no other sample. Those of an image that is
+    larger than the crop are pooled over windows that cover it.
 
     Source: Oquab 2024, DINOv2 (arXiv 2304.07193).
 
@@ -83,6 +84,12 @@ def extract_features(
             pooled = network.pooled_features(task.downsample(crops.inputs))
         for sample_id, values in zip(crops.part.sample_id, pooled, strict=True):
             features[sample_id] = values.numpy(force=True).copy()
+    large = large_images(store, task.settings.crop_vox) if samples.is_whole else {}
+    for row, starts in large.items():
+        with torch.inference_mode():
+            windows = map(network.pooled_features, task.window_inputs(store, row, starts))
+            merged = merge_windows(torch.cat(list(windows)))
+        features[store.sample_id[row]] = merged.numpy(force=True)
     write_features(features, out_features)
     log_counts("samples", came_in=len(samples), went_out=len(features))
 

@@ -29,11 +29,7 @@ from quorum.learning.planning.augmentation import choose_window
 from quorum.learning.planning.draft import Draft
 from quorum.learning.planning.fingerprint import Fingerprint
 from quorum.learning.planning.planner import RefusedDraft
-from quorum.learning.tasks.classification import ClassificationConfig
 from quorum.learning.training.experiments import complete_experiment
-
-# ASSUME: a crop that only loses a thin border needs no warning (choice).
-_MIN_SHARE_SEEN = 0.9
 
 _parse_experiment = functools.partial(Experiment.parse, origin="the experiment")
 
@@ -83,9 +79,6 @@ def plan_experiment(
         _check_transforms(complete.settings, samples, shards, splits)
     if samples and experiment.has_unchosen_window:
         _check_window(complete, samples)
-    is_classifier = isinstance(complete.settings.task, ClassificationConfig)
-    if samples and is_classifier and "crop_vox" in experiment.settings.auto:
-        _warn_of_central_crop(complete, samples)
     network = complete.settings.network
     if complete.settings.method == "network":
         _warn_of_lesser_network(complete)
@@ -202,22 +195,6 @@ def _warn_of_slabs(experiment: Experiment, slices_per_slab: int) -> None:
             experiment.name,
             experiment.settings.crop_vox[0] // slices_per_slab,
             slices_per_slab,
-        )
-
-
-def _warn_of_central_crop(experiment: Experiment, samples: Fingerprint) -> None:
-    crop_vox = experiment.settings.crop_vox
-    sides = zip(crop_vox, samples.largest_vox, strict=True)
-    share_seen = math.prod(min(crop / whole, 1) for crop, whole in sides)
-    if share_seen < _MIN_SHARE_SEEN:
-        LOG.warning(
-            "warning: the classifier %s predicts from a central crop of %s voxels, which covers "
-            "only %.0f %% of the largest images, so it misses anything outside that crop. Resize "
-            "those images, or let it see more by raising train_model.crop_vox (the crop's size) "
-            "and task.downsampling",
-            experiment.name,
-            list(crop_vox),
-            100 * share_seen,
         )
 
 

@@ -475,6 +475,13 @@ def save_folds(results, run, calibration):
     return networks
 
 
+def write_crop(path, **levels):
+    """Write the centre of `write_photograph`, which fits the runs' crop, and return its pixels."""
+    grey = write_photograph(path, **levels)[7:23, 17:33]
+    Image.fromarray(grey).save(path)
+    return grey
+
+
 def classifier_run(classes):
     task = {"name": "classification", "label": "class"}
     network = {"name": "class_map", "channels": [4, 8], "strides": [2, 2]}
@@ -488,8 +495,7 @@ def test_a_studys_classifier_and_segmenter_are_applied_and_exported(images, tmp_
     calibration = ClassificationCalibration(class_weights=weights.tolist(), thresholds=[0.5] * 3)
     classifiers = save_folds(results, classifier_run(["a", "b", "c"]), calibration)
     segmenters = save_folds(results, photograph_run(), WholeImageCalibration(thresholds=[0.5]))
-    grey = write_photograph(images / "x.png", left=90)
-    crop = grey[None, None, None, 7:23, 17:33].astype(np.float32)
+    crop = write_crop(images / "x.png", left=90)[None, None, None].astype(np.float32)
     inputs = torch.from_numpy(crop) / 127.5 - 1
     with torch.no_grad():
         classes = (
@@ -514,7 +520,7 @@ def test_a_studys_classifier_and_segmenter_are_applied_and_exported(images, tmp_
     table = read_table(out / "classes.csv", "classified_images")
     assert table["probability"].tolist() == pytest.approx(classes[0], abs=1e-4)
     assert table["is_called"].tolist() == [False, True, False]
-    assert table["share_seen"][0] == round(crop.size / grey.size, 3)
+    assert table["share_seen"][0] == table["num_windows"][0] == 1
     assert (out / "heat_maps/x_b.png").is_file()
     assert (out / "masks/x.png").is_file()
 
@@ -545,10 +551,9 @@ def test_a_studys_classifier_and_segmenter_are_applied_and_exported(images, tmp_
 
 
 def test_each_fold_scales_the_clinical_data_in_its_own_way(images, tmp_path):
-    grey = write_photograph(images / "x.png")
-    for name in "uyz":
-        write_photograph(images / f"{name}.png")
-    crop = torch.tensor(grey[None, None, None, 7:23, 17:33], dtype=torch.float32)
+    for name in "uxyz":
+        grey = write_crop(images / f"{name}.png")
+    crop = torch.tensor(grey[None, None, None], dtype=torch.float32)
 
     def with_channels(image, values):
         constants = torch.tensor(values).reshape(1, -1, 1, 1, 1).expand(-1, -1, 1, 16, 16)

@@ -171,7 +171,7 @@ def test_an_exported_model_gives_each_channel_its_window_as_in_training(tmp_path
     np.testing.assert_allclose(exported, expected.detach(), atol=1e-4)
 
 
-@pytest.mark.parametrize("shape", [(8, 16, 16), (11, 25, 19), (12, 22, 20), (5, 9, 12), (6, 25, 3)])
+@pytest.mark.parametrize("shape", [(8, 16, 16), (5, 9, 12), (6, 15, 3)])
 def test_a_classifier_sees_the_same_crop_in_the_report_and_in_prediction(shape):
     hu = np.random.default_rng(0).integers(-1000, 400, (1, *shape), np.int16)
     coverage = np.ones(shape, bool)

@@ -7,12 +7,14 @@ from typing import NamedTuple, TypeAlias
 import numpy as np
 from PIL import Image
 
-from quorum.core.arrays import BoolArray, FloatArray, paste
-from quorum.core.errors import InputError, check_name
+from quorum.core.arrays import BoolArray, FloatArray, IntArray, paste
+from quorum.core.errors import Dropped, InputError, check_name
 from quorum.core.files import safe_file_name
 from quorum.core.tables import Row
+from quorum.folders.settings import SETTINGS_FILE
 from quorum.images.image_files import write_raster_image, write_volume
 from quorum.images.mask import Mask
+from quorum.inference.class_windows import WindowPooling, window_starts
 from quorum.inference.description import ClassifierDescription
 from quorum.inference.networks import Networks, require_finite
 from quorum.inference.preparation import NewImage
@@ -26,12 +28,11 @@ HOT_REGION = "heat map, at half of its maximum"
 """The name of a classifier's contour on the page."""
 
 _MAX_OPACITY = 0.6
-# ASSUME: a rim of a tenth of the image may go unseen without a warning (choice).
-_MIN_SHARE_SEEN = 0.9
+_MIN_PROBABILITY = 1e-30
 
 
 class ClassifierEnsemble(NamedTuple):
-    """An ensemble that classifies an image by its central crop."""
+    """An ensemble that classifies whole images, in windows if they are larger than its crop."""
 
     model: ClassifierDescription
     networks: Networks
@@ -43,6 +44,14 @@ class ClassifierEnsemble(NamedTuple):
         """The runs' mean threshold for each output."""
         thresholds: FloatArray = np.mean(self.model.thresholds, axis=0)
         return thresholds
+
+    @property
+    def pooling(self) -> WindowPooling:
+        """How the windows of a large image decide its classes."""
+        model = self.model
+        return WindowPooling(
+            model.classes, model.negative_class, model.is_exclusive, model.legend.positive_class
+        )
 
     def with_threshold(self, threshold: Threshold) -> "ClassifierEnsemble":
         """Return the classifier with other thresholds.
@@ -102,6 +111,7 @@ class ClassifiedImage:
 
     Raises:
         InputError: If a network's output isn't a probability.
+        Dropped: If its windows contradict each other, and no class is known to be the worse one.
     """
 
     def __init__(
@@ -109,14 +119,16 @@ class ClassifiedImage:
     ) -> None:
         self.image = image
         self._model = model = classifier.model
-        self._networks = networks = classifier.networks
-        self._start = np.subtract(image.prepared.shape_vox, model.crop_vox) // 2
-        self._crop = image.prepared.crop(self._start.tolist(), model.crop_vox, constants)
-        outputs = networks.predict(self._crop[None])
-        by_run = np.concatenate(
-            [networks.backend.to_numpy(output) for output in outputs], dtype=float
-        )
-        require_finite(by_run)
+        self._networks = classifier.networks
+        self._constants = constants
+        box = image.prepared.covered_box
+        corners = [*(side.start for side in box), *(side.stop for side in box)]
+        self._starts = window_starts(image.prepared.shape_vox, corners, model.crop_vox)
+        by_run_and_window = np.stack([self._predict(start) for start in self._starts], axis=1)
+        self._by_window = by_run_and_window.mean(0)
+        if classifier.pooling.is_undecidable(self._by_window):
+            raise Dropped("parts disagree", _describe_disagreement(model, len(self._starts)))
+        by_run = np.array([classifier.pooling.pool(windows) for windows in by_run_and_window])
 
         mean = by_run.mean(0)
         is_predicted = classifier.decide(mean[None], classifier.own_thresholds)[0]
@@ -143,20 +155,6 @@ class ClassifiedImage:
         """The predicted classes."""
         return [self.names[index] for index in np.flatnonzero(self.is_predicted)]
 
-    @property
-    def share_seen(self) -> float:
-        """The share of the image that is inside the crop."""
-        coverage = self.image.prepared.coverage
-        box = map(slice, self._start.clip(min=0), self._start + self._model.crop_vox)
-        return float(np.count_nonzero(coverage[*box]) / np.count_nonzero(coverage))
-
-    @property
-    def warnings(self) -> list[str]:
-        """A sentence if much of the image went unseen."""
-        if self.share_seen >= _MIN_SHARE_SEEN:
-            return []
-        return [f"the classifier saw only the central {self.share_seen:.0%} of the image"]
-
     def summarize(self) -> Prediction:
         """Return the classes as rows and in words."""
         name = self._model.classes[self._explained]
@@ -164,6 +162,8 @@ class ClassifiedImage:
         evidence = f"probability of {name} {self.probabilities[index]:.2f}"
         if name in self._thresholds:
             evidence += f" (threshold {self._thresholds[name]:.2f})"
+        if len(self._starts) > 1:
+            evidence += f", from {len(self._starts)} windows that cover the image"
         prediction = ", ".join(self.predicted) or "none of the labels"
         if self._agreement is not None:
             num_runs = self._model.num_runs
@@ -191,6 +191,16 @@ class ClassifiedImage:
             contours={HOT_REGION: lambda: Mask.of(heat >= 0.5)},
         )
 
+    def _crop(self, start: IntArray) -> FloatArray:
+        return self.image.prepared.crop(start.tolist(), self._model.crop_vox, self._constants)
+
+    def _predict(self, start: IntArray) -> FloatArray:
+        """Return one window's probabilities (run, output)."""
+        outputs = self._networks.predict(self._crop(start)[None])
+        by_run = np.concatenate(list(map(self._networks.backend.to_numpy, outputs)), dtype=float)
+        require_finite(by_run)
+        return by_run
+
     def _row(self, index: int) -> Row:
         threshold = self._thresholds.get(self.names[index])
         return {
@@ -201,20 +211,29 @@ class ClassifiedImage:
             "threshold": None if threshold is None else round(threshold, 4),
             "lowest_probability": round(float(self._by_run[:, index].min()), 4),
             "highest_probability": round(float(self._by_run[:, index].max()), 4),
-            "share_seen": round(self.share_seen, 3),
+            "share_seen": 1.0,
+            "num_windows": len(self._starts),
         }
 
     def _heat_map(self) -> FloatArray | None:
-        """Return the runs' mean map (z, y, x) on the image's own grid, divided by its maximum."""
-        coarse = self._networks.heat_map(self._crop, self._explained)
-        if coarse is None:
-            return None
-        sides = zip(self._model.crop_vox, coarse.shape, strict=True)
-        nearest = [np.arange(side) * coarse_side // side for side, coarse_side in sides]
-        in_crop = coarse.clip(min=0)[np.ix_(*nearest)]
-        heat = self.image.to_original_grid(
-            paste(in_crop, self._start, self.image.prepared.shape_vox)
-        )
+        """Return the runs' mean map (z, y, x) on the image's own grid, divided by its maximum.
+
+        Each window's map counts with the window's probability, and the highest is kept.
+        """
+        crop_vox = self._model.crop_vox
+        probabilities = self._by_window[:, self._explained].clip(min=_MIN_PROBABILITY)
+        weights = probabilities / probabilities.max()
+        prepared = np.zeros(self.image.prepared.shape_vox, np.float32)
+        for start, weight in zip(self._starts, weights.tolist(), strict=True):
+            coarse = self._networks.heat_map(self._crop(start), self._explained)
+            if coarse is None:
+                return None
+            sides = zip(crop_vox, coarse.shape, strict=True)
+            nearest = [np.arange(side) * coarse_side // side for side, coarse_side in sides]
+            in_crop = weight * coarse[np.ix_(*nearest)]
+            region = prepared[*map(slice, start.clip(min=0), start + crop_vox)]
+            np.maximum(region, paste(in_crop, start.clip(max=0), region.shape), out=region)
+        heat = self.image.to_original_grid(prepared)
         return heat / (float(heat.max()) or 1)
 
 
@@ -257,6 +276,20 @@ def share_of_runs_agreeing(predicted_by_run: BoolArray, is_predicted: BoolArray)
     """Return the share of runs whose classes (run, class) are the ensemble's; None for one run."""
     agrees = (predicted_by_run == is_predicted).all(axis=1)
     return round(float(agrees.mean()), 3) if len(agrees) > 1 else None
+
+
+def _describe_disagreement(model: ClassifierDescription, num_windows: int) -> str:
+    remedy = "or, if one class means healthy, call it `normal` and train again"
+    if model.negative_class:
+        remedy = (
+            "or, if a class counts wherever it is found, name it in the training folder's "
+            f"{SETTINGS_FILE}, as in `positive_class: {model.classes[0]}`, and train again"
+        )
+    return (
+        f"the image is larger than the classifier's crop, its {num_windows} windows get different "
+        "classes, and the classes' names don't show which is the disease; crop the image to the "
+        f"part that you mean {remedy}"
+    )
 
 
 def _write_heat_map(folder: Path, image: NewImage, heat: FloatArray, class_name: str) -> None:

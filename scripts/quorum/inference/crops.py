@@ -40,7 +40,7 @@ class NetworkImage:
         """
         z, y, x = (
             np.arange(first, first + size).clip(side.start, side.stop - 1)
-            for first, size, side in zip(start, crop_vox, self._covered_box, strict=True)
+            for first, size, side in zip(start, crop_vox, self.covered_box, strict=True)
         )
         num_channels = len(self.values)
         crop = np.empty((num_channels + len(constants), *crop_vox), np.float32)
@@ -50,7 +50,8 @@ class NetworkImage:
         return crop
 
     @cached_property
-    def _covered_box(self) -> tuple[slice, ...]:
+    def covered_box(self) -> tuple[slice, ...]:
+        """The box around its data."""
         if self.box:
             return self.box
         if not self.coverage.any():

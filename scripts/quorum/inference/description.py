@@ -230,7 +230,7 @@ class PointSegmenterDescription(SegmenterDescription):
 
 
 class ClassifierDescription(ModelDescription):
-    """An ensemble that classifies an image by its central crop."""
+    """An ensemble that classifies whole images."""
 
     classes: tuple[str, ...] = Field(min_length=1)
     """The name of each output."""

@@ -499,7 +499,9 @@ def _join_warnings(
     """Return all warnings about an image, each once."""
     warnings = list(logged)
     for part in filter(None, parts):
-        warnings += [*part.image.warnings, *part.warnings]
+        warnings += part.image.warnings
+        if isinstance(part, SegmentedImage):
+            warnings += part.warnings
     return tuple(dict.fromkeys(warnings))
 
 

@@ -1,7 +1,7 @@
 """What the names of classes show: which of two is the disease, and whether they are grades."""
 
 import re
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 
 from quorum.core.errors import InputError
 
@@ -89,6 +89,23 @@ def order_grades(classes: Collection[str]) -> list[str] | None:
         if set(words.values()) <= set(scale):
             return sorted(classes, key=lambda name: scale.index(words[name]))
     return None
+
+
+def severity_ranks(classes: Sequence[str], positive_class: str | None = None) -> list[int]:
+    """Return a number for each of some exclusive classes, which rises from health to disease.
+
+    Classes whose names don't show which is worse get the same number. Of two, the user's
+    `positive_class` is the worse one.
+    """
+    if len(classes) == 2:
+        disease = positive_class if positive_class in classes else find_disease(*classes)
+        if disease:
+            return [int(name == disease) for name in classes]
+    if grades := order_grades(classes):
+        return [grades.index(name) for name in classes]
+    words = [_words(name) for name in classes]
+    shared = set(words[0]).intersection(*words)
+    return [_severity(" ".join(word for word in own if word not in shared)) for own in words]
 
 
 def _words(name: str) -> list[str]:

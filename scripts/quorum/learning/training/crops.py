@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 import numpy as np
 import torch
+from numpy.typing import ArrayLike
 from torch import Tensor
 
 from quorum.config.training import TrainingConfig
@@ -79,6 +80,14 @@ def center_crops(
         spec = fixed_spec(torch.arange(len(part)), starts, is_flipped)
         loaded, loaded_spec = read_crops(part, spec, crop_vox)
         yield CenterCrops(part, *crop_batch(loaded, loaded_spec, crop_vox, settings))
+
+
+def crops_at(
+    store: Store, rows: ArrayLike, starts: ArrayLike, settings: TrainingConfig
+) -> CropBatch:
+    """Return the `crop_vox` of some rows (batch,) of a store, from first voxels (batch, 3) on."""
+    loaded, spec = read_crops(store, fixed_spec(rows, starts), settings.crop_vox)
+    return crop_batch(loaded, spec, settings.crop_vox, settings)
 
 
 def read_crops(store: Store, spec: BatchSpec, crop_vox: Sequence[int]) -> tuple[Store, BatchSpec]:

@@ -86,8 +86,10 @@ def describe_classifier(models: Sequence[TrainedModel]) -> ClassifierDescription
     calibrations = [model.calibration_as(ClassificationCalibration) for model in models]
     task = models[0].create_task()
     assert isinstance(task, ClassificationTask)
+    common = describe_runs([model.run for model in models])
+    legend = replace(common.legend, positive_class=task.stated_positive_class)
     return ClassifierDescription(
-        **dict(describe_runs([model.run for model in models])),
+        **dict(common.replace(legend=legend)),
         classes=models[0].run.classes,
         negative_class=calibrations[0].negative_class,
         is_exclusive=task.is_exclusive,

@@ -12,6 +12,7 @@ from quorum.core.arrays import BoolArray, IntArray
 from quorum.core.errors import InputError
 from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import fold_name, samples_of
+from quorum.learning.tasks.classification.task import ClassificationTask, large_images
 from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.store import StreamedStore
 from quorum.learning.training.task import AnyTask
@@ -72,8 +73,9 @@ def positive_nodules(
 ) -> tuple[list[Target], int]:
     """Return targets for some held-out nodules that a classifier predicts as positive.
 
-    Each crop is shifted from the centre at random. The number of the fold's nodules that are
-    predicted as negative is returned too.
+    Each crop is shifted from the centre at random. Of a whole image that is larger than the crop,
+    it is the window with the highest logit. The number of the fold's nodules that are predicted as
+    negative is returned too.
     """
     part = fold_name(model.run.fold)
     indices = task.select(samples, samples_of(samples, splits, [part]), part)
@@ -85,6 +87,7 @@ def positive_nodules(
     crop_vox = np.array(model.settings.crop_vox)
     generator = np.random.default_rng(0)
     everywhere = np.ones(model.settings.task.input_vox(model.settings.crop_vox), bool)
+    large = large_images(store, model.settings.crop_vox) if samples.is_whole else {}
     targets = []
     positives = [str(name) for name in samples.sample_id[indices] if name in output_by_sample_id]
     for sample_id in _choose_nodules(positives, config):
@@ -92,7 +95,13 @@ def positive_nodules(
         # A crop moves by at most a fraction of its size, and never beyond the sample's cube.
         max_shift = np.clip(central_start, 0, crop_vox // _MAX_SHIFT_DIVISOR)
         start = central_start + generator.integers(-max_shift, max_shift + 1)
-        targets.append(Target(sample_id, start, everywhere, output_by_sample_id[sample_id]))
+        output = output_by_sample_id[sample_id]
+        row = store.sample_id.index(sample_id)
+        if row in large and isinstance(task, ClassificationTask):
+            with torch.inference_mode():
+                logits = task.window_logits(predict, store, row, large[row])
+            start = large[row][int(logits[:, output].argmax())]
+        targets.append(Target(sample_id, start, everywhere, output))
     return targets, len(indices) - len(output_by_sample_id)
 
 

@@ -87,6 +87,13 @@ class Dinov2Probe(nn.Module):
         return maps.transpose(2, 3).flatten(1, 2), _slab_weights(slabs)
 
 
+def merge_windows(pooled: Tensor) -> Tensor:
+    """Return a whole image's `pooled_features` (feature, ..), given its windows' (window, ..)."""
+    means, deviations, maxima = pooled.chunk(_NUM_STATISTICS, 1)
+    variance = (deviations**2).mean(0) + means.var(0, correction=0)
+    return torch.cat([means.mean(0), variance.sqrt(), maxima.amax(0)])
+
+
 def create(config: Dinov2ProbeConfig, num_inputs: int, num_outputs: int) -> nn.Module:
     """Return the network."""
     return Dinov2Probe(config, num_inputs, num_outputs)

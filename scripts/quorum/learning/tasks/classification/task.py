@@ -5,6 +5,7 @@ The baseline is a logistic regression on the diameter, if samples have one; it i
 """
 
 import functools
+from collections.abc import Iterator
 from typing import NamedTuple
 
 import numpy as np
@@ -19,11 +20,13 @@ from torch.nn.functional import (
 )
 
 from quorum.config.task import ImageLevelTaskConfig
-from quorum.core.arrays import FloatArray
+from quorum.config.types import Shape
+from quorum.core.arrays import FloatArray, IntArray
 from quorum.core.logs import LOG
 from quorum.core.table_schemas import column_names
 from quorum.data.samples.shards import SampleSet
 from quorum.inference import diagnostic_measures
+from quorum.inference.class_windows import WindowPooling, window_starts
 from quorum.inference.classes import predict_classes
 from quorum.learning.tasks.classification import (
     MULTI_LABEL,
@@ -40,7 +43,7 @@ from quorum.learning.tasks.classification.calibration import (
 from quorum.learning.tasks.classification.feature_files import FEATURES
 from quorum.learning.tasks.classification.labels import read_findings, read_labels
 from quorum.learning.training.batches import BatchSpec
-from quorum.learning.training.crops import center_crops, crop_batch
+from quorum.learning.training.crops import EVALUATION_BATCH_SIZE, center_crops, crop_batch, crops_at
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.store import Store, Stores
@@ -50,6 +53,7 @@ from quorum.metrics.classification import weighted_auc
 # A class that all training samples have would get the weight 0, whose logarithm is infinite.
 _MIN_CLASS_WEIGHT = 1e-3
 _FOCAL_GAMMA = 2
+_MIN_PROBABILITY = 1e-12
 # Beyond this logit, the focal loss's correction is constant, and its formula would overflow.
 _MAX_CORRECTED_LOGIT = 10
 
@@ -63,8 +67,21 @@ class ClassificationBatch(NamedTuple):
     """(batch, outputs): 0, 1, or nan for a label that is unknown."""
 
 
+class SampleLogits(NamedTuple):
+    """A network's float32 logits for a store, on the CPU."""
+
+    central: Tensor
+    """Of each sample's central crop: (n, outputs)."""
+    by_window: dict[int, Tensor]
+    """For the rows of `large_images`: (window, outputs)."""
+
+
 class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
-    """One logit per class, or a single one for two classes. Maps are averaged over the crop."""
+    """One logit per class, or a single one for two classes. Maps are averaged over the crop.
+
+    A whole image that is larger than the crop is scored as a new image is, by pooling its windows.
+    A cube around a lesion is scored by its centre.
+    """
 
     arrays = ("image", "coverage")
     columns: tuple[str, ...] = ("target",)
@@ -81,6 +98,20 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         self.cost = cost
         self.positive_class = positive_class
         self.negative_class: str | None = None
+        self._has_whole_images = False
+
+    @property
+    def stated_positive_class(self) -> str | None:
+        """The class that the user has named as the disease, if any."""
+        in_folder = self.run.legend.positive_class if self.label == "class" else None
+        return self.positive_class or in_folder
+
+    @property
+    def pooling(self) -> WindowPooling:
+        """How the windows of a large image decide its classes. It is known after `select`."""
+        return WindowPooling(
+            self.run.classes, self.negative_class, self.is_exclusive, self.stated_positive_class
+        )
 
     @property
     def has_several_labels(self) -> bool:
@@ -109,6 +140,7 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         samples.columns["target"] = labels.target
         self.run = self.run.replace(classes=labels.classes, has_findings=findings is not None)
         self.negative_class = labels.negative_class
+        self._has_whole_images = samples.is_whole
         optional_columns = [name for name in ("diameter_mm", FEATURES) if name in samples.columns]
         self.columns = ("target", *optional_columns)
         # A linear probe's folds are scored together, so some may lack a rare class.
@@ -179,19 +211,55 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
             return probabilities / probabilities.sum(1, keepdim=True)
         return probabilities
 
-    def predict_logits(self, predict: Predict, store: Store) -> Tensor:
-        """Return the logits of all samples' central crops: float32 (n, outputs), on the CPU."""
-        logits = []
+    def window_inputs(self, store: Store, row: int, starts: IntArray) -> Iterator[Tensor]:
+        """Yield batches of the network's inputs for one sample's windows (window, 3)."""
+        # The slices of a volume are a batch already for a linear probe.
+        size = 1 if self.settings.is_linear_probe else EVALUATION_BATCH_SIZE
+        for first in range(0, len(starts), size):
+            batch = starts[first : first + size]
+            yield self.downsample(crops_at(store, [row] * len(batch), batch, self.settings).inputs)
+
+    def window_logits(self, predict: Predict, store: Store, row: int, starts: IntArray) -> Tensor:
+        """Return the logits of one sample's windows: float32 (window, outputs), on the CPU."""
+        batches = self.window_inputs(store, row, starts)
+        return torch.cat([pool_logits(predict(inputs)).cpu() for inputs in batches])
+
+    def predict_logits(self, predict: Predict, store: Store) -> SampleLogits:
+        """Return the logits of all samples' central crops, and of the large images' windows."""
+        central = []
         for crops in center_crops(store, self.settings):
             inputs = [self.downsample(crops.inputs)]
             if FEATURES in store.columns:
                 inputs.append(crops.part.columns[FEATURES].to(crops.inputs.device))
-            logits.append(pool_logits(predict(*inputs)).cpu())
-        return torch.cat(logits)
+            central.append(pool_logits(predict(*inputs)).cpu())
+        large = large_images(store, self.settings.crop_vox) if self._has_whole_images else {}
+        by_window = {row: self.window_logits(predict, store, row, large[row]) for row in large}
+        return SampleLogits(torch.cat(central), by_window)
+
+    def predict_probabilities(
+        self, predict: Predict, store: Store, class_weights: Tensor
+    ) -> FloatArray:
+        """Return the `probabilities` of all samples (n, outputs), with their windows pooled."""
+        central, by_window = self.predict_logits(predict, store)
+        probabilities = self.probabilities(central, class_weights)
+        for row, logits in by_window.items():
+            probabilities[row] = self.pooling.pool(self.probabilities(logits, class_weights))
+        return probabilities
+
+    def _pooled_logits(self, by_window: Tensor) -> Tensor:
+        """Return the logits (outputs,) of an image's pooled windows (window, outputs)."""
+        logits = by_window.double()
+        probabilities = logits.softmax(1) if self.is_exclusive else logits.sigmoid()
+        pooled = torch.from_numpy(self.pooling.pool(probabilities.numpy()))
+        if self.is_exclusive and self.cost == "cross_entropy":
+            return pooled.clamp(min=_MIN_PROBABILITY).log()
+        return pooled.logit(eps=_MIN_PROBABILITY)
 
     def validate(self, predict: Predict, store: Store) -> Metrics:
         """Return the loss, and the mean AUROC over the outputs."""
-        logits = self.predict_logits(predict, store)
+        logits, by_window = self.predict_logits(predict, store)
+        for row, windows in by_window.items():
+            logits[row] = self._pooled_logits(windows)
         target = store.columns["target"]
         areas = [
             weighted_auc(class_logits, labels > 0, np.isfinite(labels)[None])[0]
@@ -207,8 +275,7 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
     def calibrate(self, predict: Predict, stores: Stores) -> ClassificationCalibration:
         """Choose the thresholds on the validation fold, if there is one, and fit the baseline."""
         class_weights = self.class_weights(stores.train)
-        logits = self.predict_logits(predict, stores.validation)
-        probabilities = self.probabilities(logits, class_weights)
+        probabilities = self.predict_probabilities(predict, stores.validation, class_weights)
         target = stores.validation.columns["target"].numpy()
         # A network's predictions of its own training samples say nothing of new ones.
         is_held_out = ~np.isin(stores.validation.sample_id, stores.train.sample_id)
@@ -262,8 +329,8 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         self, predict: Predict, store: Store, calibration: ClassificationCalibration
     ) -> pd.DataFrame:
         """Return one row of the table `classifier_scores` per sample and output."""
-        logits = self.predict_logits(predict, store)
-        probabilities = self.probabilities(logits, torch.tensor(calibration.class_weights))
+        class_weights = torch.tensor(calibration.class_weights)
+        probabilities = self.predict_probabilities(predict, store, class_weights)
         is_predicted = predict_classes(
             probabilities, np.array(calibration.thresholds), self.is_exclusive
         )
@@ -310,6 +377,18 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
             ),
             "classifier_confusion": confusion.assign(**run_columns),
         }
+
+
+def large_images(store: Store, crop_vox: Shape) -> dict[int, IntArray]:
+    """Return the `window_starts` of the rows whose central crop doesn't show the whole image."""
+    sizes_vox = store.columns["size_vox"].numpy()
+    boxes = store.columns["coverage_box"].numpy()
+    large = {}
+    for row in np.flatnonzero((sizes_vox > crop_vox).any(1)).tolist():
+        starts = window_starts(sizes_vox[row].tolist(), boxes[row].tolist(), crop_vox)
+        if (starts != (sizes_vox[row] - crop_vox) // 2).any():
+            large[row] = starts
+    return large
 
 
 def pool_logits(output: Tensor) -> Tensor:
