@@ -664,3 +664,22 @@ def test_boxes_of_two_visits_on_a_patients_only_image_are_asked_about(tmp_path, 
     write(tmp_path / "boxes.csv", "patient,visit,class,xmin,ymin,xmax,ymax", *rows)
     follow_advice(tmp_path, "the column visit", choice)
     assert boxes_of(describe(tmp_path)) == {"pre": boxes}
+
+
+@pytest.mark.parametrize("flag", ["0", "false", False, None])
+def test_cocos_iscrowd_may_be_text(tmp_path, flag):
+    save_images(tmp_path / "images")
+    as_coco(tmp_path)
+    content = json.loads((tmp_path / "coco.json").read_text())
+    content["annotations"] = [entry | {"iscrowd": flag} for entry in content["annotations"]]
+    write(tmp_path / "coco.json", json.dumps(content))
+    assert boxes_of(describe(tmp_path)) == TRUTH
+
+
+@pytest.mark.parametrize(("line_end", "encoding"), [("\r", "utf-8"), ("\r\n", "utf-16")])
+def test_yolos_class_names_survive_other_editors(tmp_path, line_end, encoding):
+    save_images(tmp_path / "images")
+    as_yolo(tmp_path)
+    text = line_end.join(["nc: 2", "names:", "  0: mass", "  1: cyst"])
+    (tmp_path / "data.yaml").write_bytes(text.encode(encoding))
+    assert boxes_of(describe(tmp_path)) == TRUTH

@@ -110,7 +110,9 @@ def is_crowd(annotation: Block) -> bool:
 
     CVAT sets `iscrowd` for every object that was brushed. Its exports have `attributes`.
     """
-    return bool(annotation.get("iscrowd")) and "attributes" not in annotation
+    # Some programs write numbers as text.
+    flag = str(annotation.get("iscrowd")).strip().lower()
+    return flag in ("1", "1.0", "true") and "attributes" not in annotation
 
 
 def shape_kinds(path: str) -> Iterator[str]:
@@ -179,14 +181,14 @@ def read_yolo(path: Path) -> list[tuple[str, FloatArray]]:
 @functools.lru_cache(maxsize=4)
 def _parse_coco(path: Path, _version: int) -> CocoFile:
     content = read_json_object(path)
-    name_of = {category["id"]: str(category["name"]) for category in content["categories"]}
+    name_of = {str(category["id"]): str(category["name"]) for category in content["categories"]}
     # Captions and panoptic annotations have neither.
     shapes = [
         entry for entry in content["annotations"] if "bbox" in entry or "segmentation" in entry
     ]
     # `quorum predict` also lists the objects that it has dropped for their confidence.
     kept = (entry for entry in shapes if not entry.get("is_dropped"))
-    named = [(name_of[entry["category_id"]], entry) for entry in kept]
+    named = [(name_of[str(entry["category_id"])], entry) for entry in kept]
     outlined = {name for name, annotation in named if annotation.get("segmentation")}
     annotations: dict[str, dict[str, list[Block]]] = defaultdict(dict)
     boxes = defaultdict(list)
