@@ -33,7 +33,7 @@ from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.samples.source import SourceConfig
 from quorum.data.splits.split import TEST_PART, samples_of
 from quorum.folders.cases import FolderCase, MaskSource
-from quorum.folders.files.pairing import find_case
+from quorum.folders.files.pairing import find_case, with_written_names
 from quorum.folders.names import image_stem, plain_name
 from quorum.folders.settings import OpenQuestionError, read_settings
 from quorum.images.image_files import read_header
@@ -186,7 +186,7 @@ def _list_masks(
     folder: Path, part: str, part_of: Mapping[str, str], case_of_stem: Mapping[str, str]
 ) -> dict[str, list[MaskSource]]:
     """Return each case's files. Refuse those that `part_of` puts into another part."""
-    aliases = {**case_of_stem, **{name: name for name in part_of}}
+    aliases = with_written_names({**case_of_stem, **{name: name for name in part_of}})
     path_of: dict[tuple[str, str], Path] = {}
     files: dict[str, list[MaskSource]] = {}
     for path, (name, word) in _match_names(folder, aliases).items():

@@ -16,6 +16,7 @@ from quorum.core.errors import InputError
 from quorum.folders.added_reader import add_reader
 from quorum.folders.summary import summarize
 from quorum.folders.voxels.reading import read_masks
+from quorum.folders.voxels.writing import MaskWriter, NewMask
 
 NUM_CASES = 6
 AFFINE = np.diag([0.8, 0.8, 2, 1])
@@ -388,3 +389,27 @@ def test_logits_that_are_padded_with_zeros_stay_logits(tmp_path):
     save_all(tmp_path / "readers", lambda _: ball(6.1))
     save_all(tmp_path / "model", lambda _: logits)
     assert lowest_dice(with_model(tmp_path)) == {"roi": 1}
+
+
+@pytest.mark.parametrize("structures", [["lesion"], ["tumour & oedema", "rim #2"]])
+def test_every_mask_that_quorum_writes_is_recognised(tmp_path, structures):
+    names = ["plain", "Smith, J", "O'Neil", "slide H&E", "scan #2", "img [3]", "रोगी"]
+    for index, name in enumerate(names):
+        for number, structure in enumerate(structures):
+            save(tmp_path / f"readers/{name}/{structure}.png", 255 * disc(index + 9 * number))
+    readers = describe(tmp_path / "readers", needs_images=False, masks="{case}/{structure}.png")
+    for case in readers.cases:
+        drawn = read_masks(case, readers.root)
+        masks = [
+            NewMask.of(structure, *drawn.by_structure[structure.name].values())
+            for structure in readers.structures
+        ]
+        writer = MaskWriter(case.name, readers.legend, drawn.geometry, ".png")
+        writer.write_masks(tmp_path / "model/masks", masks, "a copy")
+
+    added = add_reader(readers, "net", tmp_path / "model")
+    assert len(added.cases) == len(names)
+    for case in added.cases:
+        for structure in structures:
+            reader, model = read_masks(case, added.root).by_structure[structure].values()
+            assert model.box == reader.box

@@ -14,6 +14,7 @@ from functools import partial
 from pathlib import Path
 
 from quorum.core.errors import Dropped, InputError, check_name
+from quorum.core.files import safe_file_name
 from quorum.core.logs import LOG
 from quorum.core.walking import warn_of_unreadable
 from quorum.folders import model_objects
@@ -538,7 +539,9 @@ def _find_masks(description: FolderDescription, folder: Path) -> dict[str, list[
             )
             named = {paths[0]: (cases[0].name, "")}
     numbers = model_objects.numbers_by_class(folder) if description.legend.object_kind else {}
-    for path, (name, structure) in named.items():
+    written = {safe_file_name(each.name): each.name for each in description.structures}
+    for path, (name, word) in named.items():
+        structure = written.get(image_stem(Path(path)), word) if word else ""
         source = MaskSource(str(folder / path), structure=structure)
         masks_of[name] += [
             replace(source, structure=class_name, values=values)

@@ -5,6 +5,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
+from quorum.core.files import safe_file_name
 from quorum.folders.cases import FolderCase
 from quorum.folders.names import MASK_WORD, SEPARATORS, image_stem, plain_name, shared_folders
 
@@ -46,4 +47,9 @@ def unique_aliases(names: Mapping[str, Iterable[str]]) -> dict[str, str]:
     pairs = {(alias, case) for case, aliases in names.items() for alias in aliases if alias}
     counts = Counter(alias for alias, _ in pairs)
     others = {alias: case for alias, case in pairs if counts[alias] == 1}
-    return others | {case: case for case in names}
+    return with_written_names(others | {case: case for case in names})
+
+
+def with_written_names(aliases: Mapping[str, str]) -> dict[str, str]:
+    """Return aliases, each also as Quorum spells it in the name of a file that it writes."""
+    return {safe_file_name(alias): name for alias, name in aliases.items()} | dict(aliases)
