@@ -39,7 +39,7 @@ def test_a_stated_soft_target_stays_and_the_plan_says_what_is_scored(train_model
 @pytest.mark.parametrize("target", ["majority", "staple", "reader1"])
 def test_a_file_of_version_3_0_is_read_and_keeps_what_its_model_learned(target):
     stored = planned("recipe2021", "staple").to_dict()
-    del stored["target_note"]
+    del stored["target_note"], stored["schema_version"]
     stored["settings"]["target"] = target
     experiment = Experiment.parse(stored, "a model")
     assert experiment.settings == planned("recipe2021", "staple").settings

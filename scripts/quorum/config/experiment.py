@@ -9,22 +9,23 @@ from pydantic import (
     Field,
     JsonValue,
     NonNegativeInt,
-    field_validator,
     model_validator,
 )
 
 from quorum.config.losses import as_loss_blocks
 from quorum.config.sweeps import SWEEP_SEPARATOR, expand_sweep
-from quorum.config.training import BUDGET_KEYS, FORMER_TARGETS, TrainingConfig
+from quorum.config.training import BUDGET_KEYS, TrainingConfig
 from quorum.config.types import Consensus, Windows
 from quorum.core import advice
 from quorum.core.errors import InputError, check_name, reading
 from quorum.core.extensions import extension_files
+from quorum.core.formats import EXPERIMENT_FORMAT
 from quorum.core.paths import CONFIG, portable_path
 from quorum.core.settings import Settings, unique
 from quorum.core.yaml_files import Block, differing_keys, load_yaml, merge
 from quorum.images.legend import Channel
 from quorum.images.settings import MIN_LESION, MinLesionSize
+from quorum.migrations.experiments import migrate_experiment
 
 Seeds: TypeAlias = Annotated[
     tuple[NonNegativeInt, ...], Field(min_length=1), AfterValidator(unique)
@@ -89,26 +90,13 @@ class Experiment(Settings):
     """The planner's choices, if any setting was `auto`."""
     target_note: str = ""
     """What its network learns and what it is scored against, if these differ."""
+    schema_version: int = EXPERIMENT_FORMAT.version
+    """The version of these fields, and of the settings in them."""
 
     @model_validator(mode="before")
     @classmethod
-    def _read_former_target(cls, content: object) -> object:
-        """The files of version 3.0 name the consensus that a network learned as its target."""
-        match content:
-            case {"settings": {"target": target} as settings, **rest} if target in FORMER_TARGETS:
-                consensus = rest.get("consensus")
-                if target != consensus:
-                    rest["target_note"] = describe_mismatch(f"the target `{target}`", consensus)
-                return rest | {"settings": {**settings, "target": "consensus"}}
-        return content
-
-    @field_validator("settings", mode="before")
-    @classmethod
-    def _drop_repetition(cls, settings: object) -> object:
-        """The files of a model of version 2.1 have this setting, which never changed a model."""
-        if not isinstance(settings, dict):
-            return settings
-        return {key: value for key, value in settings.items() if key != "repetition"}
+    def _migrate(cls, content: object) -> object:
+        return migrate_experiment(content) if isinstance(content, dict) else content
 
     @property
     def is_sweep_point(self) -> bool:
@@ -249,11 +237,6 @@ class ExperimentFile(Settings):
             case {"losses": dict(terms)}, {"losses": dict(swept)}:
                 changes["losses"] = merge(as_loss_blocks(terms), as_loss_blocks(swept))
         return changes
-
-
-def describe_mismatch(learned: str, consensus: object) -> str:
-    """Return an `Experiment.target_note`: a clause that follows the experiment's name."""
-    return f"learned {learned}, but was scored against the consensus `{consensus}`"
 
 
 def experiment_paths() -> dict[str, Path]:

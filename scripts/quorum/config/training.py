@@ -33,14 +33,13 @@ from quorum.core.errors import InputError, errors_of, raise_together
 from quorum.core.settings import Settings, unique
 from quorum.core.user_code import UserCode, read_user_code
 from quorum.core.yaml_files import Block, flatten, merge
+from quorum.migrations.experiments import FORMER_TARGETS
 
 Method: TypeAlias = Literal[
     "network", "threshold", "ball", "ball_oracle", "coverage_ellipsoid", "coverage_threshold"
 ]
 Inputs: TypeAlias = Literal["image", "coverage", "position"]
 Target: TypeAlias = Literal["consensus", "soft", "random_reader", "per_reader"]
-FORMER_TARGETS = ("majority", "staple", "reader1")
-"""Version 3.0 had these as values of `target`. They are values of `consensus`."""
 Postprocessing: TypeAlias = Literal["crf", "component", "holes"]
 ColumnValue: TypeAlias = str | int | float
 _Decay: TypeAlias = Annotated[float, Field(ge=0, lt=1)]

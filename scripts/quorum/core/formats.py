@@ -3,9 +3,11 @@
 A version rises whenever the format's content changes. `quorum.migrations` reads the earlier ones.
 """
 
+import json
 from dataclasses import dataclass
 from numbers import Integral
 from pathlib import Path
+from typing import Any
 
 from quorum.core.errors import InputError
 
@@ -51,9 +53,30 @@ class StoredFormat:
             )
         return int(stated)
 
+    def read_json(self, path: str | Path) -> tuple[dict[str, Any], int]:
+        """Return the entries of a JSON file without its `header`, and its version.
 
-SHARD_FORMAT = StoredFormat("quorum-shard", 6, first_version=6)
+        Raises:
+            OSError, ValueError: If the file is missing or damaged.
+            InputError: See `checked_version`.
+        """
+        content = json.loads(Path(path).read_text(encoding="utf-8"))
+        if not isinstance(content, dict) or content.pop("schema", self.name) != self.name:
+            raise ValueError("it is another kind of file")
+        return content, self.checked_version(content.pop(VERSION_KEY, None), path)
+
+
+SHARD_FORMAT = StoredFormat("quorum-shard", 6, first_version=5)
 LATENT_FORMAT = StoredFormat("quorum-latent", 1)
 CONSENSUS_FORMAT = StoredFormat("quorum-consensus", 1)
+ASSIGNMENTS_FORMAT = StoredFormat("quorum-assignments", 1)
+EXPERIMENT_FORMAT = StoredFormat("quorum-experiment", 2)
+MODEL_FORMAT = StoredFormat("quorum-model", 8, first_version=7)
+RECORD_FORMAT = StoredFormat("quorum-record", 2)
+ONNX_FORMAT = StoredFormat("quorum-onnx", 1)
 PREDICTIONS_FORMAT = StoredFormat("quorum-predictions", 3, first_version=3)
 EXPLANATIONS_FORMAT = StoredFormat("quorum-explanations", 1)
+ANALYSIS_PLAN_FORMAT = StoredFormat("quorum-analysis-plan", 4, first_version=4)
+FROZEN_PLAN_FORMAT = StoredFormat("quorum-frozen-plan", 1)
+ACCESS_FORMAT = StoredFormat("quorum-test-set-access", 1)
+RESULTS_FORMAT = StoredFormat("quorum-results", 3, first_version=2)

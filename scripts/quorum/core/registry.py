@@ -30,7 +30,7 @@ class Registry(Generic[Plugin]):
 
     Looking up a name imports only that module. Every dry run does so, and importing torch takes
     seconds: a plugin imports what is slow inside its methods. Modules whose names start with `_`
-    aren't plugins.
+    aren't plugins. Those in `quorum.migrations` are found for old models, but never listed.
 
     Attributes:
         noun: What one plugin is called in messages, such as "network".
@@ -56,7 +56,7 @@ class Registry(Generic[Plugin]):
             UnknownPlugin: If there is none. It suggests the closest name.
         """
         if name not in self._plugins:
-            module = self.modules().get(name)
+            module = self.modules().get(name) or self._former_modules().get(name)
             if module is not None:
                 importlib.import_module(module)
         if name not in self._plugins:
@@ -73,7 +73,8 @@ class Registry(Generic[Plugin]):
         """Import all plugins, and return them by name in alphabetical order."""
         for module in self.modules().values():
             importlib.import_module(module)
-        return dict(sorted(self._plugins.items()))
+        names = self._plugins.keys() - self._former_modules().keys()
+        return {name: self._plugins[name] for name in sorted(names)}
 
     def modules(self) -> dict[str, str]:
         """Return the dotted name of each module that may hold a plugin, by the plugin's name.
@@ -104,6 +105,13 @@ class Registry(Generic[Plugin]):
                     )
                 modules[module.name] = dotted_name
         return modules
+
+    def _former_modules(self) -> dict[str, str]:
+        folder = Path(PACKAGE, "migrations", *self.subpackage.split("."))
+        return {
+            module.name: f"quorum.migrations.{self.subpackage}.{module.name}"
+            for module in pkgutil.iter_modules([str(folder)])
+        }
 
 
 @dataclass

@@ -24,6 +24,7 @@ from pydantic import ValidationError, model_validator
 
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError, reading
+from quorum.core.formats import ONNX_FORMAT
 from quorum.core.onnx_sessions import open_session, require_requested_device
 from quorum.core.settings import Settings
 from quorum.inference.card import ModelCard
@@ -36,6 +37,7 @@ from quorum.inference.description import (
 from quorum.inference.networks import Networks
 from quorum.inference.predictor import Predictor
 from quorum.inference.segmenting import Segmenter
+from quorum.migrations.onnx_files import migrate_metadata
 
 ENSEMBLE_SUFFIX = "_ensemble.onnx"
 """How the name of a file ends, unless its user has renamed it."""
@@ -44,7 +46,6 @@ MEAN_OUTPUT = "output"
 CLASS_MAPS_OUTPUT = "class_maps"
 METADATA_KEY = "quorum_model"
 CHECKSUM_KEY = "quorum_sha256"
-FORMAT_VERSION = 1
 
 # Protocol Buffers' own limit.
 _MAX_FILE_BYTES = 1 << 31
@@ -71,7 +72,7 @@ class ModelMetadata(Settings):
     """The JSON under `METADATA_KEY`."""
 
     version: int
-    """The `FORMAT_VERSION` that it was written in."""
+    """The version of `ONNX_FORMAT` that it was written in."""
     segmenter: SegmenterDescription | None
     """What it does, if it segments whole images."""
     point_segmenter: PointSegmenterDescription | None = None
@@ -161,7 +162,7 @@ class OnnxNetworks(Networks):
             if not path.is_file() or path.stat().st_size > _MAX_FILE_BYTES:
                 raise ValueError("there is no such file, or it is larger than 2 GB")
             content = path.read_bytes()
-            self.metadata = _read_checked_metadata(content)
+            self.metadata = _read_checked_metadata(content, path)
             self._session = open_session(content, threads)
             outputs = {output.name for output in self._session.get_outputs()}
             if not outputs.issuperset(run_outputs(self.metadata.model.num_runs)):
@@ -218,7 +219,7 @@ class _Message:
         return map(_Message, self.values(number))
 
 
-def _read_checked_metadata(content: bytes) -> ModelMetadata:
+def _read_checked_metadata(content: bytes, path: Path) -> ModelMetadata:
     """Return a file's metadata; raise an exception if the file is damaged or unsafe."""
     file = _Message(content)
     entries = {
@@ -243,15 +244,7 @@ def _read_checked_metadata(content: bytes) -> ModelMetadata:
     _require_safe_graph(_Message(graph))
 
     fields = json.loads(text)
-    if fields["version"] != FORMAT_VERSION:
-        raise ValueError(
-            "another version of Quorum wrote the ONNX file, so it isn't in format "
-            f"{FORMAT_VERSION}, which this version reads"
-        )
-    if fields["card"]["versions"]["quorum"].startswith("1."):
-        raise ValueError(
-            "a version of Quorum before 2.0 exported the ONNX file, and this version can't read it"
-        )
+    fields = migrate_metadata(fields, ONNX_FORMAT.checked_version(fields["version"], path))
     try:
         return ModelMetadata.model_validate(fields)
     except ValidationError as error:

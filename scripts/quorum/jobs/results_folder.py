@@ -2,7 +2,6 @@
 
 import contextlib
 import functools
-import json
 import os
 import secrets
 from collections.abc import Callable, Collection, Iterable
@@ -14,13 +13,11 @@ from quorum.config.types import expand_path
 from quorum.core import advice
 from quorum.core.errors import InputError, reading
 from quorum.core.files import sha256_text, write_text
+from quorum.core.formats import ASSIGNMENTS_FORMAT, RESULTS_FORMAT
 from quorum.core.paths import STUDIES, portable_path
 from quorum.core.yaml_files import Block
 from quorum.data.datasets.folder import FolderSource
 from quorum.data.samples.source import SourceConfig
-
-RESULTS_FORMAT = 3
-"""The major version of Quorum whose results a run can continue."""
 
 _MARKER = "source.json"
 
@@ -29,7 +26,7 @@ class _Owner(BaseModel):
     """The content of the marker."""
 
     results_format: int | None = None
-    """The `RESULTS_FORMAT` of the last run. Versions before 3.0 wrote none."""
+    """The version of `RESULTS_FORMAT` of the last run. Releases before 3.0 wrote none."""
     kind: str
     root: str | None
     volumes: str | None
@@ -55,8 +52,10 @@ def refuse_other_results(results: Path, source: SourceConfig) -> None:
             the same folder was split into patients in another way.
     """
     marker = results / _MARKER
-    if marker.is_file() and _read_owner(marker).results_format != RESULTS_FORMAT:
-        raise _other_format_error(results)
+    if marker.is_file():
+        version = RESULTS_FORMAT.checked_version(_read_owner(marker).results_format, results)
+        if version != RESULTS_FORMAT.version:
+            raise _other_format_error(results)
     ours = _owner_of(source)
     # A new study continues the split of the others.
     for study in [results] if marker.is_file() else other_results(results, source):
@@ -91,7 +90,7 @@ def claim_results(results: Path, source: SourceConfig) -> None:
     marker = results / _MARKER
     earlier_number = _read_owner(marker).number if marker.is_file() else None
     owner = _owner_of(source)
-    owner.results_format = RESULTS_FORMAT
+    owner.results_format = RESULTS_FORMAT.version
     owner.number = earlier_number or secrets.token_hex(8)
     owner.root = owner.source()["root"]
     owner.contents = source.root_digest()
@@ -205,8 +204,8 @@ def earlier_split_settings(results: Path, source: SourceConfig) -> Block:
         "differently",
         errors,
     ):
-        config = json.loads(paths[0].read_bytes())["config"]
-        return {key: config[key] for key in ("test_fraction", "num_folds", "seed")}
+        content, _ = ASSIGNMENTS_FORMAT.read_json(paths[0])
+        return {key: content["config"][key] for key in ("test_fraction", "num_folds", "seed")}
 
 
 def ignores_found_splits(results: Path, source: FolderSource, from_file: str | None) -> bool:
@@ -265,7 +264,7 @@ def _other_format_error(results: Path) -> InputError:
     return InputError(
         f"another version of Quorum made the results folder {results}, so this version won't "
         "write to it",
-        f"a new folder, or results in format {RESULTS_FORMAT}, which this version writes",
+        f"a new folder, or results in format {RESULTS_FORMAT.version}, which this version writes",
         f"{make_room}, or choose another results folder with --config 'pathvars={{results: "
         "other}'. Either way, any downloaded scans are downloaded again. You can still predict "
         "with the models of version 2.1, and fine-tune them",

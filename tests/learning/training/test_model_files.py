@@ -115,7 +115,7 @@ def test_the_pretrained_models_load(task):
         ("run/spacing_zyx_mm", [1.0, math.inf, 1.0]),
         ("run/num_channels", 10**9),
         ("calibration/plain/threshold", math.nan),
-        ("schema_version", 6),  # not the current version
+        ("schema_version", 6),  # of no release
         (BIAS, torch.tensor([0.0, 1.0, math.nan, 1.0])),
         (BIAS, torch.zeros(3)),
         (BIAS, "many"),

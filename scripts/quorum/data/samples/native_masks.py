@@ -24,6 +24,7 @@ from quorum.images.instances import Instance
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend
 from quorum.images.mask import pack_masks, unpack_masks
+from quorum.migrations.shards import may_lack_native_masks
 
 NATIVE_MASKS = "native_masks"
 """The name of the group, in shards of whole images."""
@@ -93,7 +94,8 @@ def find_native_group(shard: h5py.File, row: int) -> h5py.Group | None:
     Raises:
         ValueError: If it lies outside the file, or the shard lacks all such groups.
     """
-    if "structures" in shard.attrs and NATIVE_MASKS not in shard:
+    needs_groups = "structures" in shard.attrs and not may_lack_native_masks(shard)
+    if needs_groups and NATIVE_MASKS not in shard:
         raise ValueError(
             "it lacks the original masks, which are stored there at their resolution before "
             "resampling"

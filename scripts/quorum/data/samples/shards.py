@@ -47,6 +47,7 @@ from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap, are_exclusive, label_dtype
 from quorum.images.legend import Channel, Legend
 from quorum.images.sample_grid import as_stored, nominal_geometry
+from quorum.migrations.shards import migrate_columns
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -665,7 +666,7 @@ def _read_header(path: str) -> _ShardHeader:
     """Check all of an untrusted shard, and read its attributes, columns and the arrays' shapes."""
     leading_axes = {}
     columns = {}
-    with _open_file(path) as file, _reading_shard(path):
+    with _open_file(path) as file, _reading_shard(path, ValueError):
         names = [name for name in file if name != NATIVE_MASKS]
         names += [field.name for field in COMMON_FIELDS]
         datasets = _checked_datasets(file, path, names)
@@ -677,6 +678,7 @@ def _read_header(path: str) -> _ShardHeader:
                 columns[name] = dataset.asstr()[()]
             else:
                 columns[name] = dataset[()]
+        columns = migrate_columns(file, columns)
         image_unit = str(datasets["image"].attrs.get("unit", ""))
         header = _ShardHeader(dict(file.attrs), image_unit, leading_axes, columns)
         if faults := _content_faults(header):

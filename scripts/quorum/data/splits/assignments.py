@@ -1,5 +1,6 @@
 """The record of a split, by which each patient keeps their part when the data set changes."""
 
+import json
 import re
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
@@ -11,6 +12,7 @@ from pydantic import BaseModel, StringConstraints
 from quorum.config.cohort import SplitConfig
 from quorum.core.errors import reading
 from quorum.core.files import write_text
+from quorum.core.formats import ASSIGNMENTS_FORMAT
 from quorum.data.samples.sample import ListedSample
 from quorum.data.splits.split import TEST_PART, TRAINING_PART
 from quorum.folders.names import plain_name
@@ -52,7 +54,7 @@ class Assignments(BaseModel):
         """Read a file.
 
         Raises:
-            InputError: If it is missing or damaged.
+            InputError: If it is missing, damaged, or from a later release.
         """
         expected = (
             "the assignments.json that Quorum writes to the results folder split_patients, to "
@@ -64,11 +66,13 @@ class Assignments(BaseModel):
             "check the path, or restore that file from a backup; without it, Quorum has to split "
             "the patients anew",
         ):
-            return cls.model_validate_json(path.read_bytes())
+            content, _ = ASSIGNMENTS_FORMAT.read_json(path)
+            return cls.model_validate(content)
 
     def save(self, path: Path) -> None:
         """Write the file."""
-        write_text(path, self.model_dump_json(indent=1) + "\n")
+        content = ASSIGNMENTS_FORMAT.header | self.model_dump(mode="json")
+        write_text(path, json.dumps(content, indent=1, ensure_ascii=False) + "\n")
 
     def patients_by_name(self) -> dict[str, str]:
         """Return the patient behind the `plain_name` of each patient, sample and lesion's scan."""

@@ -1,7 +1,7 @@
 """Make an experiment ready for training."""
 
 from quorum.agreement.consensus import MAJORITY
-from quorum.config.experiment import Experiment, describe_mismatch
+from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
 from quorum.config.types import Consensus
 from quorum.core.errors import InputError
@@ -87,4 +87,4 @@ def _describe_target(settings: TrainingConfig, consensus: Consensus) -> str:
     if not is_segmenter or settings.target == "consensus" or consensus == MAJORITY:
         return ""
     learned = f"{_TARGET_MEANINGS[settings.target]} (`target: {settings.target}`)"
-    return describe_mismatch(learned, consensus)
+    return f"learned {learned}, but was scored against the consensus `{consensus}`"

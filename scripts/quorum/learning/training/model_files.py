@@ -23,6 +23,7 @@ from quorum.config.user_class import UserClass
 from quorum.core.data_kinds import check_model_suits
 from quorum.core.errors import InputError, reading
 from quorum.core.files import atomic_file
+from quorum.core.formats import MODEL_FORMAT, VERSION_KEY
 from quorum.core.logs import LOG
 from quorum.core.paths import PRETRAINED
 from quorum.core.registry import UnknownPlugin
@@ -31,9 +32,6 @@ from quorum.core.user_code import CHANGED_CODE_VARIABLE, find_changed, read_user
 from quorum.learning.training.records import record_beside
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.task import AnyTask, Calibration, create_task
-
-SCHEMA = "quorum-model"
-SCHEMA_VERSION = 7
 
 PRETRAINED_TASKS = ("segmentation", "rating", "detection", "masses")
 """The tasks for which Quorum ships a pretrained model."""
@@ -172,8 +170,7 @@ class TrainedModel:
     def save(self, path: str | Path) -> None:
         """Write the model to a file that `load_model` reads."""
         content = {
-            "schema": SCHEMA,
-            "schema_version": SCHEMA_VERSION,
+            **MODEL_FORMAT.header,
             "run": self.run.to_dict(),
             "weights": self.weights,
             "calibration": self.calibration.model_dump(),
@@ -233,22 +230,19 @@ def load_model(path: str | Path, task: str | None = None) -> TrainedModel:
         task: The name of the task that the model must have learned; None for any.
 
     Raises:
-        InputError: If the file is damaged, of another version, or a model for another task, or if
-            its network or task is of an extension that `QUORUM_EXTENSIONS` doesn't name.
+        InputError: If the file is damaged, from a later release, or a model for another task, or
+            if its network or task is of an extension that `QUORUM_EXTENSIONS` doesn't name.
     """
-    expected = f"a model.pt that Quorum's training wrote (format {SCHEMA} version {SCHEMA_VERSION})"
+    expected = "a model.pt that Quorum's training wrote"
     if task:
         expected += f" for {task}"
     fix = "check that this is the right file, or train the model again with this version of Quorum"
     with reading(f"the model {path}", expected, fix, TORCH_LOAD_ERRORS):
         content = torch.load(path, weights_only=True, map_location="cpu")
 
-    if not isinstance(content, dict) or content.get("schema") is None:
+    if not isinstance(content, dict) or content.pop("schema", None) != MODEL_FORMAT.name:
         raise InputError(f"{path} contains no model", expected, fix)
-    schema = content.pop("schema")
-    version = content.pop("schema_version", None)
-    if (schema, version) != (SCHEMA, SCHEMA_VERSION):
-        raise InputError(f"{path} contains a {schema} of version {version}", expected, fix)
+    MODEL_FORMAT.checked_version(content.pop(VERSION_KEY, None), path)
     try:
         model = _parse_model(content, Path(path))
     except InputError as error:

@@ -8,9 +8,11 @@ from pydantic import ConfigDict, Field, JsonValue
 
 from quorum.core.errors import reading
 from quorum.core.files import write_text
+from quorum.core.formats import RECORD_FORMAT
 from quorum.core.settings import Settings
 from quorum.core.yaml_files import Block, differing_keys
 from quorum.learning.training.run_spec import RunSpec
+from quorum.migrations.records import migrate_record
 
 HistoryRow: TypeAlias = dict[str, float]
 """One step in the table `history`: step, epoch, losses, learning rate, time, validation."""
@@ -241,7 +243,8 @@ class RunRecord(Settings):
 
     def save(self, path: Path) -> None:
         """Write the record as JSON."""
-        write_text(path, json.dumps(self.to_dict(), indent=1, sort_keys=True) + "\n")
+        content = RECORD_FORMAT.header | self.to_dict()
+        write_text(path, json.dumps(content, indent=1, sort_keys=True) + "\n")
 
 
 def record_beside(model_file: Path) -> RunRecord | None:
@@ -254,7 +257,7 @@ def load_record(path: str | Path) -> RunRecord:
     """Read a run's `record.json`.
 
     Raises:
-        InputError: If the file is missing or no record.
+        InputError: If the file is missing, no record, or from a later release.
     """
     origin = f"the record {path}"
     expected = (
@@ -262,5 +265,5 @@ def load_record(path: str | Path) -> RunRecord:
         "model.pt"
     )
     with reading(origin, expected, "restore that file, or train the model again"):
-        content = json.loads(Path(path).read_text(encoding="utf-8"))
-    return RunRecord.parse(content, origin)
+        content, version = RECORD_FORMAT.read_json(path)
+    return RunRecord.parse(migrate_record(content, version), origin)

@@ -23,6 +23,7 @@ from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError, reading
 from quorum.core.files import sha256_file
+from quorum.core.formats import MODEL_FORMAT
 from quorum.core.logs import LOG
 from quorum.data.download.weights import check_weights_file, is_safetensors
 from quorum.data.splits.seen_patients import find_seen
@@ -32,7 +33,6 @@ from quorum.learning.networks.blocks.added_inputs import CLINICAL_PREFIX, ENCODE
 from quorum.learning.networks.blocks.settings import DINOV2_SHA256
 from quorum.learning.training.model_files import (
     PRETRAINED_TASKS,
-    SCHEMA,
     TORCH_LOAD_ERRORS,
     Weights,
     load_model,
@@ -92,7 +92,7 @@ def inspect_start(settings: TrainingConfig) -> StartingPoint:
         return StartingPoint(may_have_seen_patients=False)
     path = find_start(settings)
     content = _load_file(path)
-    if content.get("schema") != SCHEMA:
+    if content.get("schema") != MODEL_FORMAT.name:
         is_from_photographs = _is_for_imagenet(content) or sha256_file(path) == DINOV2_SHA256
         return StartingPoint(may_have_seen_patients=not is_from_photographs)
     model = load_model(path)

@@ -13,7 +13,7 @@ from typing import Annotated, Literal, TypeAlias
 
 import numpy as np
 import pandas as pd
-from pydantic import AfterValidator, Field, NonNegativeFloat, NonNegativeInt
+from pydantic import AfterValidator, Field, NonNegativeFloat, NonNegativeInt, field_validator
 
 from quorum.agreement.fifth_reader.endpoints import Criteria
 from quorum.agreement.rules import ScoringRules
@@ -21,6 +21,7 @@ from quorum.core.code_digest import code_digest
 from quorum.core.errors import InputError, reading
 from quorum.core.extensions import find_script
 from quorum.core.files import sha256_file, sha256_text, write_text
+from quorum.core.formats import ACCESS_FORMAT, ANALYSIS_PLAN_FORMAT, FROZEN_PLAN_FORMAT
 from quorum.core.settings import Settings, unique
 from quorum.core.table_schemas import column_names
 from quorum.images.settings import MIN_LESION_MM, MinLesionSize
@@ -125,6 +126,13 @@ class AnalysisPlan(Settings):
     limits: _Explanation
     """Limitations of the test."""
 
+    @field_validator("version", mode="before")
+    @classmethod
+    def _refuse_later_versions(cls, version: object) -> object:
+        if isinstance(version, int) and version > ANALYSIS_PLAN_FORMAT.version:
+            ANALYSIS_PLAN_FORMAT.checked_version(version, "the analysis plan")
+        return version
+
     @property
     def sha256(self) -> str:
         """The digest of its content. The file's comments and defaults don't count."""
@@ -210,7 +218,8 @@ class FrozenPlan(Settings):
 
     def save(self, path: Path) -> None:
         """Write the file that `read_frozen_plan` reads."""
-        write_text(path, json.dumps(self.to_dict(), indent=1, sort_keys=True) + "\n")
+        content = FROZEN_PLAN_FORMAT.header | self.to_dict()
+        write_text(path, json.dumps(content, indent=1, sort_keys=True) + "\n")
 
     def check_predictions(self, analysis_plan_sha256: str | None) -> None:
         """Check that predictions of the test set were made under this plan.
@@ -254,7 +263,7 @@ def read_frozen_plan(path: str | Path | None) -> FrozenPlan:
         "write it again, by running Snakemake with --forcerun freeze_plan",
         (OSError, ValueError),
     ):
-        content = json.loads(Path(path).read_text(encoding="utf-8"))
+        content, _ = FROZEN_PLAN_FORMAT.read_json(path)
     frozen = FrozenPlan.parse(content, origin)
     if frozen.plan_sha256 != frozen.plan.sha256:
         raise InputError(
@@ -298,7 +307,7 @@ def log_test_set_access(
         code_digest=code_digest(find_script("score_segmentations")),
     )
     path = folder / f"{now:%Y%m%dT%H%M%S%f}_{experiment}.json"
-    write_text(path, access.model_dump_json(indent=1) + "\n")
+    write_text(path, json.dumps(ACCESS_FORMAT.header | access.to_dict(), indent=1) + "\n")
 
 
 def read_test_set_accesses(folder: Path | None) -> pd.DataFrame:
@@ -364,4 +373,5 @@ def _read_access(path: Path) -> _Access:
         "test set was used"
     )
     with reading(path, expected, fix, (OSError, ValueError)):
-        return _Access.model_validate_json(path.read_bytes())
+        content, _ = ACCESS_FORMAT.read_json(path)
+        return _Access.model_validate(content)

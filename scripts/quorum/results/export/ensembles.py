@@ -11,6 +11,7 @@ from torch import Tensor, nn
 
 from quorum.config.types import list_windows
 from quorum.core.files import atomic_file, safe_file_name
+from quorum.core.formats import ONNX_FORMAT
 from quorum.core.onnx_sessions import open_session
 from quorum.inference import onnx_file
 from quorum.inference.description import ModelDescription
@@ -189,7 +190,7 @@ def _metadata(ensemble: Ensemble, graph: bytes) -> dict[str, str]:
         return {"classifier": describe_classifier(models).model_dump_json()}
     is_on_whole_images = ensemble.kind == "masks" and not is_at_point
     text = onnx_file.ModelMetadata(
-        version=onnx_file.FORMAT_VERSION,
+        version=ONNX_FORMAT.version,
         segmenter=describe_segmenter(models) if is_on_whole_images else None,
         point_segmenter=describe_point_segmenter(models) if is_at_point else None,
         classifier=describe_classifier(models) if ensemble.kind == "classes" else None,

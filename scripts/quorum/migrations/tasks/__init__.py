@@ -1,0 +1,1 @@
+"""Tasks that a release has replaced; see `quorum.migrations.networks`."""
