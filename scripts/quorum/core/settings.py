@@ -86,7 +86,8 @@ class Settings(BaseModel):
             errors,
         ):
             content = load_yaml(path)
-        return cls.parse(content, origin=str(path))
+        # A file of only comments has no content.
+        return cls.parse({} if content is None else content, origin=str(path))
 
     def to_dict(self) -> Block:
         """Return all settings as plain values that YAML and JSON can hold."""

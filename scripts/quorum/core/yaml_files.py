@@ -25,6 +25,19 @@ _MAX_DEPTH = 50
 _MAX_SIZE = 2_000_000
 # Python takes quadratic time to read such a number, and refuses to print it.
 _HUGE_NUMBER = re.compile(r"[-+]*\d\S{1000,}")
+_TAB_INDENT = re.compile(r" *\t")
+
+
+class _Loader(_SafeLoader):  # type: ignore[misc, valid-type]
+    """A safe loader that says where a malformed value is."""
+
+    def construct_object(self, node: yaml.Node, deep: bool = False) -> Any:
+        try:
+            return super().construct_object(node, deep)
+        except (AttributeError, LookupError, OverflowError, TypeError, ValueError) as error:
+            # PyYAML raises these for values such as the date 2020-13-01, or `!!bool maybe`.
+            problem = f"a value is malformed: {error}"
+            raise yaml.MarkedYAMLError(problem=problem, problem_mark=node.start_mark) from error
 
 
 @dataclass
@@ -97,10 +110,25 @@ def merge(base: Mapping[str, Any], changes: Mapping[str, Any]) -> Block:
 def _parse_once(text: str) -> Any:
     try:
         _check_extent(text)
-        return yaml.load(text, Loader=_SafeLoader)
-    except (AttributeError, LookupError, OverflowError, TypeError, ValueError) as error:
-        # PyYAML raises these for values such as the date 2020-13-01, or `!!bool maybe`.
-        raise yaml.YAMLError(f"a value is malformed: {error}") from error
+        return yaml.load(text, Loader=_Loader)
+    except yaml.MarkedYAMLError as error:
+        raise yaml.YAMLError(_describe(error, text)) from error
+    except yaml.reader.ReaderError as error:
+        line = text.count("\n", 0, text.index(chr(error.character))) + 1
+        raise yaml.YAMLError(f"line {line} has an invisible control character") from error
+
+
+def _describe(error: yaml.MarkedYAMLError, text: str) -> str:
+    """Return in one line where PyYAML has failed, and why. Its own message has several."""
+    assert error.problem_mark is not None
+    line = error.problem_mark.line
+    start_of_line = error.problem_mark.index - error.problem_mark.column
+    if _TAB_INDENT.match(text, start_of_line):
+        return f"line {line + 1} is indented with a tab, where YAML allows only spaces"
+    problem = f"line {line + 1}: {error.problem}"
+    if error.context_mark is None:
+        return problem
+    return f"{problem}, {error.context} that starts in line {error.context_mark.line + 1}"
 
 
 def _check_extent(text: str) -> None:
@@ -116,11 +144,11 @@ def _check_extent(text: str) -> None:
             value = unfinished.pop()
         elif isinstance(event, yaml.ScalarEvent):
             if _HUGE_NUMBER.match(event.value.strip()):
-                raise yaml.YAMLError("it contains a number with too many digits")
+                raise _error_at(event, "a number has too many digits")
             value = _Extent(event.anchor, size=1 + len(event.value))
         elif isinstance(event, yaml.AliasEvent):
             if event.anchor not in anchored:
-                raise yaml.YAMLError(f"the alias *{event.anchor} is unknown, or contains itself")
+                raise _error_at(event, f"the alias *{event.anchor} is unknown, or contains itself")
             value = anchored[event.anchor]
         else:
             continue
@@ -133,6 +161,10 @@ def _check_extent(text: str) -> None:
             raise yaml.YAMLError(
                 f"its YAML aliases (*name) expand to more than {_MAX_SIZE:,} characters"
             )
+
+
+def _error_at(event: yaml.Event, problem: str) -> yaml.MarkedYAMLError:
+    return yaml.MarkedYAMLError(problem=problem, problem_mark=event.start_mark)
 
 
 def _check_depth(depth: int) -> None:
