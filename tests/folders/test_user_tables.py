@@ -32,6 +32,7 @@ def read(path):
         as_csv(delimiter="|"),
         as_csv(delimiter=", "),
         as_csv(line_end=",\n"),
+        as_csv().replace("Bob", "Bob\0\u200b", 1),
         as_csv().replace("case,reader", "CASE,Reader "),
         "sep=;\n" + as_csv(delimiter=";"),
         "Ratings, final\n\n" + as_csv(delimiter=";") + ";;\n",

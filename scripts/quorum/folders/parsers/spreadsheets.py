@@ -35,6 +35,8 @@ _MAX_CELLS = 20_000_000
 # Lines count from 1, and the first is the header.
 _LINE_OF_FIRST_ROW = 2
 _MAX_TITLE_ROWS = 10
+# Spaces of all widths, and what fixed-width exports and pasted text leave around a cell.
+_PADDING = " \t\r\n\0\xa0\u2002\u2003\u2009\u200b\u202f\u3000\ufeff"
 _USUAL_ENCODINGS = "(Excel writes cp1252 in Western languages, gbk in Chinese, cp932 in Japanese)"
 
 
@@ -334,6 +336,9 @@ def _tidy(table: pd.DataFrame) -> pd.DataFrame:
     table = table.rename(columns=column_name)
     if table.columns.has_duplicates:
         raise ValueError("two columns have the same name in the table's header")
-    table = table.map(lambda cell: unquote_formula(cell.strip())).astype(str)
+    table = table.map(lambda cell: unquote_formula(cell.strip(_PADDING))).astype(str)
+    # A delimiter at the end of each line gives a column without a header or content.
+    is_surplus = table.columns.str.startswith("unnamed: ") & (table == "").all()
+    table = table.loc[:, ~is_surplus]
     # Spreadsheets leave empty rows at the end.
     return table[(table != "").any(axis=1)]
