@@ -111,8 +111,9 @@ class StudyConfig(Settings):
     consensus: Consensus = MAJORITY
     """How the readers' masks are combined into the reference, for training and for scoring.
 
-    `majority` (at least half of the readers), `staple`, `shape` (shape-based averaging), a share
-    of the readers such as 0.75, one reader such as `reader1`, or the name of your own method.
+    `majority` (at least half of the readers; two are averaged), `staple`, `shape` (shape-based
+    averaging), a share of the readers such as 0.75, one reader such as `reader1`, or the name of
+    your own method.
 
     Source: docs/guides/consensus.md has each method's paper.
     """

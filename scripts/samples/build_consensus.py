@@ -38,7 +38,8 @@ def build_consensus(*, shard: Path, out_consensus: Path, consensus: Consensus) -
         InputError: If the method is unknown, or names a reader whom a sample lacks.
     """
     # Each method is one file in scripts/quorum/agreement/consensus/methods:
-    #   majority.py   the voxels that at least half of the readers drew, such as 2 of 4
+    #   majority.py   the voxels that at least half of the readers drew, such as 2 of 4; two readers
+    #                 are averaged as in shape.py, unless that breaks the structure
     #   staple.py     votes weighted by an estimate of each reader's sensitivity and specificity
     #   shape.py      the border midway between the readers' borders
     method = consensus_method(consensus)

@@ -109,20 +109,25 @@ def test_the_consensus_of_twelve_readers_keeps_their_grid_format_and_labels(tmp_
     np.testing.assert_allclose(sitk.GetArrayFromImage(soft), expected)
 
 
-def test_two_readers_are_told_how_much_larger_their_union_is_and_get_their_average(
-    tmp_path, capsys
-):
+def test_two_readers_get_their_average_and_are_told_so(tmp_path, capsys):
     folder = write(tmp_path / "in", {"ann/p1": bar(9), "bob/p1": bar(11)})
     main(["compare", str(folder), "--out-folder", str(tmp_path / "out"), "--num-pictures", "0"])
     page = (tmp_path / "out/index.html").read_text(encoding="utf-8")
     for text in (capsys.readouterr().out, page):
-        assert "10 % larger" in " ".join(text.split())
-    average = sitk.GetArrayFromImage(sitk.ReadImage(tmp_path / "out/consensus/shape/p1.nii.gz"))
+        assert "is their shape-based average" in " ".join(text.split())
+    written = sitk.ReadImage(tmp_path / "out/consensus/majority/p1.nii.gz")
+    average = sitk.GetArrayFromImage(written)
     assert (bar(9) <= average).all()
-    assert (
-        pd.read_csv(tmp_path / "out/cases.csv")["volume_shape_mm3"].round().item() == average.sum()
-    )
     assert bar(9).sum() < average.sum() <= bar(10).sum()
+    case = pd.read_csv(tmp_path / "out/cases.csv").iloc[0]
+    assert (round(case["volume_majority_mm3"]), case["pair_consensus"]) == (average.sum(), "shape")
+
+
+def test_a_rule_for_ties_makes_two_readers_vote(tmp_path):
+    folder = write(tmp_path / "in", {"ann/p1": bar(9), "bob/p1": bar(11)})
+    main(["compare", str(folder), "--out-folder", str(tmp_path / "out"), "--ties", "inside"])
+    union = sitk.ReadImage(tmp_path / "out/consensus/majority/p1.nii.gz")
+    np.testing.assert_array_equal(sitk.GetArrayFromImage(union), bar(11))
 
 
 def test_models_get_their_verdicts_and_change_nothing_about_the_readers(

@@ -94,14 +94,14 @@ def test_a_level_of_k_in_n_needs_exactly_k_readers_despite_rounding_errors(num_r
 
 def test_a_missing_reader_has_no_vote_but_an_empty_mask_has():
     masks = [row("11.."), row(".11.")]
-    np.testing.assert_array_equal(combine("majority", [*masks, None]), row("111."))
+    np.testing.assert_array_equal(combine(0.5, [*masks, None]), row("111."))
     np.testing.assert_array_equal(combine("majority", [*masks, row("....")]), row(".1.."))
 
 
 def test_a_second_reading_is_no_further_vote_but_may_be_chosen():
     legend = Legend(readers=("ann", "ann2", "bob"), repeats={"ann2": ("ann", "2")})
     masks = [row("11.."), row("1..."), row("..11")]
-    np.testing.assert_array_equal(combine("majority", masks, legend=legend), row("1111"))
+    np.testing.assert_array_equal(combine(0.5, masks, legend=legend), row("1111"))
     np.testing.assert_array_equal(combine("reader2", masks, legend=legend), masks[1])
 
 
@@ -319,3 +319,50 @@ def test_staple_of_one_lesion_leaves_out_a_mask_that_resampling_has_emptied():
     np.testing.assert_array_equal(
         combine("staple", [EMPTY, mask, EMPTY], is_marked_by_all=True), mask
     )
+
+
+# ---- The default for two readers ----
+
+
+def shifted_balls():
+    return [ball(SHAPE, (12, 12, center), 6) for center in (10.3, 12.3)]
+
+
+def vessel(offset: int) -> np.ndarray:
+    """Return a thin line, whose middle a reader has drawn `offset` voxels to the side."""
+    mask = EMPTY.copy()
+    mask[1, 2:4, 1:8] = mask[1, 2:4, 16:23] = mask[1, 2 + offset : 4 + offset, 7:17] = True
+    mask[1, 2 : 4 + offset, [7, 16]] = True
+    return mask
+
+
+@pytest.mark.parametrize("others", [[], [None, None]])
+def test_by_default_two_readers_have_their_mean_volume(others):
+    first, second = shifted_balls()
+    consensus = combine("majority", [first, *others, second])
+    assert consensus.sum() == pytest.approx((first.sum() + second.sum()) / 2, rel=0.02)
+    assert (first | second).sum() > 1.2 * consensus.sum()
+
+
+def test_only_a_structure_that_averaging_would_break_is_the_union():
+    vessels, balls = [vessel(0), vessel(4)], shifted_balls()
+    assert ndimage.label(combine("shape", vessels), np.ones((3, 3, 3)))[1] > 1
+    united, averaged = combine_structures("majority", [vessels, balls])
+    np.testing.assert_array_equal(united, vessels[0] | vessels[1])
+    np.testing.assert_array_equal(averaged, combine("shape", balls))
+
+
+def test_lesions_that_only_one_of_two_readers_found_are_no_fragments():
+    first, second = shifted_balls()
+    masks = [first | ball(SHAPE, (2, 2, 2), 1.5), second | ball(SHAPE, (21, 21, 21), 1.5)]
+    np.testing.assert_array_equal(combine("majority", masks), combine("shape", masks))
+
+
+def test_two_readers_label_maps_are_averaged_and_have_no_gap_between_labels():
+    maps = [row("..111122222222...."), row("....111111112222..")]
+    np.testing.assert_array_equal(combine_labels("majority", maps), row("...111111222222..."))
+
+
+def test_the_majority_of_four_is_still_a_vote():
+    first, second = shifted_balls()
+    np.testing.assert_array_equal(combine("majority", [first, second] * 2), first | second)

@@ -88,6 +88,11 @@ def test_the_consensus_of_two_readers_favours_neither_a_reader_nor_a_side():
         assert (consensus.structure, span(consensus)) == ("red", (0, 11))
 
 
+def test_two_readers_outlines_of_an_object_are_averaged():
+    consensus = consensus_instance({0: bar(4, 14), 1: bar(8, 18)}, "instances")
+    assert span(consensus) == (6, 16)
+
+
 def test_a_chain_of_overlaps_has_a_consensus_and_one_object_of_each_reader():
     chain = [bar(6 * k, 6 * k + 10) for k in range(10)]
     (consensus,) = majority_instances([[link] for link in chain[:5]], "instances")

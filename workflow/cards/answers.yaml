@@ -97,14 +97,13 @@ reference:
     {% if facts.max_readers > 1 %}
     Their objects were matched one to one. Those that at least half of an image's readers marked were
     the reference standard, each with
-    {{ 'the median of its boxes' if terms.object_kind == 'boxes' else "the majority's outline" }}.
+    {{ 'the median of its boxes' if terms.object_kind == 'boxes' else "the majority's outline, or the shape-based average of two" }}.
     {% endif %}
     {% elif facts.segmentations and facts.max_readers > 1 %}
     Up to {{ facts.max_readers }} {{ terms.reader }}s segmented
     {{ facts.structures ~ " in" if samples.is_whole }} each
     {{ terms.sample }}. The reference standard was their consensus `{{ study.consensus }}`, made by
     {{ consensus.title }}{{ ' (%s)' % consensus.source if consensus.source }}. {{ consensus.definition }}
-    {{ 'With two readers, that is the union of their masks.' if (facts.max_readers, study.consensus) == (2, 'majority') }}
     {% if samples.structures|length > 1 and samples.has_exclusive_labels %}
     A voxel whose label was disputed got the label with the most votes or, in a tie, the label of the nearest undisputed voxel.
     {% endif %}

@@ -27,7 +27,7 @@ _BOTH_COLOR = "#ffffff"
 _CONSENSUS_COLOR = "#ffe83d"
 _OPACITY = 0.75
 _BACKGROUND = "#14181d"
-_TITLES = {"majority": "majority: their union", "shape": "shape-based averaging"}
+_TITLES = {"0.5": "their union", "shape": "shape-based averaging"}
 # Single voxels are easy to see on a nodule of this size.
 _DIAMETERS_MM = (15, 25)
 _LUNG_WINDOW_HU = (-1000, 400)
@@ -93,7 +93,7 @@ def _typical_nodule(results: ResultsFolder) -> _Example:
         image = np.interp(samples.image(index)[0], _LUNG_WINDOW_HU, (0, 1)).astype(np.float16)
         readings = ImageReadings([readers], samples.geometry(index))
         examples.append(_Example("a nodule", image, readings, view))
-    examples.sort(key=lambda example: example.excess(example.consensus("majority")))
+    examples.sort(key=lambda example: example.excess(example.consensus("0.5")))
     return examples[len(examples) // 2]
 
 

@@ -5,7 +5,7 @@ import itertools
 import re
 import string
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TypeVar
@@ -22,6 +22,7 @@ from quorum.agreement.scoring import CONSENSUS
 from quorum.agreement.settings import COMPARED_METHODS, MeasuringConfig, ReaderNames
 from quorum.agreement.structure import StructureMasks
 from quorum.agreement.tables import CASE_TABLES, COVARIATE_PREFIX, FolderLesions, as_tables
+from quorum.agreement.two_readers import AVERAGE, UNION
 from quorum.core.arrays import Array
 from quorum.core.errors import Dropped, InputError
 from quorum.core.files import sha256_text
@@ -230,11 +231,15 @@ class ComparedFolder:
         kind = case.legend.object_kind
         objects = self.objects(case, masks)
         methods = compared_methods(config)
-        by_method = {} if kind == "boxes" else self._combine(case, masks, methods)
+        drawn = masks.without(self.models).by_structure
+        readings = ImageReadings.of_names(
+            list(drawn.values()), masks.geometry, case.legend, masks.ignored
+        )
+        by_method = {} if kind == "boxes" else _combine(readings, drawn, methods)
         # Models are scored against the majority that a study has, whatever the rule for ties.
         scored_on = by_method
-        if by_method and self.models and config.ties != "inside":
-            scored_on = self._combine(case, masks, {MAJORITY: MajorityVote()})
+        if by_method and self.models and config.ties:
+            scored_on = _combine(readings, drawn, {MAJORITY: MajorityVote()})
         soft = []
         for structure in case.legend.structures:
             if not masks.by_structure.get(structure.name, {}).keys() - self.models:
@@ -251,6 +256,9 @@ class ComparedFolder:
             measured = measure_structure(
                 compared, combined, config, has_instances=kind == "instances"
             )
+            if len(compared.readers) == 2 and not compared.is_absent and not config.ties:
+                number = list(drawn).index(structure.name)
+                measured["cases"][0]["pair_consensus"] = _pair_consensus(readings, number, combined)
             for table, rows in measured.items():
                 yield from ((table, row | key) for row in rows)
             if not structure.is_invented:
@@ -269,19 +277,6 @@ class ComparedFolder:
             writer.write_probabilities(consensus / "soft", soft, "share of readers")
             if kind == "instances":
                 _write_instances(consensus / "instances", objects, case, masks)
-
-    def _combine(
-        self, case: FolderCase, masks: CaseMasks, methods: Mapping[str, ConsensusMethod]
-    ) -> dict[str, dict[str, Mask]]:
-        """Return the readers' consensus by the names of the method and of the structure."""
-        drawn = masks.without(self.models).by_structure
-        readings = ImageReadings.of_names(
-            list(drawn.values()), masks.geometry, case.legend, masks.ignored
-        )
-        return {
-            name: dict(zip(drawn, readings.consensus(method), strict=True))
-            for name, method in methods.items()
-        }
 
     def _readings(
         self, case: FolderCase, by_reader: Mapping[str, _Marked]
@@ -302,6 +297,23 @@ def compared_methods(config: MeasuringConfig) -> dict[str, ConsensusMethod]:
     """
     methods = {name: consensus_method(name) for name in (*COMPARED_METHODS, *config.consensus)}
     return methods | {MAJORITY: MajorityVote(ties=config.ties)}
+
+
+def _combine(
+    readings: ImageReadings, structures: Collection[str], methods: Mapping[str, ConsensusMethod]
+) -> dict[str, dict[str, Mask]]:
+    """Return the readers' consensus by the names of the method and of the structure."""
+    return {
+        name: dict(zip(structures, readings.consensus(method), strict=True))
+        for name, method in methods.items()
+    }
+
+
+def _pair_consensus(readings: ImageReadings, structure: int, by_method: Mapping[str, Mask]) -> str:
+    """Return how the default consensus has combined a structure's two readers."""
+    # Comparing is quicker than averaging again.
+    is_average = by_method[MAJORITY].dice(by_method[AVERAGE]) == 1
+    return UNION if not is_average and readings.has_union_of_pair(structure) else AVERAGE
 
 
 def _write_instances(

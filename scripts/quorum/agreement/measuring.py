@@ -174,6 +174,7 @@ def _case_row(structure: StructureMasks, consensus: Mapping[str, Mask]) -> Row:
         "num_readers": num_readers,
         "is_2d": structure.is_2d,
         "conformity_index": intersections / unions if unions else np.nan,
+        "pair_consensus": None,
         **structure.volumes(),
         **{
             f"volume_{name}_mm3": consensus[name].num_voxels * voxel_mm3

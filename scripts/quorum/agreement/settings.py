@@ -20,10 +20,11 @@ EndpointName: TypeAlias = Literal[
 class MeasuringConfig(Settings):
     """How the masks of a case are compared."""
 
-    ties: Ties = "inside"
+    ties: Ties | None = None
     """Where the written majority puts a voxel that exactly half of the readers drew.
 
-    The majority of two readers is their union with `inside`, and their intersection with `outside`.
+    By default it is inside, but two readers' masks are averaged, as in a study. With `inside`, the
+    majority of two readers is their union, and with `outside` their intersection.
     Scores against the other readers always take the mean of both rules.
     """
     consensus: tuple[str, ...] = ()

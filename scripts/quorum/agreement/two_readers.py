@@ -1,29 +1,33 @@
-"""Two readers have no majority: a vote gives their union, which is larger than either's mask."""
+"""Say how two readers' masks were combined: by their average or, where that breaks, their union."""
 
 import pandas as pd
 
-from quorum.pages.formatting import format_number
+from quorum.pages.formatting import format_count
 
-SHAPE_ADVICE = "puts the border midway between theirs, but breaks thin structures such as vessels"
-"""What follows the name under which a message offers shape-based averaging."""
-BETWEEN_LABELS = "In a label map, a voxel with two different labels gets only one of them."
-"""What qualifies a message on the union of several structures."""
+AVERAGE = "shape"
+UNION = "union"
+"""With `AVERAGE`, the values of the column `pair_consensus`."""
 
 
-def describe_union(masks: pd.DataFrame) -> str:
-    """Return a sentence on how much larger two readers' union is; "" if no two readers differ.
+def describe_pairs(masks: pd.DataFrame) -> str:
+    """Return sentences on how two readers' masks were combined; "" if there are none.
 
     Args:
-        masks: A row for each case and structure, with the columns `num_readers`, `volume_any_mm3`
-            and `volume_all_mm3`.
+        masks: A row for each case and structure, with the columns `structure` and `pair_consensus`.
     """
-    pairs = masks[(masks["num_readers"] == 2) & (masks["volume_any_mm3"].astype(float) > 0)]
-    # Two masks together are as large as their union plus their intersection.
-    mean_mm3 = (pairs["volume_any_mm3"] + pairs["volume_all_mm3"]) / 2
-    excess = (pairs["volume_any_mm3"] / mean_mm3 - 1).mean()
-    if pairs.empty or excess <= 0:
+    pairs = masks.dropna(subset="pair_consensus")
+    if pairs.empty:
         return ""
+    averaged = "The consensus of two readers is their shape-based average"
+    counts = pairs["pair_consensus"].eq(UNION).groupby(pairs["structure"]).agg(["sum", "size"])
+    united = [
+        f"{structure} in {num_unions} of {format_count(num_cases, 'case')}"
+        for structure, num_unions, num_cases in counts.itertuples()
+        if num_unions
+    ]
+    if not united:
+        return f"{averaged}, midway between their borders."
     return (
-        f"Two readers have no majority. Their union is on average {format_number(100 * excess, 0)} "
-        "% larger than the mean of their masks."
+        f"{averaged}, unless that has more connected components than the readers drew. "
+        f"Their union is then used, as for {', '.join(united)}."
     )

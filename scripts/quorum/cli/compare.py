@@ -16,7 +16,7 @@ from quorum.agreement.page.sections import (
 )
 from quorum.agreement.settings import ComparisonConfig
 from quorum.agreement.tables import ReaderComparison
-from quorum.agreement.two_readers import BETWEEN_LABELS, SHAPE_ADVICE, describe_union
+from quorum.agreement.two_readers import describe_pairs
 from quorum.core.errors import InputError
 from quorum.core.provenance import step
 from quorum.core.terminal import say
@@ -79,12 +79,8 @@ def compare_folder(
         **config.to_dict(),
     )
     _print_results(comparison)
-    if len(comparison.masks) and (union := describe_union(comparison.cases)):
-        kind = "union" if config.ties == "inside" else "intersection"
-        say("", union, f"With --ties {config.ties}, consensus/majority is their {kind}.")
-        if comparison.cases["structure"].nunique() > 1:
-            say(BETWEEN_LABELS)
-        say(f"consensus/shape {SHAPE_ADVICE}.")
+    if len(comparison.masks) and (pairs := describe_pairs(comparison.cases)):
+        say("", pairs)
     say("", f"Open {out_folder / 'index.html'}")
 
 

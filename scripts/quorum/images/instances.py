@@ -14,9 +14,10 @@ from typing import TypeAlias
 import numpy as np
 
 from quorum.core.arrays import IntArray
-from quorum.images.geometry import joint_box
+from quorum.images.geometry import Geometry, joint_box
 from quorum.images.legend import ObjectKind
 from quorum.images.mask import Mask
+from quorum.images.shape_average import combine_pair, with_neighbours
 
 # ASSUME: two readers mean the same object from this IoU on, unless one has a better match (the
 # threshold of nnDetection, Baumgartner 2021, doi 10.1007/978-3-030-87240-3_51).
@@ -111,7 +112,10 @@ def match_instances(readers: Sequence[Sequence[Instance]]) -> list[Marks]:
 
 
 def consensus_instance(marks: Mapping[int, Instance], kind: ObjectKind) -> Instance:
-    """Return an object with its commonest class, and its median box or the majority's mask."""
+    """Return an object with its commonest class, and its median box or the majority's mask.
+
+    Two masks have no majority, and are combined by `combine_pair`.
+    """
     instances = list(marks.values())
     if len(instances) == 1:
         return instances[0]
@@ -122,6 +126,8 @@ def consensus_instance(marks: Mapping[int, Instance], kind: ObjectKind) -> Insta
         sides = map(slice, map(math.floor, starts), map(math.ceil, stops))
         return Instance(Mask.filled(shape, list(sides)), structure)
     box = joint_box(each.mask.box for each in instances)
+    if len(instances) == 2:
+        return Instance(_pair_consensus([each.mask for each in instances], box), structure)
     votes = np.sum([each.mask.within(box) for each in instances], axis=0)
     # In a chain of barely overlapping masks, no voxel may have a majority.
     majority = Mask(shape, box, votes >= min(len(instances) / 2, votes.max()))
@@ -132,6 +138,16 @@ def majority_instances(readers: Sequence[Sequence[Instance]], kind: ObjectKind) 
     """Return the `consensus_instance` of each object that at least half of the readers marked."""
     matched = match_instances(readers)
     return [consensus_instance(marks, kind) for marks in matched if 2 * len(marks) >= len(readers)]
+
+
+def _pair_consensus(masks: Sequence[Mask], joint: tuple[slice, ...]) -> Mask:
+    shape = masks[0].shape
+    box = with_neighbours(joint, shape)
+    pair = np.stack([mask.within(box) for mask in masks])
+    # ASSUME: an object's outlines are averaged in voxels, whatever their shape (choice).
+    geometry = Geometry.regular(pair.shape[1:], (1, 1, 1))
+    inside, _ = combine_pair(pair, geometry, np.ones(geometry.shape, bool))
+    return Mask(shape, box, inside).tightened()
 
 
 def _boxes(instances: Sequence[Instance]) -> IntArray:

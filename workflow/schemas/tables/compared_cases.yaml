@@ -7,7 +7,8 @@ columns:
   - {name: num_readers, dtype: integer, meaning: "readers who annotated it"}
   - conformity_index
   - {name: volume_any_mm3, dtype: number, unit: mm³, nullable: true, meaning: "volume that at least one reader drew"}
-  - {name: volume_majority_mm3, dtype: number, unit: mm³, nullable: true, meaning: "volume of the majority"}
+  - {name: volume_majority_mm3, dtype: number, unit: mm³, nullable: true, meaning: "volume of the consensus `majority`"}
+  - {name: pair_consensus, dtype: string, nullable: true, meaning: "how that consensus has combined two readers: shape (shape-based averaging) or union; missing for other numbers of readers, or with --ties"}
   - {name: volume_staple_mm3, dtype: number, unit: mm³, nullable: true, meaning: "volume of STAPLE's consensus"}
   - {name: volume_shape_mm3, dtype: number, unit: mm³, nullable: true, meaning: "volume by shape-based averaging"}
   - {name: volume_all_mm3, dtype: number, unit: mm³, nullable: true, meaning: "volume that all readers drew"}

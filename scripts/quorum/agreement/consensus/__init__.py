@@ -91,6 +91,10 @@ class ConsensusMethod(ABC):
         """
         return num_readers // 2 + 1
 
+    def for_readers(self, max_readers: int) -> "ConsensusMethod":
+        """Return the method as reports describe it, if no case has more readers than these."""
+        return self
+
 
 CONSENSUS_METHODS: Registry[ConsensusMethod] = Registry(
     "consensus method", "quorum.agreement", "consensus.methods"

@@ -12,10 +12,10 @@ import numpy as np
 import scipy  # loads its parts on first use
 
 from quorum.agreement.consensus import ConsensusMethod
-from quorum.agreement.consensus.positions import DECIMALS, positions_mm
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.images.geometry import Geometry
 from quorum.images.mask import Mask
+from quorum.images.voxel_positions import DECIMALS, positions_mm
 
 MasksByReader: TypeAlias = Mapping[int, Mask]
 """The masks of one structure, by their readers, counted from 0."""

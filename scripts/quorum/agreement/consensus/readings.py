@@ -15,6 +15,7 @@ from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend
 from quorum.images.mask import Mask
+from quorum.images.shape_average import combine_pair
 
 
 @dataclass(frozen=True, eq=False)
@@ -94,6 +95,16 @@ class ImageReadings:
                 combined[number] = mask
         return combined
 
+    def has_union_of_pair(self, structure: int) -> bool:
+        """Return whether a structure has two readers, and their union is its default consensus."""
+        masks = self.by_structure[structure]
+        pair = {reader: masks[reader] for reader in self.legend.first_readings(sorted(masks))}
+        union = Mask.merge(self.geometry.shape, pair.values()).tightened()
+        if len(pair) != 2 or not union.num_voxels:
+            return False
+        panel = self._panel(pair, self._with_margin(union.box))
+        return combine_pair(panel.masks, panel.geometry, panel.coverage).is_union
+
     def _choose(self, masks: MasksByReader, method: ConsensusMethod) -> MasksByReader:
         readers = method.choose_readers(sorted(masks), self.legend) if masks else []
         return {reader: masks[reader] for reader in readers}
@@ -103,18 +114,9 @@ class ImageReadings:
         union = Mask.merge(shape, masks.values()).tightened()
         if len(masks) < 2 or not union.num_voxels:
             return union
-        box = tuple(
-            slice(max(side.start - MARGIN_VOX, 0), min(side.stop + MARGIN_VOX, length))
-            for side, length in zip(union.box, shape, strict=True)
-        )
-        stacked = np.stack([mask.within(box) for mask in masks.values()])
-        box_shape = stacked.shape[1:]
-        panel = ReaderPanel(
-            stacked,
-            self.geometry.part([(side.start, side.stop) for side in box]),
-            np.ones(box_shape, bool) if self.coverage is None else self.coverage[box],
-            self.is_marked_by_all,
-        )
+        box = self._with_margin(union.box)
+        panel = self._panel(masks, box)
+        box_shape = panel.masks.shape[1:]
         inside = np.asarray(method.combine(panel))
         if inside.dtype != np.bool_ or inside.shape != box_shape:
             raise InputError(
@@ -125,6 +127,21 @@ class ImageReadings:
                 "returns a boolean NumPy array of that shape",
             )
         return Mask(shape, box, inside).tightened()
+
+    def _with_margin(self, box: tuple[slice, ...]) -> tuple[slice, ...]:
+        return tuple(
+            slice(max(side.start - MARGIN_VOX, 0), min(side.stop + MARGIN_VOX, length))
+            for side, length in zip(box, self.geometry.shape, strict=True)
+        )
+
+    def _panel(self, masks: MasksByReader, box: tuple[slice, ...]) -> ReaderPanel:
+        stacked = np.stack([mask.within(box) for mask in masks.values()])
+        return ReaderPanel(
+            stacked,
+            self.geometry.part([(side.start, side.stop) for side in box]),
+            np.ones(stacked.shape[1:], bool) if self.coverage is None else self.coverage[box],
+            self.is_marked_by_all,
+        )
 
 
 def _split(masks: LabelMap, drawn_by: ReaderBits) -> list[MasksByReader]:

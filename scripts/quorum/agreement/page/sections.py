@@ -5,7 +5,6 @@ from typing import NamedTuple
 
 import pandas as pd
 
-from quorum.agreement.consensus import consensus_method
 from quorum.agreement.fifth_reader import wording
 from quorum.agreement.fifth_reader.endpoints import combine
 from quorum.agreement.lesion_scores.display import describe_counts
@@ -272,7 +271,7 @@ class StructureSection:
         cases = self._rows(self._comparison.cases)
         for name in COMPARED_METHODS:
             mean_mm3 = cases[f"volume_{name}_mm3"].mean()
-            label = f"Mean {units.size_noun} by {consensus_method(name).title}, {units.size}"
+            label = f"Mean {units.size_noun} of the consensus “{name}”, {units.size}"
             values[label] = self._size(mean_mm3)
         return [{"Measure": label, "Value": value} for label, value in values.items()]
 

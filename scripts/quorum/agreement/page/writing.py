@@ -26,7 +26,7 @@ from quorum.agreement.settings import ComparisonConfig
 from quorum.agreement.structure import StructureMasks
 from quorum.agreement.summarizing import BOOTSTRAP
 from quorum.agreement.tables import ReaderComparison
-from quorum.agreement.two_readers import SHAPE_ADVICE, describe_union
+from quorum.agreement.two_readers import describe_pairs
 from quorum.core.files import write_text
 from quorum.core.tables import csv_text
 from quorum.folders.names import natural_order
@@ -82,8 +82,7 @@ def write_page(
         "bootstrap": BOOTSTRAP,
         "min_patients": MIN_PATIENTS,
         "consensus_methods": compared_methods(config),
-        "two_readers": describe_union(comparison.cases) if len(comparison.masks) else "",
-        "shape_advice": SHAPE_ADVICE,
+        "two_readers": describe_pairs(comparison.cases) if len(comparison.masks) else "",
         "readers": readers,
         "models": models,
         "colors": colors,

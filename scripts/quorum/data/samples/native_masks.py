@@ -58,10 +58,13 @@ class NativeImageMasks:
         if len(reader_indices(np.bitwise_or.reduce(self.drawn_by))) < 2:
             table = single_reader_table(self.masks.table, self.drawn_by, method, self.legend)
             return LabelMap(self.masks.values, table)
-        readings = ImageReadings.of_image(
+        return to_consensus_map(self.readings().consensus(method), self.masks)
+
+    def readings(self) -> ImageReadings:
+        """Return the masks as a consensus method needs them."""
+        return ImageReadings.of_image(
             self.masks, self.drawn_by, self.geometry, self.legend, self.coverage
         )
-        return to_consensus_map(readings.consensus(method), self.masks)
 
 
 def write_native_masks(group: h5py.Group, sample: Sample, structures: Sequence[str]) -> None:

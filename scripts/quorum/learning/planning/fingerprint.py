@@ -145,6 +145,8 @@ class Fingerprint(Settings):
     """Number of patients with masks that aren't sparse; None if no whole image has a mask."""
     has_sparse_masks: bool = False
     """Whether hardly any case is fully labelled, so that `structures` come from sparse masks."""
+    has_reader_pairs: bool = False
+    """Whether most cases with several readers have two, who have no majority."""
     spacing_mm: Spacing
     median_vox: Shape
     """Median size of the images."""
@@ -244,8 +246,10 @@ def extract_fingerprint(
     sizes_vox = samples.size_vox[list(indices)]
     units = {channel.unit for channel in samples.legend.channels}
     planes = samples.legend.planes or (AXIAL,)
+    num_readers = samples.num_readers[list(indices)]
     of_images = Fingerprint(
         num_cases=len(indices),
+        has_reader_pairs=bool(np.sum(num_readers == 2) > np.sum(num_readers > 2)),
         spacing_mm=samples.spacing_zyx_mm,
         median_vox=np.ceil(np.median(sizes_vox, axis=0)).tolist(),
         large_vox=np.ceil(np.percentile(sizes_vox, _LARGE_IMAGE_PERCENTILE, axis=0)).tolist(),

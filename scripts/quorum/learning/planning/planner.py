@@ -308,7 +308,9 @@ def _choose_outputs(draft: Draft) -> None:
         draft.choose({"activation": "softmax"}, "the structures never overlap, so they compete")
     else:
         draft.choose({"activation": "sigmoid"}, "structures may overlap, so each is decided alone")
-    if draft.consensus == MAJORITY and not draft.settings.has_label_map_loss:
+    # Where two readers disagree, a share of a half would teach their union.
+    is_vote = draft.consensus == MAJORITY and not data.has_reader_pairs
+    if is_vote and not draft.settings.has_label_map_loss:
         reason = "it learns the share of the readers who labelled each voxel"
         draft.choose({"target": "soft"}, reason)
     else:

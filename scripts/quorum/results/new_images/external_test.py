@@ -6,6 +6,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
+from quorum.agreement.consensus import consensus_method
 from quorum.agreement.rules import ScoringRules
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_text
@@ -387,4 +388,8 @@ def _describe_matches(scorer: Scorer, folder: FolderDescription) -> Iterator[str
     if pairs:
         yield f"the folder's labels are matched with the model's: {', '.join(pairs)}"
     if scorer.structures and len(readers := folder.legend.readers) > 1:
-        yield f"the reference is the consensus `{scorer.rules.consensus}` of {joined(readers)}"
+        method = consensus_method(scorer.rules.consensus).for_readers(len(readers))
+        yield (
+            f"the reference is the consensus `{method.setting}` of {joined(readers)}, made by "
+            f"{method.title}. {method.definition.removesuffix('.')}"
+        )

@@ -28,7 +28,7 @@ FIT_LINES = "training_fit.txt"
 NO_SCORE_LINES = "no_score.txt"
 """The file in `ASSETS` with the lines between the two, on a model that held out no fold."""
 TWO_READERS_LINES = "two_readers.txt"
-"""The file in `ASSETS` with the very first line, if the reference is two readers' union."""
+"""The file in `ASSETS` with the very first line, on how two readers' masks were combined."""
 
 SECTIONS: "Registry[Section]" = Registry("section", "quorum.results", "report.sections")
 SUMMARIES: "Registry[Summary]" = Registry("summary", "quorum.results", "report.summaries")

@@ -1,44 +1,62 @@
-"""What the majority means for cases with two readers, and what to choose instead."""
+"""How the default consensus has combined the masks of cases with two readers."""
+
+import math
+from collections.abc import Iterator
 
 import pandas as pd
 
 from quorum.agreement.consensus import MAJORITY
-from quorum.agreement.two_readers import BETWEEN_LABELS, SHAPE_ADVICE, describe_union
-from quorum.data.samples.shards import NODULE
+from quorum.agreement.two_readers import AVERAGE, UNION, describe_pairs
+from quorum.agreement.voting import reader_indices
+from quorum.data.samples.shards import SampleSet
 from quorum.results.report import SECTIONS, TWO_READERS_LINES
 from quorum.results.report.section import Content, File, Section
+
+# Each examined case is averaged again. The voxels are those of 25 CTs.
+_MAX_EXAMINED = 200
+_MAX_EXAMINED_VOX = 2e9
 
 
 @SECTIONS.register
 class TwoReaders(Section):
-    """How much larger the reference is than a reader's mask, if it is two readers' union."""
+    """Which structures have two readers' average as their reference, and which their union."""
 
     title = "The consensus of two readers"
     pages = {"readers": 25}
-    optional_tables = ("structure_agreement",)
     is_folded = False
 
     def build(self) -> Content | None:
         """Return the same note for the page and for the console."""
-        if self.inputs.study.consensus != MAJORITY or self.terms.object_kind:
-            return None
-        masks = self._volumes()
-        if masks is None or not (union := describe_union(masks)):
-            return None
-        note = f"{union} This study takes that union as its reference."
-        if masks["structure"].nunique() > 1:
-            note += f" {BETWEEN_LABELS}"
-        lines = f"note: {note} `consensus: shape` {SHAPE_ADVICE}.\n"
-        values = {"note": note, "advice": SHAPE_ADVICE}
-        return Content(values=values, files=[File(TWO_READERS_LINES, lines)])
-
-    def _volumes(self) -> pd.DataFrame | None:
-        """Return the column `structure`, and those that `describe_union` needs."""
         samples = self.inputs.samples
-        if samples is None or "consensus_native_mm3" not in samples.columns:
-            return self.tables.get("structure_agreement")
-        # A cube has each reader's volume and the majority's, which for two readers is their union.
-        union_mm3 = samples.columns["consensus_native_mm3"]
-        total_mm3 = pd.DataFrame(samples.columns["volume_native_mm3"]).sum(axis=1)
-        volumes = {"volume_any_mm3": union_mm3, "volume_all_mm3": total_mm3 - union_mm3}
-        return pd.DataFrame({"num_readers": samples.num_readers, "structure": NODULE, **volumes})
+        if samples is None or self.inputs.study.consensus != MAJORITY or self.terms.object_kind:
+            return None
+        paired = [index for index in range(len(samples)) if _paired_structures(samples, index)]
+        num_vox = samples.size_vox[paired].prod(axis=1, dtype=float).sum()
+        step = math.ceil(max(1, len(paired) / _MAX_EXAMINED, num_vox / _MAX_EXAMINED_VOX))
+        examined = paired[::step]
+        rows = [row for index in examined for row in _rows(samples, index)]
+        note = describe_pairs(pd.DataFrame(rows, columns=["structure", "pair_consensus"]))
+        if not note:
+            return None
+        if step > 1:
+            note += f" This was examined in {len(examined)} of {len(paired)} cases."
+        return Content(values={"note": note}, files=[File(TWO_READERS_LINES, f"{note}\n")])
+
+
+def _paired_structures(samples: SampleSet, index: int) -> list[int]:
+    """Return the structures of a sample that exactly two people labelled."""
+    if samples.num_readers[index] < 2:
+        return []
+    readings = map(reader_indices, samples.drawn_by[index])
+    people = map(samples.legend.first_readings, readings)
+    return [structure for structure, readers in enumerate(people) if len(readers) == 2]
+
+
+def _rows(samples: SampleSet, index: int) -> Iterator[tuple[str, str]]:
+    """Yield each marked structure of two readers, and its consensus on the grid of the scores."""
+    native = samples.native_masks(index)
+    readings = native.readings() if samples.is_whole else samples.readings(index, native.masks)
+    for structure in _paired_structures(samples, index):
+        if any(mask.num_voxels for mask in readings.by_structure[structure].values()):
+            is_union = readings.has_union_of_pair(structure)
+            yield samples.structures[structure], UNION if is_union else AVERAGE
