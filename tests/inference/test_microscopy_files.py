@@ -87,9 +87,13 @@ def test_channels_are_matched_by_their_names(tmp_path, save):
     np.testing.assert_array_equal(result.mask("nucleus"), FIELD[0] > 0)
     assert not result.warnings
     assert not predict(save(path, FIELD, ("c:1/2 - a", "c:2/2 - a"))).warnings
-    assert "DAPI, RFP, not DAPI, GFP" in predict(save(path, FIELD, ("DAPI", "RFP"))).warnings[0]
+    with pytest.raises(InputError, match="DAPI, RFP, not DAPI, GFP"):
+        predict(save(path, FIELD, ("DAPI", "RFP")))
     with pytest.raises(InputError, match="GFP, Hoechst, not DAPI, GFP"):
         predict(save(path, FIELD[::-1], ("GFP", "Hoechst")))
+    (tmp_path / "quorum.yaml").write_text("channels: {DAPI: 8-bit, GFP: 8-bit}")
+    confirmed = predict(save(path, FIELD, ("Hoechst", "FITC")))
+    np.testing.assert_array_equal(confirmed.mask("nucleus"), FIELD[0] > 0)
 
 
 @pytest.mark.parametrize("declared", [None, {"nuclei": EIGHT_BIT, "bodies": EIGHT_BIT}])

@@ -1,5 +1,6 @@
 """New images are found as training images are, and no channel is assumed silently."""
 
+import nibabel
 import numpy as np
 import pytest
 from dicom_factory import write_series
@@ -65,22 +66,22 @@ def test_named_channels_are_found_although_one_name_holds_another(tmp_path, layo
     ]
 
 
-def test_numbered_channels_are_named_and_can_be_declared_in_another_order(tmp_path, caplog):
+def test_numbered_channels_are_named_and_can_be_declared_in_another_order(tmp_path):
     stems = ["t1_first_0000", "t1_first_0001", "ct1_first_0000", "ct1_first_0001", "t1_only_0000"]
     write(tmp_path, *(f"{stem}.png" for stem in stems))
     model = model_of("CT1", "T1")
+    line = "channels: {CT1: relative, T1: relative}"
+    assert f"`{line}`" in list_images(tmp_path, model)[0].dropped.detail
+    (tmp_path / "quorum.yaml").write_text(line)
     cases = {case.name: case for case in list_images(tmp_path, model)}
-    assert "ct1_first_0000.png for CT1, ct1_first_0001.png for T1" in caplog.text
     assert channel_sources(cases["t1_first"], tmp_path, model) == (
         "CT1 = t1_first_0000.png, T1 = t1_first_0001.png"
     )
     assert "has 0000, but the model needs CT1, T1" in cases["t1_only"].dropped.detail
 
-    caplog.clear()
     (tmp_path / "quorum.yaml").write_text("channels: {T1: relative, CT1: relative}")
     listed_files = files_by_case(tmp_path, model)
     assert listed_files["t1_first"] == ["t1_first_0001.png", "t1_first_0000.png"]
-    assert not caplog.text
 
 
 def test_in_a_folder_per_channel_the_numbers_are_patients(tmp_path):
@@ -166,16 +167,15 @@ def model_trained_on(root, **patterns):
     return model_of(legend=describe_folder(root, FolderSettings.with_patterns(**patterns)).legend)
 
 
-def test_a_remembered_pattern_keeps_its_restriction_or_warns(tmp_path, caplog):
+def test_a_remembered_pattern_keeps_its_restriction_or_says_so(tmp_path):
     for case in ("p1", "p2"):
         write(tmp_path, f"{case}_T1.png", f"{case}_T2.png", f"seg/{case}_T2.png")
     model = model_trained_on(tmp_path, images="{case,[^/]*_T2}.png", masks="seg/{case}.png")
     assert list(files_by_case(tmp_path, model)) == ["p1_T2", "p2_T2"]
-    assert "regular expression" not in caplog.text
+    assert not list_images(tmp_path, model)[0].assumptions
     model = model_trained_on(tmp_path, images="{case,(p1|p2)_T2}.png", masks="seg/{case}.png")
     assert "p1" not in str(model.legend)
-    list_images(tmp_path, model)
-    assert "chosen by a regular expression" in caplog.text
+    assert "chosen by a regular expression" in list_images(tmp_path, model)[0].assumptions[0]
 
 
 @pytest.mark.parametrize(
@@ -266,18 +266,33 @@ def test_numbered_files_get_a_warning_from_a_model_of_one_channel(tmp_path):
 
 
 @pytest.mark.parametrize(("channels", "is_assumed"), [("0000 0001", False), ("CT1 T1", True)])
-def test_an_order_of_numbers_is_an_assumption_unless_training_had_it(
-    tmp_path, channels, is_assumed
-):
+def test_an_order_of_numbers_is_asked_for_unless_training_had_it(tmp_path, channels, is_assumed):
     for case in ("p1", "p2"):
         files = [f"{case}/{channel}.png" for channel in channels.split()]
         write(tmp_path / "old", *files, f"seg/{case}.png")
     patterns = {"images": "{case,p.}/{channel}.png", "masks": "seg/{case}.png"}
     model = model_trained_on(tmp_path / "old", **patterns)
     write(tmp_path / "new", "x_0000.png", "x_0001.png")
-    (case,) = list_images(tmp_path / "new", model)
-    assert not case.dropped
-    assert bool(case.assumptions) == is_assumed
+    values = np.random.default_rng(0).integers(0, 200, (8, 8, 4, 2), np.int16)
+    nibabel.save(nibabel.Nifti1Image(values, np.eye(4)), tmp_path / "stack.nii.gz")
+    for location in ("new", "stack.nii.gz"):
+        (case,) = list_images(tmp_path / location, model)
+        assert bool(case.dropped) == is_assumed
+    (tmp_path / "quorum.yaml").write_text("channels: {CT1: 8-bit, T1: 8-bit}")
+    assert not list_images(tmp_path / "stack.nii.gz", model)[0].dropped
+
+
+def test_nnunets_layout_needs_no_declared_order_after_training_on_it(tmp_path):
+    for case in ("p1", "p2"):
+        images = [f"imagesTr/{case}_000{number}.png" for number in range(2)]
+        write(tmp_path / "old", *images, f"labelsTr/{case}.png")
+        Image.fromarray(np.eye(24, dtype=np.uint8)).save(tmp_path / f"old/labelsTr/{case}.png")
+    (tmp_path / "old/dataset.json").write_text(
+        '{"channel_names": {"0": "T2", "1": "ADC"}, "labels": {"background": 0, "gland": 1}}'
+    )
+    write(tmp_path / "new", "x_0000.png", "x_0001.png")
+    model = model_of(legend=describe_folder(tmp_path / "old").legend)
+    assert files_by_case(tmp_path / "new", model) == {"x": ["x_0000.png", "x_0001.png"]}
 
 
 def test_a_channel_that_covers_only_part_of_its_image_is_reported(tmp_path, caplog):

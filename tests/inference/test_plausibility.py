@@ -12,6 +12,7 @@ from model_factory import tiny_run_spec
 import quorum
 from quorum.cli.evaluate import evaluate
 from quorum.cli.predict import predict
+from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.images.legend import Channel, Legend, Structure
 from quorum.images.mask import Mask
@@ -92,6 +93,28 @@ def test_an_organ_is_marked_on_whichever_side_it_is_cut_off(axis, kept):
     row, (warning,) = checked(ct().take(kept, axis))
     assert (row["volume_ml"], row["is_truncated"], row["warning"]) == (7.2, True, "cut off")
     assert "incomplete" in warning
+
+
+WHOLE_SCANS = DOMAIN.replace(min_extent_mm=(48, 48, 48))
+
+
+@pytest.mark.parametrize("axis", range(3))
+@pytest.mark.parametrize("domain", [WHOLE_SCANS, None])
+def test_a_slab_of_four_slices_gets_no_volumes(axis, domain):
+    with pytest.raises(InputError, match=r"only 4 slices \(8 mm\)"):
+        checked(ct().take(range(6, 10), axis), domain=domain)
+
+
+def test_a_slab_is_segmented_slice_by_slice_or_after_training_on_slabs():
+    assert checked(ct()[6:10], domain=WHOLE_SCANS, crop_vox=(1, 24, 24))[0]["volume_ml"] == 3.2
+    assert checked(ct()[6:10], domain=DOMAIN.replace(min_extent_mm=(8, 48, 48)))[0]["num_voxels"]
+    assert checked(ct()[:10], domain=WHOLE_SCANS)[0]["volume_ml"] == 4.8, "a short scan is no slab"
+
+
+@pytest.mark.parametrize("spacing_mm", [0.2, 24])
+def test_a_scan_in_another_unit_of_length_gets_no_volumes(spacing_mm):
+    with pytest.raises(InputError, match="check the voxel size"):
+        checked(ct(), (spacing_mm,) * 3, domain=WHOLE_SCANS)
 
 
 def test_an_organ_that_ends_one_voxel_from_the_border_is_whole():

@@ -38,13 +38,14 @@ from quorum.folders.names import (
 )
 from quorum.folders.parsers.declarations import read_declaration
 from quorum.folders.parsers.patterns import WITHHELD_REGEX, PatternEntry, reusable_patterns
-from quorum.folders.settings import SETTINGS_FILE, FolderSettings, read_settings
+from quorum.folders.settings import FolderSettings, read_settings
 from quorum.folders.voxels.label_files import looks_like_mask
 from quorum.folders.voxels.reading import segmented_series
 from quorum.images.dicom.files import STACK_MODALITIES, read_identity
-from quorum.images.legend import COLOURS, RELATIVE
+from quorum.images.legend import COLOURS
 from quorum.images.limits import BadFile
 from quorum.images.suffixes import IMAGE_SUFFIXES
+from quorum.inference.channel_order import with_known_order
 from quorum.inference.description import ModelDescription
 
 _EXPECTED = f"an image file ({', '.join(IMAGE_SUFFIXES)}), DICOM, or a folder of them"
@@ -52,10 +53,12 @@ _FIX = "check the path that you gave for the images to predict"
 _MASK = "mask"
 # ASSUME: files that are numbered beyond this are a series of 2D images, not channels (choice).
 _MAX_NUMBERED_CHANNELS = 8
-_BY_NUMBERS = (
-    "unlike in training, this image's files don't name their channels, so their numbers decide "
-    "which channel each is"
+_UNCHOSEN = (
+    "the training images were chosen by a regular expression on their file names, which the model "
+    "doesn't store because it may name patients; if this folder has other kinds of images too, "
+    "choose the right ones with a file pattern, as in --pattern '{case}_t1.nii.gz'"
 )
+_TRAINING_PATTERNS = "the training's patterns"
 _DETAIL_BY_REASON = {
     _MASK: (
         "this file is skipped, because its name and its values, or the folder's layout, say that "
@@ -109,7 +112,10 @@ def list_images(
             cases = _flag_possible_channels(cases)
     elif image_stem(location) or not _is_slice(location):
         name = image_stem(location) or location.name.removesuffix(".dcm")
-        cases = [FolderCase(name, name, images=(str(location),), spacing_mm=settings.spacing_mm)]
+        case = FolderCase(name, name, images=(str(location),), spacing_mm=settings.spacing_mm)
+        declared = list(settings.channels or ())
+        is_as_trained = _folded(declared) == _folded(model_channels(model))
+        cases = [with_known_order(case, model.legend, declared if is_as_trained else ())]
     else:
         warn_of_unreadable(root, query.unreadable)
         rows = [FileRow(path, "image") for path in query.paths if may_be_dicom(path)]
@@ -255,7 +261,7 @@ def _flag_possible_channels(cases: Sequence[FolderCase]) -> list[FolderCase]:
                 "its files with --pattern"
             )
             flagged |= {
-                member.name: replace(member, assumptions=(warning,))
+                member.name: replace(member, assumptions=(*member.assumptions, warning))
                 for member in by_number.values()
             }
     return [flagged.get(case.name, case) for case in cases]
@@ -279,15 +285,8 @@ def _table_by_training_patterns(query: FolderQuery, model: ModelDescription) -> 
     rows = match_patterns(query, limited, strict=False)
     if not rows:
         return None
-    if any(WITHHELD_REGEX in text for text in patterns):
-        LOG.warning(
-            "warning: the model's training images were chosen by a regular expression on their "
-            "file names, which isn't stored in the model because it may name patients. So the "
-            "same choice can't be made here: if your folder has other kinds of images too, choose "
-            "the right ones with a file pattern, as in --pattern '{case}_t1.nii.gz'"
-        )
     rows = _without_masks(rows, query.root, _named_after_others(rows))
-    return FileTable(rows, "the training's patterns")
+    return FileTable(rows, _TRAINING_PATTERNS)
 
 
 def _named_after_others(rows: Sequence[FileRow]) -> set[str]:
@@ -353,22 +352,21 @@ def _image_cases(table: FileTable, query: FolderQuery, model: ModelDescription) 
     for row in table.with_role("image"):
         rows_by_case[row.case].append(row)
     by_position = [rows for rows in rows_by_case.values() if _match_channels(rows, names, declared)]
-    assumed = set()
-    if by_position and len(names) > 1:
-        _warn_of_numbers(by_position[0], model)
-        if not model.legend.has_numbered_channels:
-            assumed = {rows[0].case for rows in by_position}
+    numbered = {rows[0].case for rows in by_position}
     if unused := {row.series for row in table.with_role("unused") if row.series}:
         LOG.warning("skipped: %d DICOM series of channels that the model doesn't use", len(unused))
 
     in_order = query.settings.replace(channels=dict.fromkeys(names, ""))
+    is_unchosen = table.origin == _TRAINING_PATTERNS and any(
+        WITHHELD_REGEX in pattern for pattern in model.legend.image_patterns
+    )
+    assumptions = (_UNCHOSEN,) if is_unchosen else ()
     return [
-        replace(
-            case,
-            patient=case.name,
-            category=None,
-            labels={},
-            assumptions=(_BY_NUMBERS,) if case.name in assumed else (),
+        with_known_order(
+            replace(case, patient=case.name, category=None, labels={}, assumptions=assumptions),
+            model.legend,
+            declared,
+            is_numbered=case.name in numbered,
         )
         for case in to_cases(table, replace(query, settings=in_order))
     ]
@@ -450,20 +448,6 @@ def _why_unclear(name: str, num_files: int, channels: Sequence[str], names: Sequ
 def _exclude(rows: Sequence[FileRow], detail: str) -> None:
     for row in rows:
         row.reason, row.detail = UNCLEAR_CHANNELS, detail
-
-
-def _warn_of_numbers(rows: Sequence[FileRow], model: ModelDescription) -> None:
-    names = model_channels(model)
-    unit_of = {channel.name: channel.unit for channel in model.legend.channels}
-    file_of = {row.channel: os.path.basename(row.path) for row in rows}
-    LOG.warning(
-        "warning: the numbered files are assumed to be the model's channels in the order of "
-        "training, such as %s. If your files have another order, write `channels: {%s}` into %s "
-        "in the folder, with the channels in your files' order",
-        ", ".join(f"{file_of[name]} for {name}" for name in names),
-        ", ".join(f"{name}: {unit_of.get(name, RELATIVE)}" for name in names),
-        SETTINGS_FILE,
-    )
 
 
 def _skipped_files(table: FileTable, query: FolderQuery) -> Iterator[FolderCase]:

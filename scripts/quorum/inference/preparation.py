@@ -49,6 +49,13 @@ from quorum.inference.domain import domain_warnings
 
 # ASSUME: voxels that are 30 times larger or smaller are in another unit of length (choice).
 _MAX_SPACING_RATIO = 30
+# ASSUME: so are those that are 5 times off, as cm are, if the field of view is too (choice).
+_MAX_SCALE_RATIO = 5
+# ASSUME: a volume is a slab if it is at most half as long as the shortest training image, and has
+# fewer than 8 slices or fills at most a quarter of the crop (choice).
+_MAX_SLAB_SHARE_OF_IMAGE = 0.5
+_MAX_SLAB_SHARE_OF_CROP = 0.25
+_MAX_SLAB_SLICES = 7
 
 
 @dataclass(frozen=True, eq=False)
@@ -162,9 +169,10 @@ def prepare_image(
     """Return an image that suits a model, with the scale and the grid of its training.
 
     Raises:
-        Dropped: If it has no values, or too many on that grid.
+        Dropped: If it has no values, too many on that grid, or is only a thin slab.
     """
     orientation, native = _as_trained(original.geometry, model)
+    _require_more_than_a_slab(native, model)
     scaled = to_network_scale(original.values, original.coverage, case.legend.channels)
     grid = sample_grid(native, model.spacing_zyx_mm)
     if len(scaled) * math.prod(grid.shape) > MAX_VALUES:
@@ -226,9 +234,41 @@ def _require_similar_spacing(
         )
         raise Dropped("no spacing", f"the image's file has no voxel size, but {trained}; {remedy}")
     ratios = np.divide(reoriented.spacing_mm, model.spacing_zyx_mm)[np.greater(reoriented.shape, 1)]
-    if (np.maximum(ratios, 1 / ratios) > _MAX_SPACING_RATIO).any():
+    is_far_off = (np.maximum(ratios, 1 / ratios) > _MAX_SPACING_RATIO).any()
+    if is_far_off or _is_in_other_unit(reoriented, model):
         raise Dropped(
             "other spacing",
             f"the image's voxels have {reoriented.spacing_mm} mm, but {trained}; check the voxel "
             "size in its header",
+        )
+
+
+def _is_in_other_unit(image: Geometry, model: ModelDescription) -> bool:
+    """Return whether its voxels and its field of view are all far too large, or far too small."""
+    if not model.domain:
+        return False
+    extent_mm = np.multiply(image.shape, image.spacing_mm)
+    voxel_ratios = np.divide(image.spacing_mm, model.spacing_zyx_mm)
+    too_large = np.minimum(voxel_ratios, extent_mm / model.domain.max_extent_mm)
+    too_small = np.minimum(1 / voxel_ratios, model.domain.min_extent_mm / extent_mm)
+    is_spatial = np.greater(image.shape, 1)
+    return any((ratios[is_spatial] >= _MAX_SCALE_RATIO).all() for ratios in (too_large, too_small))
+
+
+def _require_more_than_a_slab(image: Geometry, model: ModelDescription) -> None:
+    """Raise `Dropped` if a network would see a volume's repeated end slices, and little else."""
+    if 1 in image.shape:
+        return
+    extent_mm = np.multiply(image.shape, image.spacing_mm)
+    crop_mm = np.multiply(model.crop_vox, model.spacing_zyx_mm)
+    shortest_mm = np.array(model.domain.min_extent_mm) if model.domain else crop_mm
+    is_short = extent_mm <= _MAX_SLAB_SHARE_OF_IMAGE * shortest_mm
+    has_few_slices = np.less_equal(image.shape, _MAX_SLAB_SLICES)
+    is_thin = has_few_slices | (extent_mm <= _MAX_SLAB_SHARE_OF_CROP * crop_mm)
+    for axis in np.flatnonzero(is_short & is_thin & np.greater(model.crop_vox, 1)):
+        raise Dropped(
+            "thin slab",
+            f"the image has only {image.shape[axis]} slices ({extent_mm[axis]:.3g} mm), but the "
+            f"model learned from {shortest_mm[axis]:.0f} mm or more along that axis, and is "
+            "unreliable without the neighbouring slices; predict the whole scan",
         )
