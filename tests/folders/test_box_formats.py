@@ -524,12 +524,13 @@ def test_a_folder_per_patient(tmp_path, form, line):
 
 @pytest.mark.parametrize("line", ["0 0.5 0.5 0.2 0.2", "0 0.1 0.1 0.5 0.1 0.5 0.5"])
 def test_folders_that_may_be_patients_get_advice_that_works(tmp_path, line):
-    for n, stem in enumerate(["ann/a", "ann/b", "bob/a", "bob/b"]):
+    patients = sorted(["ann", "bob", "eve", "ida", "joe", "max"] * 2)
+    for n, patient in enumerate(patients):
+        stem = f"{patient}/{'ab'[n % 2]}"
         save(tmp_path / f"{stem}.png", photo(n))
         write(tmp_path / f"{stem}.txt", line)
-    assert "{patient}" in summary(describe(tmp_path))
-    cases = describe(tmp_path, images="{patient}/{case}.png").cases
-    assert [case.patient for case in cases] == ["ann", "ann", "bob", "bob"]
+    follow_advice(tmp_path, "they are in 6 folders")
+    assert [case.patient for case in describe(tmp_path).cases] == patients
 
 
 @pytest.mark.parametrize("write_boxes", [as_voc, as_yolo, as_coco, as_csv])

@@ -1,4 +1,4 @@
-"""A fault of the whole folder stops it, and a leak is named."""
+"""A fault of the whole folder stops it."""
 
 import json
 from types import SimpleNamespace
@@ -67,19 +67,6 @@ def test_a_channel_that_equals_the_mask_stops_the_folder(tmp_path, copy):
 def test_an_image_that_is_blank_outside_its_mask_is_no_mask(tmp_path):
     save_pairs(tmp_path, [MASK] * 2, lambda seed: photo(seed) * (MASK > 0), ".png")
     assert len(describe(tmp_path).cases) == 2
-
-
-@pytest.mark.parametrize(
-    ("name", "seed", "leak"), [("z", 0, "1 of its images"), ("a", 9, "1 patients")]
-)
-def test_a_copy_in_the_test_set_is_called_a_leak(tmp_path, name, seed, leak):
-    for part, stem, image in ("train", "a", 0), ("train", "b", 1), ("test", name, seed):
-        file = f"{stem}_jpg.rf.{image:032}.png"
-        save(tmp_path / part / "images" / file, photo(image))
-        save(tmp_path / part / "masks" / file, MASK)
-    (warning,) = (line for line in to_yaml(describe(tmp_path)).splitlines() if "leaks" in line)
-    assert leak in warning
-    assert "remove these" in warning
 
 
 def test_dicom_masks_count_although_the_survey_does_not_read_them():

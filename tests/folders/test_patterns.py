@@ -120,13 +120,12 @@ def test_patterns_that_dont_fit_say_why(tmp_path, images, masks, message):
         rows_of(tmp_path, paths, images=images, masks=masks)
 
 
-def test_with_patterns_no_patient_is_guessed_but_a_likely_one_is_named(tmp_path):
+def test_with_patterns_the_names_still_give_the_patients(tmp_path):
     for seed, name in enumerate(["p1_slice1", "p1_slice2", "p2_slice1"]):
         save(tmp_path / f"images/{name}.png", photo(seed))
         save(tmp_path / f"masks/{name}.png", ORGAN[SLICE])
     description = describe(tmp_path, images="images/{case}.png", masks="masks/{case}.png")
-    assert len({case.patient for case in description.cases}) == 3
-    assert "p1_slice1 (p1)" in description.warnings[0]
+    assert [case.patient for case in description.cases] == ["p1", "p1", "p2"]
 
 
 def test_instances_are_merged_only_if_the_user_says_so(tmp_path):

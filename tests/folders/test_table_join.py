@@ -499,8 +499,7 @@ def test_a_column_that_repeats_like_an_id_is_offered_as_the_patient(tmp_path, he
         save_images(tmp_path, *(f"{name}.png" for name in names))
         table["class"] = list("ab" * 12)
     save_table(tmp_path, table)
-    (line,) = re.findall("`(patient_column.*?)`", to_yaml(describe(tmp_path)))
-    (tmp_path / "quorum.yaml").write_text(line)
+    follow_advice(tmp_path, "repeats like a patient's ID")
     images = images_in(tmp_path).values()
     assert {row.case: int(row.patient) for row in images} == dict(
         zip(names, table[header], strict=True)

@@ -25,6 +25,7 @@ from quorum.folders.files.grouping import NO_MASK, to_cases
 from quorum.folders.files.listing import list_files
 from quorum.folders.files.unreadable import exclude_unreadable
 from quorum.folders.issues import checks, folder_faults
+from quorum.folders.issues.leaks import Membership, find_leaks
 from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
 from quorum.folders.issues.shortcuts import find_shortcuts, with_acquisition
 from quorum.folders.masks import boxes, channels, numbered_lesions, readers, segments, structures
@@ -185,6 +186,21 @@ class FolderDescription:
         ]
 
     @functools.cached_property
+    def left_out(self) -> dict[str, DropReason]:
+        """The usable cases that a study leaves out, because they would leak, by their names."""
+        return find_leaks(
+            [
+                Membership(
+                    case.name,
+                    case.patient,
+                    case.published_part,
+                    self.duplicate_groups.get(case.name),
+                )
+                for case in self.cases
+            ]
+        )
+
+    @functools.cached_property
     def shortcuts(self) -> ShortcutBaseline | None:
         """How well its labels can be predicted without anatomy, if that can be measured."""
         cases = [with_acquisition(case, self.surveys[case.name]) for case in self.cases]
@@ -271,6 +287,8 @@ def describe_folder(
     unreadable = query.unreadable
     try:
         description = _describe_or_advise(query, threads)
+        if description.files.questions:
+            raise description.files.questions[0]
         if description.bias and not settings.skips_unusable:
             expected = (
                 "annotations that can be read and lie inside their images, or your permission to "
@@ -310,7 +328,7 @@ def _describe(query: FolderQuery, images: ImageSurveyor, threads: int) -> Folder
     read = checks.cached_reader(cases, draft.read_masks)
     if table.has_boxes:
         warnings = [*checks.check_readers(cases, read), *_header_warnings(draft)]
-        return draft.finish([*warnings, *checks.shared_patients(table)])
+        return draft.finish(warnings)
     warnings = [
         *checks.unread_masks(table, query.root),
         *checks.empty_readers(cases, read),
@@ -340,7 +358,7 @@ def _describe(query: FolderQuery, images: ImageSurveyor, threads: int) -> Folder
         warnings += checks.check_strokes(cases, read)
     warnings += _header_warnings(draft)
     warnings += class_warnings({case.category for case in draft.cases if case.category})
-    return draft.finish([*warnings, *checks.shared_patients(table)])
+    return draft.finish(warnings)
 
 
 def _trial(query: FolderQuery, images: ImageSurveyor, message: str) -> trials.Trial:

@@ -24,13 +24,15 @@ from quorum.folders.names import UNSUPPORTED_SUFFIXES, group_similar_paths
 from quorum.folders.parsers.outlines import file_of
 from quorum.folders.parsers.patterns import WILDCARDS, Pattern, parse_pattern
 from quorum.folders.parsers.spreadsheets import Spreadsheet, StatedEncoding, find_spreadsheets
-from quorum.folders.settings import SETTINGS_FILE, FolderSettings
+from quorum.folders.settings import SETTINGS_FILE, FolderSettings, OpenQuestionError
 from quorum.images.local_files import FileIndex, read_index
 from quorum.images.suffixes import IMAGE_SUFFIXES
 
 TABLE_NAME = "files.csv"
 COLUMNS = ("path", "segment", "role", *WILDCARDS, "merge", "reason")
 ANNOTATION_SUFFIXES = (".json", ".xml", ".txt")
+NO_PATIENT = "not in the table"
+CONFLICTING_CLASS = "conflicting classes"
 
 Role: TypeAlias = Literal["image", "mask", "field_of_view", "unused"]
 
@@ -164,6 +166,8 @@ class FileRow:
     """The further columns of a user's table, as they are written; None if no table has its row."""
     labels: dict[str, CaseLabel] = field(default_factory=dict)
     """What the `cells` mean; see `labels.assign_labels`."""
+    patient_ids: dict[str, str] = field(default_factory=dict)
+    """Further IDs of its patient, by where they are from."""
 
     # What the headers of DICOM files add.
     series: str = ""
@@ -194,8 +198,12 @@ class FileTable:
     """Whether some rows are still to be completed from DICOM headers."""
     patient_origin: str = ""
     reader_origin: str = ""
-    patients_in_several_parts: Sequence[str] = ()
-    """The names that were told apart by their part."""
+    has_patient_column: bool = False
+    """Whether a spreadsheet's column is where the patients come from."""
+    are_patients_stated: bool = False
+    """Whether a setting, a wildcard, a table or DICOM names the patients."""
+    questions: list[OpenQuestionError] = field(default_factory=list)
+    """What is open about patients and classes. They are asked once the files' roles are sure."""
     listed_in: Sequence[str] = ()
     """The names of the spreadsheets that list its files."""
     join_by: dict[str, str | None] = field(default_factory=dict)

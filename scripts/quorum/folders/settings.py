@@ -69,6 +69,7 @@ def _parse_entries(value: object) -> object:
 
 
 _Regex: TypeAlias = Annotated[str, AfterValidator(_check_regex)]
+_PatientSource: TypeAlias = Annotated[str, Field(pattern=r"^(names|cases|folder [1-9]\d?)$")]
 _Name: TypeAlias = Annotated[str, Field(coerce_numbers_to_str=True, strict=False)]
 _Names: TypeAlias = Annotated[tuple[_Name, ...], BeforeValidator(_parse_names)]
 _Channels: TypeAlias = Annotated[dict[str, str], BeforeValidator(_parse_channels)]
@@ -108,6 +109,17 @@ class FolderSettings(Settings):
     """Regular expression that finds the patient in a case's name; for DICOM, in a file's path.
 
     If it has a group, that is the patient.
+    """
+    patients_from: _PatientSource | None = None
+    """Who the patients are, where no wildcard, table or header says so.
+
+    With `names`, only the names of files and folders count, such as `P7_left`. With `cases`, each
+    case is another patient. With `folder 2`, the second folder of each path is the patient.
+    """
+    names_in_parts: Literal["same_patients", "different_patients"] | None = None
+    """Who the patients are whose name occurs in several parts of the folder's own split.
+
+    The `same_patients` stay in the test set, and their other cases are left out.
     """
     channels: _Channels | None = None
     """Each channel's name and unit: `HU`, `8-bit`, `relative`, or a physical unit such as `SUV`.
@@ -206,6 +218,11 @@ class FolderSettings(Settings):
     """Whether to go on if over a fifth of the annotations are unreadable or outside the images."""
     joins_copies: bool | None = None
     """Whether cases with the same image stay in one part of the split; by default they do."""
+
+    @property
+    def patient_folder(self) -> int:
+        """The depth of the folders that `patients_from` names, from 1; 0 if it names none."""
+        return int((self.patients_from or "").partition(" ")[2] or 0)
 
     @classmethod
     def with_patterns(cls, **patterns: PatternEntry | Sequence[PatternEntry] | None) -> Self:

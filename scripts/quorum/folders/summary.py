@@ -16,7 +16,7 @@ from quorum.folders.facts import Fact, counted, joined
 from quorum.folders.file_table import FileRow
 from quorum.folders.files.grouping import FOR_PREDICTION, NO_MASK
 from quorum.folders.files.listing import NOT_AN_IMAGE
-from quorum.folders.issues.checks import LEAK_ADVICE, without_example
+from quorum.folders.issues.checks import without_example
 from quorum.folders.issues.shortcut_baseline import SHORTCUT_ADVICE
 from quorum.folders.masks.mask_facts import preprocessing_facts
 from quorum.folders.masks.readers import UNMATCHED
@@ -82,6 +82,7 @@ def list_facts(
         facts.append(Fact("duplicates", value, "their texture"))
     if reasons := Counter(case.dropped.reason for case in description.excluded if case.dropped):
         facts.append(Fact("excluded", counted(reasons), "`quorum inspect` lists them"))
+    facts += _left_out_facts(description)
     facts += _unused_facts(description)
     if description.files.unused_boxes and description.settings.boxes is None:
         text = (
@@ -136,11 +137,12 @@ def label_warnings(description: FolderDescription) -> list[Fact]:
     warnings = []
     test = {case.name for case in description.cases if case.published_part == "test"}
     mixed = [group for group in description.duplicates if not test.issuperset(group)]
-    if leaked := [name for group in mixed for name in group if name in test]:
+    leaked = [name for group in mixed for name in group if name in test]
+    if leaked and description.settings.joins_copies is False:
         text = f"the test set leaks: {len(leaked)} of its images are duplicates of training images"
-        text += f", {LEAK_ADVICE}"
+        text += ", which inflates the scores"
         text += "" if description.is_private else f", such as {joined(leaked)}"
-        warnings.append(Fact("warning", text, "found by comparing the images' textures"))
+        warnings.append(Fact("warning", text, "to leave these out, remove `joins_copies: false`"))
     if label_conflicts := description.label_conflicts:
         text = f"{len(label_conflicts)} groups of duplicates have conflicting labels"
         examples = [
@@ -204,6 +206,7 @@ def final_rows(description: FolderDescription) -> list[FileRow]:
     masks keep their role, and get a reason.
     """
     reasons = {case.name: case.dropped.reason for case in description.excluded if case.dropped}
+    reasons |= {name: dropped.reason for name, dropped in description.left_out.items()}
     faults = {file.path: file.reason for case in description.cases for file in case.unusable}
     files = mask_values(description.surveys.values())
     in_use = {(mask.path, mask.segment) for case in description.cases for mask in case.masks}
@@ -275,6 +278,11 @@ def _pattern_facts(description: FolderDescription) -> Iterator[Fact]:
     merged = {case for (case, _), number in num_files.items() if number > 1}
     if merged and not description.legend.object_kind:
         yield Fact("merged", f"the mask files of {len(merged)} cases", "merge: true")
+
+
+def _left_out_facts(description: FolderDescription) -> Iterator[Fact]:
+    for dropped, count in Counter(description.left_out.values()).items():
+        yield Fact("left out of a study", f"{count} cases", f"for each, {dropped.detail}")
 
 
 def _unused_facts(description: FolderDescription) -> Iterator[Fact]:

@@ -13,7 +13,8 @@ from quorum.core.logs import LOG
 from quorum.folders.cases import FolderCase
 from quorum.folders.file_table import FileRow, FolderQuery
 from quorum.folders.settings import read_settings
-from quorum.folders.tables.cells import is_missing, plain_number
+from quorum.folders.spellings import plain_number
+from quorum.folders.tables.cells import is_missing
 from quorum.folders.tables.table_join import find_join
 from quorum.inference.description import ModelDescription
 

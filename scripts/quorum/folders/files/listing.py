@@ -101,6 +101,7 @@ def list_files(query: FolderQuery) -> FileTable:
     rows_by_case = grouping.assign_cases(table)
     patients.assign_patients(rows_by_case, table, query)
     grouping.mark_incomplete(rows_by_case, table, query)
+    patients.separate_parts(rows_by_case, table, query.settings)
 
     listed = {file_of(row.path) for row in table.rows}
     listed.update(entry.path for entry in query.unreadable)

@@ -21,7 +21,6 @@ from quorum.folders.file_table import FileTable
 from quorum.folders.files.file_tree import find_masks
 from quorum.folders.files.formats.annotations import find_foreign_format
 from quorum.folders.files.listing import NO_ROLE
-from quorum.folders.files.patients import ASSUMED, patients_in_names
 from quorum.folders.masks.numbered_lesions import are_connected
 from quorum.folders.masks.structures import MANY_OBJECTS
 from quorum.folders.parsers.outlines import has_outlines, read_outlines, shape_kinds
@@ -32,7 +31,6 @@ from quorum.images.lesions import split_components
 from quorum.images.mask import Mask
 from quorum.images.sparse_masks import are_strokes, skipped_in_structures
 
-LEAK_ADVICE = "which inflates the scores; remove these from the test set, or from training"
 SCATTERED_OBJECTS = (
     "many objects consist of separate parts, as if the masks' labels were classes; but the masks "
     "are read as instances, where each label counts as one object, so give every object a number "
@@ -312,24 +310,6 @@ def unread_annotations(table: FileTable, root: Path) -> Iterator[str]:
         yield f"{path} wasn't read, because it is in {known.name}"
     elif not table.unused_boxes and (path := next(filter(_ANNOTATION_FILE.search, paths), "")):
         yield f"some unused files look like annotations, such as {path}"
-
-
-def shared_patients(table: FileTable) -> Iterator[str]:
-    """Yield a sentence for each way in which a patient may be in training and test."""
-    if names_in_parts := table.patients_in_several_parts:
-        yield (
-            "the published split leaks, unless its training and test sets just reuse the same "
-            f"names for different cases: {len(names_in_parts)} patients or duplicates of an image "
-            f"are in several parts of the split, {LEAK_ADVICE}, such as {min(names_in_parts)}"
-        )
-    names = dict.fromkeys(row.patient for row in table.rows if row.role != "unused")
-    if table.patient_origin == ASSUMED and (patient_of := patients_in_names(names)):
-        name, patient = next(iter(patient_of.items()))
-        yield (
-            "each case is treated as a different patient, because no pattern says which cases "
-            "belong to the same patient (the setting `patient` in quorum.yaml), but some seem to, "
-            f"such as {name} ({patient})"
-        )
 
 
 def without_example(warning: str) -> str:

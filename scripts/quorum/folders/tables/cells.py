@@ -2,11 +2,11 @@
 
 import math
 import re
-from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
 from typing import Literal, TypeAlias
 
 from quorum.folders.cases import CaseLabel
+from quorum.folders.spellings import plain_number, spelling_key
 
 Mark: TypeAlias = Literal["positive", "negative", "unknown", "blank", "-1"]
 """What a cell says about a finding. The meaning of the last two depends on its column."""
@@ -41,20 +41,6 @@ def is_missing(cell: str) -> bool:
     return bool(_MISSING.fullmatch(cell))
 
 
-def plain_number(cell: str) -> str:
-    """Return a whole number without decimals, such as `1` for `1.0`; any other cell as it is."""
-    return re.sub(r"^(-?\d+)[.,]0+$", r"\1", cell.replace("\N{MINUS SIGN}", "-"))
-
-
-def spelling_key(name: str) -> str:
-    """Return what all spellings of a name share: `Non-COVID` and `non covid` give `noncovid`.
-
-    Signs stay, as in `ER-`, and so does what is between digits, as in `1-2`.
-    """
-    text = plain_number(name).casefold().strip().removesuffix(".")
-    return re.sub(r"(?<=[^\W\d_])[\s_-]+(?=[^\W_])", "", " ".join(text.split()))
-
-
 def merge_cells(cells: Iterable[str]) -> str:
     """Return what several cells say, or `CONFLICT`. A blank contradicts nothing."""
     distinct = sorted(set(cells))
@@ -62,15 +48,6 @@ def merge_cells(cells: Iterable[str]) -> str:
         return distinct[0]
     filled = [cell for cell in distinct if cell == "-" or not is_missing(cell)] or distinct[-1:]
     return CONFLICT if len(set(map(spelling_key, filled))) > 1 else filled[0]
-
-
-def usual_spellings(names: Iterable[str]) -> dict[str, str]:
-    """Return each name's most frequent spelling among the names."""
-    counts = Counter(names)
-    usual: dict[str, str] = {}
-    for name in sorted(counts, key=lambda name: (counts[name], name), reverse=True):
-        usual.setdefault(spelling_key(name), plain_number(name))
-    return {name: usual[spelling_key(name)] for name in counts}
 
 
 def read_marks(column: Iterable[str]) -> dict[str, Mark] | None:

@@ -66,6 +66,17 @@ MAX_CATEGORIES = 10
 
 # If rows share one of these, their images are one patient's.
 _SHARED_ID_COLUMNS = (f"(case|accession){_ID}", "id")
+# These may name patients, however many images each has.
+_RECORD_COLUMNS = (
+    f"(record|case|study|exam|accession|proband|volunteer|donor|animal|mouse|chart|fall){_ID}?",
+)
+# These repeat, but count or date something else.
+_NO_PATIENT_COLUMNS = (
+    "(slice|frame|instance|visit|view|fold|class|label|category|reader|rater|annotator|icd|zip)"
+    f"\\d*{_ID}?",
+    "age.*|.*date|year",
+)
+_MIN_UNNAMED_IDS = 6
 _PART = re.compile(r"train|test|fold\d+")
 
 
@@ -118,14 +129,21 @@ def repeats_like_an_id(column: pd.Series) -> bool:
     """Return whether a column's cells repeat as a patient's ID does, and not as an age does."""
     cells = column[column != ""]
     num_values = cells.nunique()
-    if not min(len(cells) // 4, MAX_CATEGORIES) < num_values < len(cells):
+    header = [str(column.name)]
+    if num_values == len(cells) or find_column(header, _NO_PATIENT_COLUMNS):
         return False
-    if find_column([str(column.name)], ID_COLUMNS):
-        return True
+    are_many = num_values >= _MIN_UNNAMED_IDS
+    are_few_each = num_values > min(len(cells) // 4, MAX_CATEGORIES)
+    if find_column(header, _RECORD_COLUMNS):
+        return are_many or are_few_each
+    if find_column(header, ID_COLUMNS):
+        return are_few_each
     are_codes = cells.str.fullmatch(r"\D+\d{2,}|\d{5,}").all()
     stand_together = (cells != cells.shift()).sum() == num_values
     are_numbered = stand_together and cells.str.fullmatch(r"\D*\d+").all()
-    return num_values > MAX_CATEGORIES and bool(are_codes or are_numbered)
+    return are_few_each and bool(
+        (are_codes and are_many) or (are_numbered and num_values > MAX_CATEGORIES)
+    )
 
 
 def _site_column(table: pd.DataFrame, patient: str | None) -> str | None:

@@ -12,7 +12,7 @@ from typing import Generic, Self, TypeAlias, TypeVar
 import pandas as pd
 
 from quorum.folders.file_table import FileRow
-from quorum.folders.tables.cells import plain_number
+from quorum.folders.spellings import plain_number
 from quorum.folders.tables.columns import KEY_COLUMNS, find_column
 from quorum.folders.tables.dates import DATE, WORD, read_dates
 from quorum.images.suffixes import IMAGE_SUFFIXES
@@ -184,7 +184,7 @@ def _case_names(cases: Cases) -> list[Names[str]]:
 
 def _folded(text: str) -> str:
     # macOS writes letters and their accents apart.
-    folded = unicodedata.normalize("NFC", plain_number(text)).casefold()
+    folded = plain_number(unicodedata.normalize("NFKC", text).strip()).casefold()
     return _SUFFIX.sub("", folded.replace("\\", "/").rstrip("/"))
 
 

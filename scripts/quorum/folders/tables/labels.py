@@ -14,15 +14,13 @@ from quorum.folders.file_table import FileRow, FileTable
 from quorum.folders.parsers.findings import SEPARATOR, split_findings, standard_classes
 from quorum.folders.parsers.spreadsheets import column_name
 from quorum.folders.settings import SETTINGS_FILE, FolderSettings
+from quorum.folders.spellings import plain_number, spelling_key, usual_spellings
 from quorum.folders.tables.cells import (
     Mark,
     are_measurements,
     is_missing,
     parse_column,
-    plain_number,
     read_marks,
-    spelling_key,
-    usual_spellings,
 )
 from quorum.folders.tables.columns import (
     BOX_COLUMNS,
@@ -290,7 +288,7 @@ def _merge_spellings(
     names = [name for cell in cells for name in split_findings(listed[cell])]
     renamed = {name: new_names.get(spelling_key(name), name) for name in names}
     usual = usual_spellings(renamed[name] for name in names)
-    final = {name: usual[new_name] for name, new_name in sorted(renamed.items())}
+    final = {name: plain_number(usual[new_name]) for name, new_name in sorted(renamed.items())}
     changes = [
         f"`{name}` is {new_name or 'left out'}"
         for name, new_name in final.items()

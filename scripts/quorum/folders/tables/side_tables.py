@@ -10,7 +10,7 @@ from quorum.folders.parsers.outlines import file_of
 from quorum.folders.parsers.spreadsheets import Spreadsheet, column_name
 from quorum.folders.settings import FolderSettings, OpenQuestionError
 from quorum.folders.tables import columns
-from quorum.folders.tables.cells import CONFLICT, merge_cells, read_marks
+from quorum.folders.tables.cells import CONFLICT, is_missing, merge_cells, read_marks
 from quorum.folders.tables.columns import find_column, find_columns, standard_columns
 from quorum.folders.tables.identifiers import Cases
 from quorum.folders.tables.labels import assign_labels
@@ -29,7 +29,9 @@ _USEFUL_COLUMNS = (
 _TABLE_SUFFIXES = (".csv", ".tsv", ".xlsx", ".xls", ".ods")
 
 
-def fill_from_tables(cases: Cases, table: FileTable, query: FolderQuery) -> list[dict[str, str]]:
+def fill_from_tables(
+    cases: Cases, table: FileTable, query: FolderQuery
+) -> dict[str, dict[str, str]]:
     """Fill the empty fields of each case's first row from the spreadsheets, and assign labels.
 
     The cases also get the clinical columns or, if they have nothing to learn yet, all columns.
@@ -61,9 +63,11 @@ def fill_from_tables(cases: Cases, table: FileTable, query: FolderQuery) -> list
         if table.has_dicom:
             table.private_columns.update(kept)
         is_chosen = column_name(settings.patient_column or "") == column_of.get("patient")
-        if settings.patient or (has_patients and not is_chosen):
+        _add_patient_ids(join, column_of.get("patient", ""))
+        if settings.patient or settings.patient_folder or (has_patients and not is_chosen):
             column_of.pop("patient", None)
         elif "patient" in column_of:
+            table.has_patient_column = True
             table.patient_origin = f"the column {column_of['patient']} of {join.name}"
         table.table_facts += [join.fact, *_label_facts(join, [*kept, "class"])]
         for name, cells in join.cells.items():
@@ -83,7 +87,7 @@ def fill_from_tables(cases: Cases, table: FileTable, query: FolderQuery) -> list
         # A format such as BIDS defines what its table's rows are about.
         if join.name not in table.join_by and join.table.columns.isin(targets).any():
             check_class_join(join)
-    return list(own_cells.values())
+    return own_cells
 
 
 def _is_useful(file: Spreadsheet, settings: FolderSettings, *, needs_cells: bool) -> bool:
@@ -134,6 +138,17 @@ def _field_columns(join: Join) -> dict[str, str]:
     if str(key.names) in ("file name", "case"):
         return {meaning: name for meaning, name in column_of.items() if name != join.column}
     return column_of
+
+
+def _add_patient_ids(join: Join, column: str) -> None:
+    """Keep what a column of patients says, even if the cases have their patients already."""
+    if find_column([column], columns.PERSON_COLUMNS):
+        site_column = _field_columns(join).get("site", "")
+        for case, cells in join.cells.items():
+            if not is_missing(cells[column]):
+                # Each site may number its patients anew.
+                text = f"{cells.get(site_column, '')} {cells[column]}"
+                join.cases[case].patient_ids[f"the column {column}"] = text
 
 
 def _label_facts(join: Join, used: Sequence[str]) -> Iterator[Fact]:

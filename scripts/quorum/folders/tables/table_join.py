@@ -15,8 +15,9 @@ from quorum.folders.facts import Fact
 from quorum.folders.names import published_part
 from quorum.folders.parsers.spreadsheets import column_name
 from quorum.folders.settings import FolderSettings, UnclearJoinError
+from quorum.folders.spellings import plain_number
 from quorum.folders.tables import columns
-from quorum.folders.tables.cells import CONFLICT, is_missing, merge_cells, plain_number
+from quorum.folders.tables.cells import CONFLICT, is_missing, merge_cells
 from quorum.folders.tables.columns import find_column, find_columns, standard_columns
 from quorum.folders.tables.dates import DATE
 from quorum.folders.tables.identifiers import (

@@ -57,6 +57,7 @@ def list_folder(description: FolderDescription) -> list[ListedSample]:
             duplicate_group=description.duplicate_groups.get(case.name),
             is_private=description.is_private,
             is_sparse=case.name in description.sparse_cases,
+            dropped=description.left_out.get(case.name, case.dropped),
         )
         for case in (*cases, *description.excluded)
     ]

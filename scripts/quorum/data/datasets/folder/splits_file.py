@@ -2,6 +2,7 @@
 
 import json
 import os
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -13,7 +14,9 @@ from quorum.core.files import sha256_text, write_text
 from quorum.core.logs import LOG
 from quorum.data.samples.sample import ListedSample
 from quorum.folders.cases import FolderCase
+from quorum.folders.issues.leaks import Membership, find_leaks
 from quorum.folders.names import image_stem, plain_name
+from quorum.folders.spellings import person_key
 
 SPLITS_FILE = "splits_final.json"
 
@@ -98,23 +101,54 @@ class SplitsFile:
         Raises:
             InputError: If the file names none of a fold's cases, or divides a patient's cases.
         """
-        assigned = [self._assign(sample) for sample in samples]
+        part_of = self._with_spellings_of(samples)
+        assigned = [self._assign(sample, part_of) for sample in samples]
         usable = [sample for sample in assigned if not sample.dropped]
         self._require_all_folds(assigned, example=samples[0].sample_id)
         self._require_whole_patients(usable)
-        known = {name for sample in samples for name in _names_of(sample)}
-        if absent := sorted(self.part_of.keys() - known):
+        known = {person_key(name) for sample in samples for name in _names_of(sample)}
+        if absent := sorted(name for name in self.part_of if person_key(name) not in known):
             message = (
                 "warning: %d cases of %s, the file that defines the cross-validation folds, aren't "
                 "in your data folder and are skipped, such as %s"
             )
             LOG.warning(message, len(absent), self.path.name, absent[0])
-        return assigned
+        leaks = find_leaks(
+            [
+                Membership(
+                    each.sample_id, each.patient_id, each.published_part, each.duplicate_group
+                )
+                for each in usable
+            ]
+        )
+        return [replace(each, dropped=leaks.get(each.sample_id, each.dropped)) for each in assigned]
 
-    def _assign(self, sample: ListedSample) -> ListedSample:
+    def _with_spellings_of(self, samples: Sequence[ListedSample]) -> dict[str, str]:
+        """Return `part_of`, also by the names that the samples spell in another way.
+
+        Raises:
+            InputError: If the file has two spellings of a patient in different folds.
+        """
+        names = {name for sample in samples for name in _names_of(sample)}
+        listed = defaultdict(list)
+        for name in sorted(self.part_of.keys() - names):
+            listed[person_key(name)].append(name)
+        part_of = dict(self.part_of)
+        for name in sorted(names):
+            for spelling in listed.get(person_key(name), ()):
+                if part_of.setdefault(name, self.part_of[spelling]) != self.part_of[spelling]:
+                    raise InputError(
+                        f"{self.path} has {name} in {part_of[name]} and, spelled {spelling}, in "
+                        f"{self.part_of[spelling]}",
+                        "each patient in only one fold",
+                        _FIX,
+                    )
+        return part_of
+
+    def _assign(self, sample: ListedSample, part_of: Mapping[str, str]) -> ListedSample:
         for name in _names_of(sample):
-            if name in self.part_of:
-                return replace(sample, published_part=self.part_of[name])
+            if name in part_of:
+                return replace(sample, published_part=part_of[name])
         if sample.dropped or sample.published_part == "test":
             return sample
         return replace(

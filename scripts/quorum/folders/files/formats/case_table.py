@@ -14,10 +14,10 @@ from quorum.core.errors import InputError
 from quorum.folders.cases import FolderCase
 from quorum.folders.facts import Fact
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
-from quorum.folders.names import PART_NAME, image_stem, is_mask_name, published_part, stems_or_paths
+from quorum.folders.names import PART_NAME, image_stem, is_mask_name, stems_or_paths
 from quorum.folders.parsers.spreadsheets import CsvFile, Spreadsheet, column_name
 from quorum.folders.settings import SETTINGS_FILE, FolderSettings
-from quorum.folders.tables.cells import plain_number
+from quorum.folders.spellings import plain_number
 from quorum.folders.tables.columns import (
     CLASS_COLUMNS,
     IMAGE_COLUMNS,
@@ -94,6 +94,7 @@ def list_files(query: FolderQuery) -> FileTable | None:
         rows,
         f"your table {file.name}",
         patient_origin=f"the column {patient_column} of {file.name}" if patient_column else "",
+        has_patient_column=bool(patient_column),
         listed_in=[file.name for file in tables],
         table_facts=list(_join_facts(tables, images)),
     )
@@ -238,18 +239,6 @@ def _join_tables(tables: dict[Spreadsheet, pd.DataFrame], index: "_FileIndex") -
 
 
 def _check_rows(table: pd.DataFrame, path: Path) -> None:
-    if {"patient", "part"} <= set(table):
-        known = table[table["patient"] != ""]
-        num_parts = known["part"].map(published_part).groupby(known["patient"]).nunique()
-        if (num_parts > 1).any():
-            raise InputError(
-                f"the table {path} has the patient {num_parts.idxmax()} in several parts of the "
-                "split, such as training and test",
-                "all images of a patient in the same set, so that test patients are unseen in "
-                "training",
-                "give all rows of that patient the same value in the table's column `part` (or "
-                "`split`), or remove that column and let Quorum split the patients",
-            )
     num_without_image = (table["image"] == "").sum()
     num_repeated = table["image"].duplicated().sum()
     if table.empty or num_without_image or num_repeated:

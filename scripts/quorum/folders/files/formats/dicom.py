@@ -23,8 +23,10 @@ from quorum.folders.files.pairing import find_case, unique_aliases
 from quorum.folders.masks import readers
 from quorum.folders.names import PART_NAME, published_part, visible_folders
 from quorum.folders.settings import OpenQuestionError, pattern_line
+from quorum.folders.spellings import person_key
 from quorum.folders.voxels.label_files import looks_like_mask
 from quorum.images.dicom.files import MASK_MODALITIES, STACK_MODALITIES, read_identity
+from quorum.images.dicom.series_info import series_info
 from quorum.images.dicom_masks.reading import DicomSegment, list_segments
 from quorum.images.limits import BadFile
 from quorum.images.local_files import DAMAGE_REASONS
@@ -278,17 +280,40 @@ def _complete_images(
             row.series = header.series_uid
         patient_id = header.patient_id if isinstance(header.patient_id, str) else header.study_uid
         row.patient = row.patient or patient_id
+        if isinstance(header.patient_id, str):
+            row.patient_ids["DICOM's PatientID"] = header.patient_id
         row.modality, row.data_kind = header.modality, header.data_kind
         if has_patients and label_of(row.data_kind).is_simulated:
             row.reason, row.detail = (
                 row.data_kind,
                 f"its header marks it as a {row.data_kind}, but the other images are of patients",
             )
+    if not query.trusts_patient_ids:
+        _add_names(rows, query.root)
     _join_or_offer([row for row in rows if row.series and not row.reason], headers, table, query)
     for row in rows:
         if not (row.case or row.channel):
             row.case = row.series or str(Path(row.path).with_suffix(""))
     return {row.series: row for row in rows if row.series and row.role == "image"}
+
+
+def _add_names(rows: Sequence[FileRow], root: Path) -> None:
+    """Add the name and birth date to the `patient_ids`: one person may have two PatientIDs."""
+    paths = {row.patient: row.path for row in rows}
+    headers = {patient: _identify(root / path) for patient, path in paths.items()}
+    infos = {patient: series_info(header) for patient, header in headers.items() if header}
+    births = defaultdict(set)
+    for info in infos.values():
+        births[person_key(info.patient_name)].add(info.birth_date)
+    people = {
+        patient: f"{info.patient_name} {info.birth_date}"
+        for patient, info in infos.items()
+        if info.birth_date and "^" in info.patient_name.strip("^")
+        # An anonymiser gives one name to people of all ages.
+        if len(births[person_key(info.patient_name)]) == 1
+    }
+    for row in rows:
+        row.patient_ids["DICOM's names and birth dates"] = people.get(row.patient, "")
 
 
 def _join_or_offer(

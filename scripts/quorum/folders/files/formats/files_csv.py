@@ -6,6 +6,8 @@ import typing
 from quorum.core.errors import InputError, check_name
 from quorum.folders.file_table import (
     COLUMNS,
+    CONFLICTING_CLASS,
+    NO_PATIENT,
     FileRow,
     FileTable,
     FolderQuery,
@@ -52,6 +54,10 @@ def list_files(query: FolderQuery) -> FileTable | None:
             row.reason = values["reason"] or f"{file.path.name} says so"
         elif not os.path.isfile(query.root / file_of(row.path)):
             row.reason, row.detail = "missing file", f"line {line} names {row.path}"
+        elif values["reason"] in (NO_PATIENT, CONFLICTING_CLASS):
+            # The other cells don't show these faults.
+            row.reason = values["reason"]
+            row.detail = f"line {line} says so; once that is settled, clear its cell `reason`"
         rows.append(row)
 
     used = table[table["role"].isin(["image", "mask"])].reindex(columns=COLUMNS, fill_value="")

@@ -1,0 +1,52 @@
+"""Which names mean the same: those of classes and sites, and those of patients and readers."""
+
+import re
+import unicodedata
+from collections import Counter
+from collections.abc import Callable, Iterable
+
+# The soft hyphen, and characters without a width, which come with text that was pasted.
+_INVISIBLE = re.compile("[\u00ad\u200b-\u200f\u2060\ufeff]")
+_DASH = re.compile("[\u2010-\u2015]")
+_SEPARATORS = r"[\s_.,/\\^'-]+"
+
+
+def plain_number(cell: str) -> str:
+    """Return a whole number without decimals, such as `1` for `1.0`; any other cell as it is."""
+    return re.sub(r"^(-?\d+)[.,]0+$", r"\1", cell.replace("\N{MINUS SIGN}", "-"))
+
+
+def spelling_key(name: str) -> str:
+    """Return what all spellings of a class share: `Non-COVID` and `non covid` give `noncovid`.
+
+    Signs stay, as in `ER-`, and so does what is between digits, as in `1-2`.
+    """
+    text = re.sub(r"(?<![\d.,])0+(?=\d)", "", _folded(name).removesuffix("."))
+    return re.sub(r"(?<=[^\W\d_])[\s_-]+(?=[^\W_])", "", " ".join(text.split()))
+
+
+def person_key(name: str) -> str:
+    """Return what all spellings of a patient or reader share: `P-010` and `p10` give `p10`.
+
+    Numbers stay apart, so `1_21` isn't `12_1`.
+    """
+    text = re.sub(r"(?<!\d)0+(?=\d)", "", _folded(name))
+    words = re.sub(_SEPARATORS, " ", text)
+    return re.sub(r"(?<!\d) | (?!\d)", "", words) or name
+
+
+def usual_spellings(
+    names: Iterable[str], key: Callable[[str], str] = spelling_key
+) -> dict[str, str]:
+    """Return for each name the most frequent one with the same `key`."""
+    counts = Counter(names)
+    keys = {name: key(name) for name in counts}
+    usual: dict[str, str] = {}
+    for name in sorted(counts, key=lambda name: (counts[name], name), reverse=True):
+        usual.setdefault(keys[name], name)
+    return {name: usual[keys[name]] for name in counts}
+
+
+def _folded(name: str) -> str:
+    text = _DASH.sub("-", _INVISIBLE.sub("", unicodedata.normalize("NFKC", name)))
+    return plain_number(text.strip()).casefold()
