@@ -172,3 +172,17 @@ def test_one_reader_can_test_a_model_that_asked_for_two(model, tmp_path, capsys,
     evaluate(folder=folder, models=[model], out_folder=out, threads=1)
     assert len(read_table(out / "structure_scores.csv", "evaluated_structures")) == 2
     assert "all of them marked are scored: p1" in capsys.readouterr().out
+
+
+def test_a_lesion_that_exceeds_the_crop_gets_no_size(model, tmp_path, monkeypatch):
+    monkeypatch.setitem(RADIUS_MM, LARGE, 14)
+    write_liver(tmp_path / "scans/a.nii.gz")
+    (points := tmp_path / "points.csv").write_text(
+        f"{HEADER}\n{row('a', LARGE)}\n{row('a', SMALL)}"
+    )
+    out = tmp_path / "out"
+    predict(images=tmp_path / "scans", models=[model], points=points, out_folder=out, threads=1)
+    objects = read_table(out / "objects.csv", "predicted_objects")
+    assert objects["is_truncated"].tolist() == [True, False]
+    assert objects["volume_ml"].isna().tolist() == [True, False]
+    assert "edge of the model's crop" in objects["image_warnings"][0]

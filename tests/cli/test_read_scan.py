@@ -740,6 +740,7 @@ def test_the_main_table_is_rounded_and_keeps_a_candidate_without_a_mask(
     assert main["probability"].tolist() == [0.77, 0.6]
     assert main["center_lps_mm"][0] == [70, 0, 0]
     assert main["diameter_mm"].equals(details["diameter_mm"].round(1))
+    assert main["limitations"].equals(details["limitations"])
 
 
 @pytest.mark.usefixtures("no_report")

@@ -15,6 +15,7 @@ from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.images.legend import Channel, Legend
 from quorum.inference.class_windows import WindowPooling, window_starts
+from quorum.inference.domain import TrainingDomain
 from quorum.learning.networks.dinov2_probe.model import merge_windows
 from quorum.learning.tasks.classification.calibration import ClassificationCalibration
 from quorum.learning.training.model_files import TrainedModel
@@ -122,6 +123,23 @@ def test_a_tumour_at_the_end_of_a_long_scan_is_found_and_gets_the_heat(save_mode
         assert called["num_windows"].tolist() == [9 * 3] * 2
         heat = sitk.GetArrayFromImage(sitk.ReadImage(out / "heat_maps/sick_tumour.nii.gz"))
         assert np.array_equal(heat > 0.5, scan(spot_z=1) > 0)
+
+
+def test_how_an_image_is_unlike_the_training_images_is_in_the_rows_of_its_numbers(tmp_path):
+    domain = TrainingDomain(
+        min_extent_mm=CROP_VOX, max_extent_mm=CROP_VOX, max_tilt_deg=0, channels=()
+    )
+    network = {"name": "class_map", "channels": [4, 8], "strides": [2, 2]}
+    run = classifier_run().with_settings(network=network).replace(classes=["tumour"], domain=domain)
+    weights = create_task(run).build_network(seed=0).state_dict()
+    calibration = ClassificationCalibration(class_weights=[1], thresholds=[0.5])
+    TrainedModel(run, weights, calibration).save(model := tmp_path / "model.pt")
+    sitk.WriteImage(sitk.GetImageFromArray(scan()), image := tmp_path / "long.nii.gz")
+    predict(images=image, models=[model], out_folder=tmp_path / "out", threads=1)
+    quorum.load_predictor(model).predict(image).write(tmp_path / "api", "long")
+    for path in (tmp_path / "out/classes.csv", tmp_path / "api/classes/long.csv"):
+        (warnings,) = read_table(path, "classified_images")["image_warnings"]
+        assert "measures 40 mm across its slices" in warnings
 
 
 def test_windows_that_contradict_each_other_give_no_class_unless_one_class_prevails(save_model):

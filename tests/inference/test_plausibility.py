@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 import numpy as np
+import pandas as pd
 import pytest
 import torch
 from dicom_factory import write_series
@@ -13,7 +14,7 @@ import quorum
 from quorum.cli.evaluate import evaluate
 from quorum.cli.predict import predict
 from quorum.core.errors import InputError
-from quorum.core.tables import read_table
+from quorum.core.tables import read_table, write_table
 from quorum.images.legend import Channel, Legend, Structure
 from quorum.images.mask import Mask
 from quorum.inference.description import SegmenterDescription
@@ -286,3 +287,12 @@ def test_slices_that_a_series_lacks_cut_an_organ_off(tmp_path, model_file):
     predict(images=tmp_path / "series", models=[model_file], out_folder=tmp_path / "out")
     (row,) = read_table(tmp_path / "out/structures.csv", "segmented_images").itertuples()
     assert (row.volume_ml, row.is_truncated, row.warning) == (3.2, True, "cut off")
+
+
+def test_a_table_of_an_earlier_release_may_lack_the_columns_that_were_added(tmp_path):
+    row = {"image": "a", "structure": "cyst", "number": 1, "is_dropped": False}
+    path = tmp_path / "objects.csv"
+    write_table([row | {"center_vox": [1, 2], "box_vox": [0, 0, 3, 3]}], path, "predicted_objects")
+    expected = read_table(path, "predicted_objects")
+    pd.read_csv(path).drop(columns=["is_truncated", "image_warnings"]).to_csv(path, index=False)
+    pd.testing.assert_frame_equal(read_table(path, "predicted_objects"), expected)

@@ -69,3 +69,4 @@ num_empty_masks: {dtype: integer, meaning: "masks without a voxel"}
 num_lesions_found: {dtype: number, nullable: true, meaning: "lesions that it finds, of those that at least half of the readers marked; a reader's own mask isn't part of the reference"}
 num_lesions_missed: {dtype: number, nullable: true, meaning: "the rest of those lesions"}
 num_lesions_extra: {dtype: number, nullable: true, meaning: "its false positives: its lesions where no other reader marked one"}
+image_warnings: {dtype: string, nullable: true, may_be_absent: true, meaning: "why its image's results need a look, such as how the image is unlike the training images; as `warnings` in cases.csv"}

@@ -49,6 +49,8 @@ class Column(Settings):
     """The unit of its values, if they have one."""
     nullable: bool = False
     """Whether values may be missing."""
+    may_be_absent: bool = False
+    """Whether a CSV file may lack it, since earlier releases didn't write it. It is then empty."""
 
 
 @dataclass(frozen=True)

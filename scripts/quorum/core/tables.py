@@ -96,6 +96,8 @@ def read_table(path: str | Path, table: str) -> pd.DataFrame:
     # The rest is for CSV only: it undoes how `_write_csv` stored strings and lists.
     values = dict(frame.items())
     for column in schema.columns_for(values):
+        if column.may_be_absent and column.name not in values:
+            values[column.name] = pd.Series(index=frame.index, dtype=_TEXT)
         if column.name in values and column.dtype in _STORED_AS_TEXT:
             values[column.name] = _from_cells(values[column.name], column, path.name)
     return _as_frame(_check_columns(values, table, path.name))

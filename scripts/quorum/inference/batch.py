@@ -38,7 +38,7 @@ from quorum.inference.records import (
     earlier_records,
     image_digest,
 )
-from quorum.inference.results import FILE_BY_TABLE, CasePredictions, CaseResult
+from quorum.inference.results import FILE_BY_TABLE, CasePredictions, CaseResult, with_warnings
 
 PredictCase: TypeAlias = Callable[[Path], CasePredictions]
 """Predicts an image that has been read, and writes its files into a folder."""
@@ -359,7 +359,7 @@ def _write_tables(results: Sequence[CaseResult], folder: Path) -> list[str]:
     for result in results:
         for table, case_rows in result.rows.items():
             if table in FILE_BY_TABLE:
-                rows.setdefault(table, []).extend(case_rows)
+                rows.setdefault(table, []).extend(with_warnings(case_rows, result.warnings))
     for table, table_rows in rows.items():
         write_table(table_rows, folder / FILE_BY_TABLE[table], table)
     names = [FILE_BY_TABLE[table] for table in rows]

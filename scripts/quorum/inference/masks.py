@@ -153,7 +153,10 @@ class SegmentedImage:
             is_box=not self._model.has_masks,
             slices=uneven_slices(self.image.scan),
         )
-        return [measure(each) for each in self.objects]
+        return [
+            measure(each) | {"is_truncated": each.mask.is_truncated(original.coverage)}
+            for each in self.objects
+        ]
 
     def coco_image(self, root: Path) -> Block | None:
         """Return the image's entry of a COCO file. Plain masks have none."""

@@ -49,7 +49,7 @@ from quorum.inference.preparation import (
     read_new_image,
     with_channels,
 )
-from quorum.inference.results import CasePredictions, Prediction
+from quorum.inference.results import CasePredictions, Prediction, with_warnings
 from quorum.inference.scale import Scale
 from quorum.inference.segmenting import Segmenter
 
@@ -117,7 +117,8 @@ class Result:
     @cached_property
     def objects(self) -> pd.DataFrame:
         """The lesions, instances or boxes as in objects.csv, including the dropped ones."""
-        return make_table(self._segmented.object_rows() if self._segmented else [], OBJECTS_TABLE)
+        rows = self._segmented.object_rows() if self._segmented else []
+        return make_table(with_warnings(rows, self.warnings), OBJECTS_TABLE)
 
     @cached_property
     def instances(self) -> Array:
@@ -198,7 +199,7 @@ class Result:
                 self._with_probabilities().write_probabilities(folder, name)
         if self._classified:
             summary = self._classified.summarize()
-            rows = [row | {"image": name} for row in summary.rows]
+            rows = [row | {"image": name} for row in with_warnings(summary.rows, self.warnings)]
             write_table(rows, folder / "classes" / f"{safe_file_name(name)}.csv", summary.table)
 
     def _with_masks(self) -> SegmentedImage:

@@ -124,6 +124,11 @@ class CaseResult(NamedTuple):
         )
 
 
+def with_warnings(rows: Iterable[Row], warnings: Sequence[str]) -> list[Row]:
+    """Return an image's rows with its warnings, so that no number is read without them."""
+    return [row | {"image_warnings": "; ".join(warnings) or None} for row in rows]
+
+
 def lowest(agreements: Iterable[float | None]) -> float | None:
     """Return the lowest of the agreements that are known, if any."""
     return min((value for value in agreements if value is not None), default=None)

@@ -72,7 +72,9 @@ class ScanReading:
 
     def table(self) -> pd.DataFrame:
         """Return the findings as the table `scan_findings`."""
-        return make_table([finding.row for finding in self.findings], "scan_findings")
+        limitations = " ".join(self.limitations) or None
+        rows = [finding.row | {"limitations": limitations} for finding in self.findings]
+        return make_table(rows, "scan_findings")
 
 
 def read_scan(

@@ -10,5 +10,6 @@ columns:
   - {name: lowest_probability, dtype: number, unit: null, nullable: false, meaning: "lowest of any run"}
   - {name: highest_probability, dtype: number, unit: null, nullable: false, meaning: "highest of any run"}
   - {name: share_seen, dtype: number, unit: null, nullable: false, meaning: "share of the image that the classifier saw: 1, since its windows cover all of it"}
-  - {name: num_windows, dtype: integer, unit: null, nullable: true, meaning: "number of overlapping windows that were pooled; 1 if the image fits into the classifier's crop"}
+  - {name: num_windows, dtype: integer, unit: null, nullable: true, may_be_absent: true, meaning: "number of overlapping windows that were pooled; 1 if the image fits into the classifier's crop"}
   - {name: finding, dtype: integer, nullable: true, meaning: "for a classifier of nodules, the number in boxes.csv"}
+  - image_warnings

@@ -9,3 +9,4 @@ columns:
   - {name: probability, dtype: number, unit: null, nullable: false, meaning: "its predicted probability"}
   - {name: is_called, dtype: boolean, unit: null, nullable: false, meaning: "whether the model predicts it, at its own threshold or that of --threshold"}
   - {name: is_true, dtype: boolean, unit: null, nullable: false, meaning: "whether the image has it"}
+  - image_warnings

@@ -6,3 +6,4 @@ columns:
   - {columns_of: lesion_counts, only: [left_out, is_model, num_lesions, num_found, num_false_positives,
       num_predicted, num_ignored, num_of_minority, num_specks, num_predicted_specks, summed_iou,
       object_kind, min_iou]}
+  - image_warnings

@@ -6,3 +6,4 @@ columns:
   - {columns_of: scores, only: [subject, reference]}
   - measures
   - {columns_of: scores, only: [is_hit, volume_mm3, is_empty, is_penalized]}
+  - image_warnings

@@ -10,3 +10,4 @@ columns:
   - measures
   - {name: is_absent, dtype: boolean, unit: null, nullable: false, meaning: "whether no reader marked it; the row then counts for the specificity, and for no mean"}
   - {name: is_marked, dtype: boolean, unit: null, nullable: false, meaning: "whether the model marked it anywhere"}
+  - image_warnings

@@ -10,3 +10,4 @@ columns:
   - {name: box_lps_mm, dtype: numbers, unit: mm, nullable: true, meaning: "x0 y0 z0 x1 y1 z1 around its mask; missing for a candidate"}
   - {name: diameter_mm, dtype: number, unit: mm, nullable: true, meaning: "mean of its long and short axis"}
   - {name: dice_between_runs, dtype: number, nullable: true, meaning: "mean Dice of all pairs of the segmenter's runs; missing for one run"}
+  - image_warnings

@@ -18,3 +18,5 @@ columns:
   - {name: longest_diameter_px, dtype: number, unit: px, nullable: true, meaning: "the longest diameter in an image without a spacing"}
   - {name: center_vox, dtype: numbers, unit: voxel, meaning: "its centroid as column, row and slice of the image's file, counted from 0"}
   - {name: box_vox, dtype: numbers, unit: voxel, meaning: "its first column, row and slice, then those just beyond its last"}
+  - {name: is_truncated, dtype: boolean, nullable: true, may_be_absent: true, meaning: "whether it touches the image's border or a gap, so that its size may be incomplete; or the edge of the crop around a point, so that it gets no size"}
+  - image_warnings

@@ -8,3 +8,4 @@ columns:
   - {name: outcome, dtype: string, meaning: "`segmented`, `same lesion as an earlier point`, `nothing segmented` or `outside the scan`"}
   - {name: object, dtype: integer, nullable: true, meaning: "the `number` of its lesion in objects.csv"}
   - {name: dice_between_runs, dtype: number, nullable: true, meaning: "mean Dice between the masks of two runs; missing for a single run"}
+  - image_warnings

@@ -9,3 +9,4 @@ columns:
   - {name: lowest, dtype: number, nullable: true, meaning: "lowest mean of any run; missing for one run"}
   - {name: highest, dtype: number, nullable: true, meaning: "highest mean of any run"}
   - {name: category, dtype: string, nullable: true, meaning: "for calcification and internal structure, the commonest answer instead"}
+  - image_warnings

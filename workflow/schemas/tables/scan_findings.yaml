@@ -53,3 +53,4 @@ columns:
   - {name: experiment, meaning: experiment of the model that segmented it}
   - fold
   - seed
+  - {name: limitations, dtype: string, nullable: true, may_be_absent: true, meaning: "what limits the reading of its scan, such as thick slices"}

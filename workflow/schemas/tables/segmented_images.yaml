@@ -18,3 +18,4 @@ columns:
   - {name: removed_voxels, dtype: integer, unit: null, nullable: true, meaning: "number of predicted voxels or pixels that post-processing removed"}
   - {name: removed_ml, dtype: number, unit: ml, nullable: true, meaning: "their volume; missing where volume_ml is"}
   - {name: is_dropped, dtype: boolean, unit: null, nullable: false, meaning: "whether all of it was removed because its confidence is below the model's threshold"}
+  - image_warnings

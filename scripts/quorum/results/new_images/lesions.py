@@ -47,6 +47,7 @@ from quorum.inference.postprocessing import SizeUnit
 from quorum.inference.preparation import CheckedImage, read_checked_image
 from quorum.inference.results import POINTS_TABLE, CasePredictions, Prediction, lowest
 
+_SIZE_COLUMNS = ("longest_diameter_mm", "volume_ml", "num_voxels")
 _SEGMENTED = "segmented"
 _REPEATED = "same lesion as an earlier point"
 _EMPTY = "nothing segmented"
@@ -67,6 +68,8 @@ class PointResult(NamedTuple):
     agreement: float | None = None
     """The Dice between the runs' masks; None for a single run."""
     warnings: Sequence[str] = ()
+    exceeds_crop: bool = False
+    """Whether the lesion reaches the edge of the model's crop, so that its size is unknown."""
 
 
 class LesionPredictor:
@@ -143,6 +146,11 @@ class LesionPredictor:
         object_rows = [
             measure(lesion, case.name, original.values, original.geometry) for lesion in objects
         ]
+        cut_off = {each.lesion.number for each in results if each.lesion and each.exceeds_crop}
+        for row, lesion in zip(object_rows, objects, strict=True):
+            row["is_truncated"] = lesion.mask.is_truncated(original.coverage)
+            if lesion.number in cut_off:
+                row.update(dict.fromkeys(_SIZE_COLUMNS), is_truncated=True)
         point_rows = _point_rows(case, results)
         remarks = [_describe(row, object_rows) for row in point_rows]
         agreement = lowest(result.agreement for result in results)
@@ -188,12 +196,14 @@ class LesionPredictor:
             warnings.append(f"the nearest mask begins {distance_mm:.0f} mm away")
         if distance_mm > _MAX_DISTANCE_MM:
             return PointResult(_EMPTY, agreement=agreement, warnings=[_EMPTY, *warnings])
-        if inside[1:-1, 1:-1, 1:-1].sum() < inside.sum():
-            warnings.append("the mask reaches the edge of the model's crop, so it may be too small")
+        exceeds_crop = bool(inside[1:-1, 1:-1, 1:-1].sum() < inside.sum())
+        if exceeds_crop:
+            warnings.append("the mask reaches the edge of the model's crop, so it gets no size")
         if label_components(inside).max() > 1:
             warnings.append("the mask has several components, which are measured as one lesion")
         peak = round(float(probability[inside].max()), 6)
-        return PointResult(_SEGMENTED, PredictedObject(mask, self._name, peak), agreement, warnings)
+        lesion = PredictedObject(mask, self._name, peak)
+        return PointResult(_SEGMENTED, lesion, agreement, warnings, exceeds_crop)
 
 
 def mask_on_grid(mask: BoolArray, crop: Geometry, grid: Geometry) -> Mask:
@@ -249,7 +259,9 @@ def _describe(point: Row, objects: Sequence[Row]) -> str:
     text = point["outcome"]
     for lesion in objects:
         if text == _SEGMENTED and lesion["number"] == point["object"]:
-            text = f"lesion {lesion['number']}, {lesion['longest_diameter_mm']:.0f} mm long"
+            length_mm = lesion["longest_diameter_mm"]
+            size = "of unknown size" if length_mm is None else f"{length_mm:.0f} mm long"
+            text = f"lesion {lesion['number']}, {size}"
     return f"point {point['point']}: {text}"
 
 

@@ -125,7 +125,7 @@ class NodulePredictor:
         return CasePredictions(
             predictions,
             lambda: [_draw(case, reading.scan, finding) for finding in shown],
-            warnings=[scan.repairs] if scan.repairs else [],
+            warnings=[sentence.removesuffix(".") for sentence in reading.limitations],
         )
 
     def _classes(
