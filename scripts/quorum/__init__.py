@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from quorum.results.new_images.predictors import load_predictor
     from quorum.screening.reading import read_scan
 
-__version__ = "3.1.0"
+__version__ = "3.2.0.dev0"
 __all__ = ["InputError", "SampleDataset", "compare", "load_model", "load_predictor", "read_scan"]
 
 _MODULE_BY_NAME = {
