@@ -27,6 +27,7 @@ from pydantic import TypeAdapter
 
 from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
+from quorum.config.types import KeepModels
 from quorum.core.command_line import json_flag, run_step
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
@@ -90,7 +91,7 @@ def train_model(
     checkpoints: Path | None = None,
     resume: Path | None = None,
     saved_models: Path | None = None,
-    keep_models: bool = False,
+    keep_models: KeepModels = "auto",
     expected_digests: Annotated[dict[str, str] | None, json_flag(_DIGESTS.validate_python)] = None,
     find_batch_size: bool = False,
     hardware: Hardware = Hardware(),  # noqa: B008 (it is frozen)
@@ -126,10 +127,11 @@ def train_model(
         seed: Seed of the weights and batches.
         checkpoints: Folder for the checkpoints, which are deleted once the run succeeds.
         resume: A folder of this run's checkpoints that is elsewhere.
-        saved_models: Folder that keeps a copy of each trained network. If one has this run's
+        saved_models: Folder that keeps a copy of each network and probe. If one has this run's
             settings, data, starting weights and code, it is restored instead of training,
             unless Snakemake was told to force the job.
-        keep_models: Also restore this experiment's network if only Quorum's code differs.
+        keep_models: Whether to restore this experiment's model if only Quorum's code differs;
+            `auto` does so after an upgrade.
         expected_digests: Those of the code and its files when the workflow started. If one differs
             now, the job stops, so that all folds and seeds have the same network.
         find_batch_size: Only log the largest batch that fits into memory, and write nothing.
@@ -176,13 +178,13 @@ def train_model(
         ):
             return
 
-        if key:
-            folders = RunFolders(checkpoints, resume, out_tensorboard, key.entries())
-            result = _train_network(task, data, hardware, folders)
+        if key is None:
+            result: TrainingResult | None = _fit_baseline(task.run, data)
         elif isinstance(task, ClassificationTask) and task.settings.is_linear_probe:
             result = fit_linear_probe(task, data, split_table)
         else:
-            result = _fit_baseline(task.run, data)
+            folders = RunFolders(checkpoints, resume, out_tensorboard, key.entries())
+            result = _train_network(task, data, hardware, folders)
         if result is None:
             LOG.info("nothing to write")
             return
@@ -218,8 +220,8 @@ def _import_unchanged(settings: TrainingConfig, expected_digests: dict[str, str]
 def _model_key(
     planned: Experiment, task: AnyTask, data: TrainingData, hardware: Hardware
 ) -> ModelKey | None:
-    """Return a network's key; None for a baseline or a linear probe, which is quick to fit."""
-    if task.settings.method != "network" or task.settings.is_linear_probe:
+    """Return a model's key; None for a baseline, which is quick to fit."""
+    if task.settings.method != "network":
         return None
     digests = compute_digests(task, data, Path(__file__), hardware.num_processes)
     return ModelKey(run=task.run.replace(experiment=planned), digests=digests)
@@ -231,10 +233,10 @@ def _restore_equal_model(
     outputs: RunFiles,
     study_digest: str,
     *,
-    keep_models: bool,
+    keep_models: KeepModels,
 ) -> bool:
-    """Copy a saved network with this key to the outputs, and return whether there is one."""
-    saved = find_saved(store, key, keep_models=keep_models) if key else None
+    """Copy a saved model with this key to the outputs, and return whether there is one."""
+    saved = find_saved(store, key, study_digest, keep_models=keep_models) if key else None
     if is_first_process():
         announce_replacement(store, key, saved)
         if saved and key:

@@ -17,7 +17,6 @@ Example:
         --out-record out/record.json
 """
 
-import json
 import shutil
 import time
 from collections.abc import Sequence
@@ -27,11 +26,12 @@ from typing import Annotated
 
 from quorum.config.evaluation import PredictionConfig
 from quorum.config.nnunet import NNUNET_VARIANTS, NnUNetConfig
-from quorum.config.types import Consensus
+from quorum.config.types import Consensus, KeepModels
+from quorum.core.code_digest import code_digest
 from quorum.core.command_line import json_flag, run_step
 from quorum.core.errors import InputError, check_name
-from quorum.core.files import atomic_file, write_text
-from quorum.core.logs import log_counts, progress
+from quorum.core.files import atomic_file
+from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import current_provenance, step
 from quorum.core.tables import read_table
 from quorum.data.samples.shards import SampleSet, open_shards
@@ -46,11 +46,15 @@ from quorum.learning.baselines.nnunet_runner import (
     check_environment,
     choose_nnunet_device,
     raw_folder,
+    results_folder,
     run_job,
 )
 from quorum.learning.baselines.nnunet_training import choose_samples, plan_training
+from quorum.learning.baselines.saved_nnunets import NnunetFiles, NnunetKey, find_nnunet, save_nnunet
 from quorum.learning.training.checkpoints import make_folder
 from quorum.learning.training.monitoring import hardware_usage
+from quorum.learning.training.saved_models import ModelStore
+from quorum.results.export.results_folder import run_name
 from quorum.results.prediction.nnunet_predictions import CubePredictions, WholeImagePredictions
 from quorum.results.prediction.prediction_files import (
     PredictionAttributes,
@@ -59,6 +63,7 @@ from quorum.results.prediction.prediction_files import (
 
 # nnU-Net's sampling isn't seeded, so each fold has one run.
 _SEED = 0
+_COSTS_OF_TRAINING = {"device", "duration_s", "hardware", "prediction_cpu_s"}
 
 _NNUNET_FLAG = json_flag(lambda block: NnUNetConfig.parse(block, "--nnunet"))
 _PREDICTION_FLAG = json_flag(lambda block: PredictionConfig.parse(block, "--prediction"))
@@ -86,6 +91,8 @@ def train_nnunet(
     crop_vox: tuple[int, int, int] | None = None,
     nnunet: Annotated[NnUNetConfig, _NNUNET_FLAG],
     prediction: Annotated[PredictionConfig, _PREDICTION_FLAG],
+    saved_models: Path | None = None,
+    keep_models: KeepModels = "auto",
     threads: int = 1,
 ) -> None:
     """Train nnU-Net on the same samples and folds, and predict the held-out fold.
@@ -127,6 +134,9 @@ def train_nnunet(
         crop_vox: Size of the crop around a click, along z, y, x. Whole images need none.
         nnunet: The block `train_nnunet`, with the reduced budget.
         prediction: The block `predict_samples`: clicks and flips.
+        saved_models: Folder that keeps each run's model and outputs. If one was trained on the same
+            samples with the same settings and code, it is used instead of training.
+        keep_models: As for train_model.
         threads: The number of threads.
 
     Raises:
@@ -137,8 +147,6 @@ def train_nnunet(
         experiment, list(NNUNET_VARIANTS), "variant of nnU-Net", "pass a valid name as --experiment"
     )
     input_kind, schedule = NNUNET_VARIANTS[experiment]
-    check_environment(python)
-    device = choose_nnunet_device(python)
 
     # Choose the images, the samples of each role, and the schedule.
     samples = open_shards(shards, consensus_files)
@@ -161,11 +169,35 @@ def train_nnunet(
     )
     training = plan_training(samples, chosen, schedule, nnunet, predictions.small_memory_gb)
 
-    # Write the data set in nnU-Net's format.
-    digests = current_provenance()["input_sha256"]
+    # Restore an equal run.
+    key = NnunetKey.of(
+        samples,
+        chosen,
+        variant=experiment,
+        consensus=consensus,
+        nnunet=nnunet,
+        prediction=prediction,
+        crop_vox=crop_vox,
+    )
+    code = code_digest(Path(__file__), "quorum.learning.baselines.nnunet_job")
+    key = key.replace(code=code)
+    files = NnunetFiles(out_predictions, out_record)
+    store = saved = None
+    if saved_models:
+        store = ModelStore(saved_models, experiment, run_name(fold, _SEED))
+        saved = find_nnunet(store, key, samples.channels, keep_models=keep_models)
+    if saved and saved.key.prediction == key.prediction:
+        saved.files.copy_to(files)
+        LOG.info("restored %s; to train anew, use --forcerun train_nnunet", saved.folder)
+        return
+
+    # Write the data set in nnU-Net's format. With a saved model, nnU-Net will only predict.
+    check_environment(python)
+    device = choose_nnunet_device(python)
     # The folder is named after all that determines the training, so only the same job resumes it.
-    key = {**training, "consensus": consensus, "inputs": input_kind, "made_by": digests}
-    job_folder = make_folder(folder, key)
+    job_folder = make_folder(folder, {**training, "inputs": input_kind, "digest": key.training})
+    if saved:
+        shutil.copytree(saved.results, results_folder(job_folder), dirs_exist_ok=True)
     write_dataset(
         raw_folder(job_folder), inputs, list(dict.fromkeys(chosen.train + chosen.validate))
     )
@@ -209,7 +241,14 @@ def train_nnunet(
         "hardware": hardware_usage(uses_gpu=device == "cuda").to_dict(),
         "made_by": current_provenance(),
     }
-    write_text(out_record, json.dumps(record, indent=1, sort_keys=True) + "\n")
+    if saved:
+        key = saved.key.replace(prediction=key.prediction)
+        earlier = saved.files.read_record()
+        record |= {name: earlier[name] for name in earlier.keys() & _COSTS_OF_TRAINING}
+    files.write_record(record | {"key": key.to_dict()})
+    if store:
+        save_nnunet(store, files, key, results_folder(job_folder)).keep_for(code)
+        store.end_forcing()
     shutil.rmtree(job_folder)
     log_counts("samples", came_in=len(chosen.score), went_out=len(chosen.score))
 

@@ -90,6 +90,9 @@ else:
 EXPERIMENTS = RUNS.experiments
 BASELINES = [name for name in EXPERIMENTS if RUNS.settings_of(name).method != "network"]
 FINAL_MODELS = STUDY.final_models()
+SAVING_FLAGS = untracked_flags(
+    saved_models=resolve("<results>/saved_models"), keep_models=CONFIG.keep_models
+)
 ACCESS_LOG = resolve("<results>/freeze_plan/test_set_accesses")
 
 # The inputs of write_report. An extension's rules add their own.

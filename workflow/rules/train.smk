@@ -105,9 +105,7 @@ rule train_model:
         python=python,
         hardware=hardware_flags,
         checkpoints=resolve("<results>/.checkpoints/{experiment}/fold{fold}_seed{seed}"),
-        saving=untracked_flags(
-            saved_models=resolve("<results>/saved_models"), keep_models=CONFIG.keep_models
-        ),
+        saving=SAVING_FLAGS,
         settings=as_flags(num_folds=CONFIG.split_patients.num_folds),
     # Only Python gets the SIGTERM: it writes a checkpoint, and tee keeps logging until it exits.
     shell:

@@ -19,6 +19,9 @@ _MethodName: TypeAlias = Annotated[str, Field(pattern=r"^[A-Za-z]\w*$")]
 Consensus: TypeAlias = _Share | _MethodName
 """How the readers' masks are combined; see `quorum.agreement.consensus.consensus_method`."""
 
+KeepModels: TypeAlias = bool | Literal["auto"]
+"""Whether models of other code are kept; see `quorum.learning.training.upgrades.may_keep`."""
+
 Window: TypeAlias = tuple[float, float]
 """The lowest and the highest of a range of intensities."""
 

@@ -16,7 +16,7 @@ import os
 import select
 import sys
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any, NoReturn, TypeVar
+from typing import Any, NoReturn, TypeVar, get_args
 
 import tyro
 
@@ -166,7 +166,8 @@ def as_command() -> Iterator[None]:
 
 def _complete_switches(argv: list[str], signature: inspect.Signature) -> list[str]:
     """Return the arguments with `True` after each Boolean flag that has no value."""
-    names = (name for name, flag in signature.parameters.items() if flag.annotation is bool)
+    annotations = {name: flag.annotation for name, flag in signature.parameters.items()}
+    names = (name for name, each in annotations.items() if bool in (each, *get_args(each)))
     switches = {f"--{name.replace('_', '-')}" for name in names}
     completed = []
     for argument, following in itertools.pairwise([*argv, "--"]):

@@ -109,6 +109,7 @@ def load_study(workflow: "WorkflowExecutorInterface", config: Block) -> Study:
         refuse_other_results(study.config.results, study.config.source)
         # Not in `start_run`, which `--delete-all-output` and `--no-hooks` skip.
         if workflow.is_main_process and not is_dry_run(workflow):
+            _save_nnunets(study.config.results)
             save_outputs(study.config.results)
         if workflow.is_main_process:
             require_key_of(study.config.results)
@@ -205,6 +206,15 @@ def end_on_sigterm() -> None:
     thread holds it. It would also wait hours for a cluster's jobs.
     """
     signal.signal(signal.SIGTERM, _terminate_jobs)
+
+
+def _save_nnunets(results: Path) -> None:
+    if (results / "train_nnunet").is_dir():
+        # Under `--sdm conda`, only the jobs have h5py. They save their own runs.
+        with contextlib.suppress(ModuleNotFoundError):
+            from quorum.learning.baselines.saved_nnunets import save_nnunet_outputs
+
+            save_nnunet_outputs(results)
 
 
 def _check_reruns_are_noticed(workflow: "WorkflowExecutorInterface", study: Study) -> None:

@@ -1,5 +1,7 @@
 """The linear probe: its regression, its network, and its runs."""
 
+import json
+
 import numpy as np
 import pandas as pd
 import pytest
@@ -9,11 +11,13 @@ from scipy.special import expit
 from scored_runs import CLASSIFIER, TrainedRuns, make_sized_cohort
 from sklearn.linear_model import LogisticRegression
 
+from quorum.core.files import remove
 from quorum.data.samples.shards import open_shards
 from quorum.learning.networks.blocks.dinov2 import NUM_FEATURES
 from quorum.learning.tasks.classification.calibration import choose_threshold
 from quorum.learning.tasks.classification.feature_files import write_features
 from quorum.learning.tasks.classification.linear_models import UNKNOWN, fit_calibrated, fit_logistic
+from quorum.learning.training.saved_models import SAVED_MODELS, list_saved, save_outputs
 
 
 def noisy_features(labels, signal, seed):
@@ -81,6 +85,35 @@ def test_a_run_learns_from_clinical_data_and_nothing_from_its_scored_fold(tmp_pa
     assert scores["is_called"].tolist() == scores["is_true"].tolist()
     aurocs = tables["left_out"].query("measure == 'auroc'").set_index("left_out")["value"]
     assert aurocs.to_dict() == {"nothing": 1, "image": 1, "diameter_mm": 0.5}
+
+
+@pytest.mark.slow
+def test_a_probe_is_kept_by_an_upgrade_and_saved_when_its_features_change(tmp_path):
+    cohort = make_sized_cohort(tmp_path)
+    changes = {"network": {"name": "dinov2_probe"}, "has_validation_fold": False}
+    experiment = cohort.write_experiment("probe", **CLASSIFIER | changes)
+    sample_ids = open_shards(cohort.shards).sample_id
+    out = tmp_path / "train_model/probe/fold0_seed0"
+    saved = tmp_path / SAVED_MODELS
+
+    def fit(seed):
+        shape = (len(sample_ids), 3 * NUM_FEATURES, 1, 1, 1)
+        features = np.random.default_rng(seed).random(shape, np.float32)
+        write_features(dict(zip(sample_ids, features, strict=True)), tmp_path / "features")
+        remove(out)
+        cohort.train(experiment, out, fold=0, features=tmp_path / "features", saved_models=saved)
+        return json.loads((out / "record.json").read_text())
+
+    # As version 3.1 left it: without a key, and without a copy.
+    old = fit(seed=0) | {"digests": None}
+    old["made_by"]["versions"]["quorum"] = "3.1.0"
+    (out / "record.json").write_text(json.dumps(old))
+    remove(saved)
+    save_outputs(tmp_path)
+
+    assert fit(seed=0) == old
+    assert fit(seed=1)["digests"]
+    assert len(list_saved(saved)) == 2
 
 
 @pytest.mark.parametrize("num_classes", [2, 4])

@@ -10,15 +10,16 @@ import torch
 import yaml
 from model_factory import QUICK, Cohort, history_of, make_cohort, tiny_experiment, weights_of
 
+from quorum import __version__
 from quorum.cli import workflow
 from quorum.config.experiment import Experiment, ExperimentPlan
-from quorum.core import code_digest
+from quorum.core import code_digest, provenance
 from quorum.core.errors import InputError, Preempted
 from quorum.core.files import remove, write_text
 from quorum.data.samples.native_masks import digest_native_masks
 from quorum.jobs import hooks, snakemake_internals
 from quorum.jobs.display import Warnings
-from quorum.learning.training import restoring
+from quorum.learning.training import restoring, upgrades
 from quorum.learning.training.model_files import load_model, load_models
 from quorum.learning.training.records import load_record
 from quorum.learning.training.saved_models import (
@@ -50,7 +51,7 @@ def job(cubes, tmp_path, monkeypatch, caplog):
     monkeypatch.chdir(tmp_path)
     caplog.set_level("INFO")
 
-    def run(name="tiny", *, keep_models=False, seed=0, plan=None, splits=cubes.splits, **changes):
+    def run(name="tiny", *, keep_models="auto", seed=0, plan=None, splits=cubes.splits, **changes):
         experiment = tiny_experiment(name, **QUICK | {"max_steps": 1} | changes)
         Path("plan.yaml").write_text(yaml.safe_dump(experiment.replace(plan=plan).to_dict()))
         out = RESULTS / "train_model" / name / f"fold0_seed{seed}"
@@ -160,6 +161,45 @@ def test_a_model_of_other_code_is_kept_on_request_with_its_record(job, monkeypat
     assert not job(keep_models=True)
     assert not job(), "one request is enough"
     assert outputs() == second
+
+
+def upgrade(monkeypatch, release: str) -> None:
+    """Continue as a later release with other code."""
+    monkeypatch.setattr(upgrades, "__version__", release)
+    monkeypatch.setitem(provenance.installed_versions(), "quorum", release)
+    edit_quorum(monkeypatch, release)
+    save_outputs(RESULTS)
+
+
+def edit_quorum(monkeypatch, code: str) -> None:
+    monkeypatch.setattr(restoring, "code_digest", lambda *_: code)
+    monkeypatch.setattr(upgrades, "_source_digest", lambda: code)
+
+
+def test_an_upgrade_keeps_a_model_but_a_later_edit_of_quorum_does_not(job, monkeypatch):
+    job()
+    job(seed=1)
+    first = outputs()
+    upgrade(monkeypatch, "98.0")
+    assert not job()
+    assert outputs() == first
+    assert job(seed=1, keep_models=False)
+    upgrade(monkeypatch, "99.0")
+    edit_quorum(monkeypatch, "edited")
+    assert job()
+
+
+def test_a_model_that_a_release_declares_wrong_is_trained_again_once(job, monkeypatch, caplog):
+    job()
+    job(seed=1)
+    fault = upgrades.Fault(__version__, "mixed up seed 0", lambda run: run.seed == 0)
+    monkeypatch.setattr(restoring, "NETWORK_FAULTS", [fault])
+    upgrade(monkeypatch, "99.0")
+    assert job(keep_models=True)
+    assert f"Quorum {__version__} mixed up seed 0. The old one is in" in caplog.text
+    assert "keep_models" not in caplog.text
+    assert not job()
+    assert not job(seed=1)
 
 
 def test_a_model_is_kept_only_for_its_own_experiment(job, monkeypatch):

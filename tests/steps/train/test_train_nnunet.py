@@ -2,6 +2,7 @@
 
 import json
 import shlex
+import shutil
 import stat
 import subprocess
 import sys
@@ -21,6 +22,7 @@ from quorum.config.evaluation import PredictionConfig
 from quorum.config.nnunet import NnUNetConfig
 from quorum.config.samples import SamplesConfig
 from quorum.core.errors import InputError
+from quorum.core.files import remove
 from quorum.core.paths import PACKAGE, PROJECT
 from quorum.core.tables import read_table, write_table
 from quorum.data.samples.shards import open_shards
@@ -36,7 +38,10 @@ from quorum.learning.baselines.nnunet_inputs import (
     resample_probability,
 )
 from quorum.learning.baselines.nnunet_runner import run_job
+from quorum.learning.baselines.saved_nnunets import save_nnunet_outputs
+from quorum.learning.training.saved_models import force_trainings
 from quorum.results.prediction.prediction_files import open_predictions
+from scripts.samples.build_consensus import build_consensus
 from scripts.samples.make_samples import make_samples
 from scripts.train.train_nnunet import train_nnunet
 
@@ -57,6 +62,9 @@ for path in Path(job["images"]).iterdir():
     probabilities = is_bright.repeat({num_structures}, 0).astype(np.float16)
     np.save(Path(job["probabilities"], path.name), probabilities)
 Path(job["probabilities"], "plan.json").write_text('{{"num_parameters": 7, "has_regions": true}}')
+checkpoint = Path(job["results"], "checkpoint_final.pth")
+job["did"] = "predicted" if checkpoint.exists() else "trained"
+checkpoint.touch()
 open({seen!r}, "w").write(json.dumps(job))
 """
 # The job is killed while it writes a checkpoint.
@@ -216,6 +224,71 @@ def test_a_run_on_cubes_starts_the_right_job_and_writes_predictions_and_record(
     assert record["is_small_budget"] is True
     assert record["num_parameters"] == 7, "as `FAKE_NNUNET` reports"
     assert not list((tmp_path / "work").iterdir())
+
+
+@pytest.fixture
+def saving_job(tmp_path, fake_nnunet):
+    """Run the step as its rule does; return whether nnU-Net has `trained`, or only `predicted`."""
+    cohort = make_cohort(tmp_path)
+    program, seen = fake_nnunet
+    results = tmp_path / "results"
+    shards = [results / "make_samples" / shard.name for shard in cohort.shards]
+    consensus_files = [results / "build_consensus" / shard.name for shard in shards]
+    splits = results / "split_patients/splits.csv"
+    for source, target in zip([cohort.splits, *cohort.shards], [splits, *shards], strict=True):
+        target.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(source, target)
+    for shard, path in zip(shards, consensus_files, strict=True):
+        build_consensus(shard=shard, consensus="majority", out_consensus=path)
+    inputs = {"splits": splits, "shards": shards, "consensus_files": consensus_files}
+    outputs = {
+        "out_predictions": results / "train_nnunet/nnunet_small/fold0_seed0.h5",
+        "out_record": results / "train_nnunet/nnunet_small/fold0_seed0.json",
+        "saved_models": results / "saved_models",
+    }
+
+    def run(epochs=1, **changes):
+        seen.unlink(missing_ok=True)
+        remove(results / "train_nnunet")
+        train_nnunet(**arguments_of(cohort, program, epochs) | inputs | outputs | changes)
+        assert outputs["out_predictions"].is_file()
+        return json.loads(seen.read_text())["did"] if seen.is_file() else "nothing"
+
+    return run
+
+
+def test_a_finished_model_is_trained_again_only_for_other_settings_or_by_force(
+    tmp_path, saving_job, caplog
+):
+    assert saving_job() == "trained"
+    assert saving_job() == "nothing"
+    assert saving_job(prediction=PredictionConfig(click_offsets_mm=(0,))) == "predicted"
+    assert saving_job(epochs=2) == "trained"
+    assert "replacing a model of nnunet_small" in caplog.text
+    assert saving_job() == "nothing"
+    results = tmp_path / "results"
+    force_trainings(results, forced=list(results.glob("train_nnunet/*/*")))
+    assert saving_job() == "trained"
+    assert saving_job() == "nothing"
+
+
+def test_an_upgrade_keeps_a_run_whose_record_has_no_key(tmp_path, saving_job):
+    saving_job()
+    results = tmp_path / "results"
+    shutil.rmtree(results / "saved_models")
+    (path,) = results.glob("train_nnunet/*/*.json")
+    record = json.loads(path.read_text())
+    del record["key"]
+    record["made_by"]["versions"]["quorum"] = "3.1.0"
+    path.write_text(json.dumps(record))
+    predictions = path.with_suffix(".h5").read_bytes()
+
+    save_nnunet_outputs(results)
+    assert saving_job() == "nothing"
+    assert path.with_suffix(".h5").read_bytes() == predictions
+    save_nnunet_outputs(results)
+    assert len(list(results.glob("saved_models/*/fold0_seed0"))) == 1
+    assert saving_job(consensus=1.0) == "trained"
 
 
 def assert_bright_voxels_are_predicted_in_each_crop(file, cubes):

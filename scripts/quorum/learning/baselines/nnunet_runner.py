@@ -170,6 +170,11 @@ def raw_folder(folder: Path) -> Path:
     return folder / "raw"
 
 
+def results_folder(folder: Path) -> Path:
+    """Return where a job that works in `folder` keeps its model."""
+    return folder / "results"
+
+
 def run_job(
     python: Path,
     folder: Path,
@@ -205,7 +210,7 @@ def run_job(
         **training,
         "dataset": DATASET_ID,
         "preprocessed": str(folder / "preprocessed" / DATASET_NAME),
-        "results": str(folder / "results"),
+        "results": str(results_folder(folder)),
         "images": str(folder / "images"),
         "spacings_mm": [list(geometry.spacing_mm) for geometry in geometries],
         "probabilities": str(folder / "probabilities"),
@@ -223,7 +228,7 @@ def _run_script(python: Path, folder: Path) -> None:
     environment = os.environ | {
         "nnUNet_raw": str(raw_folder(folder)),
         "nnUNet_preprocessed": str(folder / "preprocessed"),
-        "nnUNet_results": str(folder / "results"),
+        "nnUNet_results": str(results_folder(folder)),
         # The planner's number of threads.
         "nnUNet_n_proc_DA": "1",
         "nnUNet_compile": "false",

@@ -2,13 +2,16 @@
 
 from dataclasses import replace
 from pathlib import Path
+from typing import cast
 
 from quorum.config.experiment import Experiment
+from quorum.config.types import KeepModels
 from quorum.core import advice
 from quorum.core.code_digest import code_digest
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_file, sha256_text
 from quorum.core.logs import LOG
+from quorum.core.provenance import current_provenance
 from quorum.core.tables import read_table, write_table
 from quorum.core.user_code import read_user_code
 from quorum.learning.training.fit import TrainingData
@@ -18,6 +21,7 @@ from quorum.learning.training.saved_models import REPLACING, ModelStore, RunFile
 from quorum.learning.training.store import StreamedStore, store_digest
 from quorum.learning.training.task import AnyTask
 from quorum.learning.training.transfer import find_start
+from quorum.learning.training.upgrades import NETWORK_FAULTS, describe_fault, may_keep
 
 
 def compute_digests(
@@ -56,8 +60,10 @@ def compute_digests(
     )
 
 
-def find_saved(store: ModelStore, key: ModelKey, *, keep_models: bool) -> SavedModel | None:
-    """Return a model with a key; or else, with `keep_models`, one that other code has trained.
+def find_saved(
+    store: ModelStore, key: ModelKey, study_digest: str, *, keep_models: KeepModels
+) -> SavedModel | None:
+    """Return a model with a key; or else one that other code has trained, if it may be kept.
 
     Another experiment's model comes last, and only if it was trained with this key. A forced
     run finds none.
@@ -67,10 +73,14 @@ def find_saved(store: ModelStore, key: ModelKey, *, keep_models: bool) -> SavedM
     models = store.models()
     own = [model for model in models if model.experiment == store.experiment]
     matches = [model for model in own if _has_key(model, key)]
-    if keep_models:
-        matches += [model for model in own if model not in matches and _can_keep(model, key)]
+    matches += [
+        model
+        for model in own
+        if model not in matches and may_keep(model.read_release(), store.root, keep_models)
+        if _can_keep(model, key) or _is_same_probe(model, key, study_digest)
+    ]
     matches += [model for model in models if model not in own and _was_trained_with(model, key)]
-    return next(filter(_is_usable, matches), None)
+    return next((model for model in matches if not _fault(model, key) and _is_usable(model)), None)
 
 
 def restore(saved: SavedModel, store: ModelStore, key: ModelKey, outputs: RunFiles) -> None:
@@ -91,7 +101,7 @@ def announce_replacement(
 
     Args:
         store: The run's saved models.
-        key: The job's; None if it trains no network.
+        key: The job's; None if it fits a baseline.
         restored: The model that it restores, if any.
     """
     old = store.latest()
@@ -99,9 +109,13 @@ def announce_replacement(
         return
     old_keys = old.read_keys()
     if key is None:
-        reason = "it is now a baseline or a linear probe"
+        reason = "it is now a baseline"
     elif store.is_forced:
         reason = "its training was forced"
+    elif fault := _fault(old, key):
+        reason = fault
+    elif not old_keys and key.run.settings.is_linear_probe:
+        reason = "its settings, its samples or their features have changed"
     elif old_keys and not _has_key(old, key):
         closest = min(old_keys, key=lambda each: len(each.differences(key)))
         reason = closest.describe_changes(key)
@@ -110,7 +124,12 @@ def announce_replacement(
     line = f"{REPLACING} of {store.experiment}: {reason}. The old one is in {old.folder.parent}"
     if restored:
         line += f", and the one in {restored.folder.parent} is restored"
-    elif key and not store.is_forced and _can_keep(old, key) and _is_usable(old):
+    elif (
+        key
+        and not (store.is_forced or _fault(old, key))
+        and _can_keep(old, key)
+        and _is_usable(old)
+    ):
         line += f". To keep it, stop and run again with {advice.flags('--config keep_models=true')}"
     LOG.warning("%s", line)
 
@@ -127,6 +146,25 @@ def _was_trained_with(model: SavedModel, key: ModelKey) -> bool:
 def _can_keep(model: SavedModel, key: ModelKey) -> bool:
     keys = model.read_keys()
     return bool(keys) and keys[0].differs_only_in_code(key)
+
+
+def _is_same_probe(model: SavedModel, key: ModelKey, study_digest: str) -> bool:
+    """Return whether a linear probe without a key, as up to version 3.1, had the same inputs."""
+    try:
+        record = load_record(model.files.record)
+    except InputError:
+        return False
+    if record.key or record.study_digest != study_digest:
+        return False
+    theirs = cast(dict[str, str], record.made_by.get("input_sha256", {}))
+    ours = current_provenance().get("input_sha256", {})
+    features = [name for name in ours if name.startswith("features:")]
+    has_same_features = bool(features) and all(theirs.get(name) == ours[name] for name in features)
+    return has_same_features and key.replace(run=record.run).differs_only_in_code(key)
+
+
+def _fault(model: SavedModel, key: ModelKey) -> str:
+    return describe_fault(NETWORK_FAULTS, model.read_release(), key.run)
 
 
 def _is_usable(model: SavedModel) -> bool:

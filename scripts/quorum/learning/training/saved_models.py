@@ -3,6 +3,7 @@
     saved_models/<experiment>-<digest>/fold0_seed0/   a run's files; one ensemble shares a digest
     saved_models/latest/<experiment>/fold0_seed0      names the copy that was last in train_model
     saved_models/forced/<experiment>/fold0_seed0      exists until a forced training has finished
+    saved_models/releases/3.1.0                       see `quorum.learning.training.upgrades`
 
 The Snakefile imports this module, so it imports no torch.
 """
@@ -17,11 +18,13 @@ from pathlib import Path
 from typing import NamedTuple
 
 import yaml
+from packaging.version import Version
 
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_file, read_text, sha256_text, write_text
 from quorum.core.output_folders import MANIFEST_NAME, Manifest, atomic_folder, file_digests
 from quorum.learning.training.records import ModelKey, load_record
+from quorum.learning.training.upgrades import note_release
 
 SAVED_MODELS = "saved_models"
 """The folder's name in a study's results."""
@@ -90,21 +93,29 @@ class SavedModel:
 
     @property
     def is_latest(self) -> bool:
-        """Whether it is the last network that its run has trained or restored."""
+        """Whether it is the last model that its run has trained or restored."""
         store = ModelStore(self.folder.parents[1], self.experiment, self.folder.name)
         return self == store.models()[0]
+
+    def read_release(self) -> str:
+        """Return the release of Quorum that trained it; "0" if its record doesn't say."""
+        try:
+            record = json.loads(read_text(self.files.record, _MAX_RECORD_MB))
+            return str(Version(record["made_by"]["versions"]["quorum"]))
+        except (OSError, ValueError, LookupError, TypeError):
+            return "0"
 
     def read_keys(self) -> list[ModelKey]:
         """Return the key of its training, then those it was kept for; none if it is unreadable."""
         try:
             kept_for = map(ModelKey.read, sorted(self.folder.glob(f"{_KEPT_FOR}/*.yaml")))
             key = load_record(self.files.record).key
-            return [key, *kept_for] if key else []
+            return [key, *kept_for] if key else list(kept_for)
         except InputError:
             return []
 
     def keep_for(self, key: ModelKey) -> None:
-        """Let it stand for another key too, so that `keep_models` is needed only once."""
+        """Let it stand for another key too, such as that of a later release."""
         text = yaml.safe_dump(key.to_dict())
         write_text(self.folder / _KEPT_FOR / f"{sha256_text(text)[:16]}.yaml", text)
 
@@ -225,13 +236,16 @@ def list_earlier(root: Path) -> list[SavedModel]:
 
 
 def save_outputs(results: Path) -> None:
-    """Save a study's trained networks that have no copy, because it was deleted or never made."""
+    """Save a study's networks and linear probes whose copy was deleted or never made."""
     for model in sorted(results.glob("train_model/*/*/model.pt")):
         files = RunFiles.in_folder(model.parent)
         # The record isn't validated: it may name an extension that the user has just forgotten.
         with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
-            if json.loads(read_text(files.record, _MAX_RECORD_MB))["training"]["num_steps"]:
+            run = json.loads(read_text(files.record, _MAX_RECORD_MB))["run"]
+            if run["experiment"]["settings"]["method"] == "network":
                 _store_of(model, results).save(files)
+    if (results / SAVED_MODELS).is_dir():
+        note_release(results / SAVED_MODELS)
 
 
 def force_trainings(results: Path, forced: Collection[Path]) -> None:
@@ -244,12 +258,13 @@ def force_trainings(results: Path, forced: Collection[Path]) -> None:
         results: The study's folder.
         forced: The absolute paths of the outputs that the user forces.
     """
-    folder = (results / "train_model").absolute()
-    for model in folder.glob("*/*/model.pt"):
-        _store_of(model, results).end_forcing()
-    for path in forced:
-        if path.name == "model.pt" and path.is_relative_to(folder):
-            _store_of(path, results).force()
+    results = results.absolute()
+    for pattern in ("train_model/*/*/model.pt", "train_nnunet/*/*.h5"):
+        for path in results.glob(pattern):
+            _store_of(path, results).end_forcing()
+        for path in forced:
+            if path.match(pattern) and path.parents[pattern.count("/")] == results:
+                _store_of(path, results).force()
 
 
 def find_model_files(folder: Path) -> list[Path]:
@@ -258,8 +273,9 @@ def find_model_files(folder: Path) -> list[Path]:
     return [path for path in paths if SAVED_MODELS not in path.relative_to(folder).parts[-4:-3]]
 
 
-def _store_of(model: Path, results: Path) -> ModelStore:
-    return ModelStore(results / SAVED_MODELS, model.parents[1].name, model.parent.name)
+def _store_of(output: Path, results: Path) -> ModelStore:
+    _, experiment, run, *_ = output.relative_to(results).parts
+    return ModelStore(results / SAVED_MODELS, experiment, Path(run).stem)
 
 
 def _record_text(path: Path, study_digest: str | None = None) -> str:

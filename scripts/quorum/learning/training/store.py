@@ -368,7 +368,8 @@ def store_digest(*stores: Store) -> str:
     for store in stores:
         digest.update(" ".join(store.sample_id).encode())
         for name, column in sorted(store.columns.items()):
-            digest.update(name.encode() + column.numpy().tobytes())
+            digest.update(name.encode())
+            digest.update(column.numpy().tobytes())
     return digest.hexdigest()
 
 
