@@ -263,11 +263,14 @@ def test_a_model_runs_in_a_changed_network_only_on_request(job, caplog):
     assert "my_parts.choice changed" in caplog.text
 
 
-def test_a_model_warns_if_a_file_of_its_network_has_changed(job, caplog):
+def test_a_model_needs_permission_if_a_file_of_its_network_has_changed(job, caplog):
     job()
     load_model(OUT / "model.pt").load_network()
     assert "init_args" not in caplog.text
     edit("encoder.pt")
+    with pytest.raises(InputError, match=r"init_args names.*--allow-changed-code"):
+        load_model(OUT / "model.pt").load_network()
+    allow_classes([], allow_changed_code=True)
     load_model(OUT / "model.pt").load_network()
     assert "a file that init_args names" in caplog.text
 

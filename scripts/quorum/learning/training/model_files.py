@@ -106,7 +106,7 @@ class TrainedModel:
                 user's network has changed since the training, unless `QUORUM_ALLOW_CHANGED_CODE=1`.
         """
         self._check_network_code()
-        self._warn_of_changed_files()
+        self._check_named_files()
         task = self.create_task()
         try:
             # First check the weights' shapes on the device `meta`, which allocates no memory: the
@@ -193,33 +193,40 @@ class TrainedModel:
             f"your code in {', '.join(changed)} changed after {self.path or 'the model'} was "
             "trained"
         )
-        if os.environ.get(CHANGED_CODE_VARIABLE) != "1":
-            record = self.path.with_name("record.json") if self.path else None
-            place = record if record and record.is_file() else "the record.json of its run"
-            raise InputError(
-                what,
-                "the code that the model was trained with, which is recorded under user_code in "
-                f"{place}",
-                "restore that code, or train again. To use the changed code anyway, add "
-                "--allow-changed-code to quorum predict, evaluate or export onnx; for other "
-                f"commands, set {CHANGED_CODE_VARIABLE}=1",
-            )
-        LOG.warning("warning: %s, so its predictions may be wrong", what)
+        record = self.path.with_name("record.json") if self.path else None
+        place = record if record and record.is_file() else "the record.json of its run"
+        expected = (
+            "the code that the model was trained with, which is recorded under user_code in "
+            f"{place}"
+        )
+        _require_permission(what, expected, "restore that code")
 
-    def _warn_of_changed_files(self) -> None:
-        """Only warn: a file may configure the network, but mostly it holds starting weights."""
+    def _check_named_files(self) -> None:
+        """A file that the network reads may configure it, like its code."""
         network = self.settings.network
         if not (self.path and isinstance(network, UserClass) and network.named_files()):
             return
         record = record_beside(self.path)
         recorded = record and record.digests and record.digests.named_files
         if recorded and recorded != self.settings.named_files_digest():
-            LOG.warning(
-                "warning: a file that init_args names (as an argument of your own class) changed "
-                "after %s was trained. If that file configures the network, restore it; "
-                "otherwise the predictions may be wrong",
-                self.path,
+            _require_permission(
+                f"a file that init_args names (as an argument of your own class) changed after "
+                f"{self.path} was trained",
+                "the files that the model was trained with",
+                "restore that file",
             )
+
+
+def _require_permission(what: str, expected: str, fix: str) -> None:
+    """Refuse a changed network, unless the user has allowed it."""
+    if os.environ.get(CHANGED_CODE_VARIABLE) != "1":
+        raise InputError(
+            what,
+            expected,
+            f"{fix}, or train again. If the change is harmless, add --allow-changed-code to quorum "
+            f"predict, evaluate or export onnx; for other commands, set {CHANGED_CODE_VARIABLE}=1",
+        )
+    LOG.warning("warning: %s, so its predictions may be wrong", what)
 
 
 def load_model(path: str | Path, task: str | None = None) -> TrainedModel:
