@@ -88,6 +88,7 @@ def train_model(
     fold: int,
     num_folds: int,
     seed: int,
+    states_absence: bool = False,
     checkpoints: Path | None = None,
     resume: Path | None = None,
     saved_models: Path | None = None,
@@ -125,6 +126,8 @@ def train_model(
         fold: The held-out fold, from 0; `num_folds` for a final model that trains on all.
         num_folds: Number of folds in `splits`.
         seed: Seed of the weights and batches.
+        states_absence: Whether the data set says that a structure without a label is absent. If
+            not, fine-tuning asks about a structure that the earlier study's cases lack.
         checkpoints: Folder for the checkpoints, which are deleted once the run succeeds.
         resume: A folder of this run's checkpoints that is elsewhere.
         saved_models: Folder that keeps a copy of each network and probe. If one has this run's
@@ -160,6 +163,7 @@ def train_model(
             seed=seed,
             slices=slices,
             starts_from_same_fold=planned.settings.start_from.experiment is not None,
+            states_absence=states_absence,
         )
         if find_batch_size:
             largest_batch_size(task, data, hardware)

@@ -14,7 +14,7 @@ def study_of(data, **settings) -> Study:
     return Study.from_config({"source": {"kind": "folder", "root": str(data)}, **settings})
 
 
-def train_on_all(study: Study, results):
+def train_on_all(study: Study, results, **train_arguments):
     """Call a study's steps up to one model from all patients, and return that model."""
     config = study.config
     source = config.source.model_dump(include={"kind", "root", "inherited_channels"})
@@ -45,6 +45,7 @@ def train_on_all(study: Study, results):
         fold=5,
         num_folds=5,
         seed=0,
+        **train_arguments,
     )
     list_runs(records=[run / "record.json"], out_runs=results / "list_runs/runs.csv")
     return load_model(run / "model.pt")

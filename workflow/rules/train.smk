@@ -102,6 +102,7 @@ rule train_model:
         weights=RUNS.local_weights_digest,
         plugins=RUNS.plugins_code,
         expected_digests=untracked(RUNS.expected_digests_flag),
+        absence=untracked(RUNS.absence_flag),
         python=python,
         hardware=hardware_flags,
         checkpoints=resolve("<results>/.checkpoints/{experiment}/fold{fold}_seed{seed}"),
@@ -112,7 +113,7 @@ rule train_model:
         "trap '' TERM; {params.python} {params.scripts:q}/train/train_model.py {params.files}"
         " --checkpoints {params.checkpoints:q} {params.saving} {params.expected_digests}"
         " --fold {wildcards.fold} --seed {wildcards.seed} --threads {threads} {params.hardware}"
-        " {params.settings} 2>&1 | tee {log:q}"
+        " {params.absence} {params.settings} 2>&1 | tee {log:q}"
 
 
 # Baselines need no GPU. With rules of their own, they don't get what a profile sets for networks.

@@ -16,7 +16,9 @@ from quorum.config.experiment import Experiment
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.folders.masks.channels import inherit_scaling
+from quorum.folders.settings import OpenQuestionError
 from quorum.images.legend import EIGHT_BIT, HU, RELATIVE, Channel
+from quorum.jobs.inputs.runs import RunInputs
 from quorum.learning.training.fine_tuning import load_start
 from quorum.learning.training.model_files import load_model
 from quorum.learning.training.task import create_task
@@ -61,14 +63,24 @@ def test_a_study_inherits_the_recipe_and_never_holds_out_the_earlier_patients(fi
     assert len(model.patients) == 8, "the seven patients here, and c1 under its earlier name"
 
 
-def test_a_label_that_the_earlier_cases_lack_is_warned_of(first, tmp_path, caplog):
+def test_a_label_that_the_earlier_cases_lack_gets_a_question(first, tmp_path, monkeypatch):
     data = shutil.copytree(first / "data", tmp_path / "data")
     (data / "quorum.yaml").write_text("structures: {organ: 1, lesion: 2, core: 3}")
     save(data / "images/c2.nii.gz", ct(2))
     save(data / "masks/c2.nii.gz", np.where(CORE, 3, LABELS).astype(np.uint8))
-    model = train_on_all(study_of(data, train_model=tuning(first)), tmp_path / "results")
-    assert model.run.structures == ("organ", "lesion", "core")
-    assert "none of the earlier model's 2 cases has core" in caplog.text
+    monkeypatch.chdir(tmp_path)
+
+    def train(results):
+        study = study_of(data, train_model=tuning(first))
+        is_stated = RunInputs(study).absence_flag(None) == "--states-absence True"
+        return train_on_all(study, tmp_path / results, states_absence=is_stated)
+
+    with pytest.raises(OpenQuestionError, match="2 cases has core") as question:
+        train("unanswered")
+    settings = (data / "quorum.yaml").read_text()
+    for number, answer in enumerate(question.value.answers):
+        (data / "quorum.yaml").write_text(f"{settings}\n{answer}")
+        assert train(f"answered{number}").run.structures == ("organ", "lesion", "core")
 
 
 @pytest.fixture(scope="module", params=[800, -1020], ids=["bright", "dark"])

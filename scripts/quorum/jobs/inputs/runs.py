@@ -15,7 +15,8 @@ from quorum.core.errors import InputError, one_line_errors
 from quorum.core.extensions import find_script
 from quorum.core.files import sha256_file
 from quorum.core.saved_listings import saved_for_jobs
-from quorum.folders.settings import SETTINGS_FILE
+from quorum.data.datasets.folder import FolderSource
+from quorum.folders.settings import SETTINGS_FILE, read_settings
 from quorum.jobs.inputs.paths import Paths, existing_files, expand_paths, optional_path
 from quorum.jobs.params import format_flags, module_code, project_file
 from quorum.jobs.results_folder import unrecorded_mark
@@ -194,6 +195,16 @@ class RunInputs:
         """Return the flag by which a training notices an edit since the start of the workflow."""
         with one_line_errors():
             return format_flags(expected_digests=self._digests_at_start(wildcards.experiment))
+
+    def absence_flag(self, wildcards: Wildcards) -> str:
+        """Return the flag by which fine-tuning knows that unlabelled structures are absent."""
+        source = self._config.source
+        if not isinstance(source, FolderSource):
+            return format_flags(states_absence=True)
+        missing = saved_for_jobs(
+            f"missing {source!r}", lambda: read_settings(source.require_root(), source).missing
+        )
+        return format_flags(states_absence=missing == "absent")
 
     def fingerprint(self, wildcards: Wildcards) -> Paths:
         """Return the samples' fingerprint, if settings are planned, or checked against it."""

@@ -14,7 +14,6 @@ from pydantic import JsonValue
 from quorum.config.experiment import Experiment
 from quorum.config.types import Consensus
 from quorum.core.errors import InputError
-from quorum.core.logs import LOG
 from quorum.core.paths import PROJECT
 from quorum.core.provenance import current_provenance
 from quorum.core.pseudonyms import patient_digest
@@ -22,6 +21,7 @@ from quorum.core.table_schemas import column_names
 from quorum.core.tables import write_table
 from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import TEST_PART, fold_name, run_samples
+from quorum.folders.settings import OpenQuestionError
 from quorum.inference.domain import Intensities, StructureDomain, TrainingDomain
 from quorum.inference.scale import WholeImageSizes
 from quorum.learning.planning.fingerprint import spread_out
@@ -48,6 +48,7 @@ def prepare_run(
     seed: int,
     slices: Path | None = None,
     starts_from_same_fold: bool = False,
+    states_absence: bool = False,
 ) -> tuple[AnyTask, TrainingData]:
     """Return the task of one run of an experiment, and its samples.
 
@@ -60,10 +61,12 @@ def prepare_run(
         seed: Seed of the weights and batches.
         slices: Table `slices`; only needed if the position is an input.
         starts_from_same_fold: Whether `start_from.weights` held out the same patients.
+        states_absence: Whether the user has said that a structure without a label is absent.
 
     Raises:
         InputError: If a part of the split has no usable samples, or the pretrained weights have
-            seen patients that the run will be scored on.
+            seen patients that the run will be scored on. Also if it is open whether the cases of
+            an earlier study lack a new structure.
     """
     if samples.data_kind == "empty":
         raise InputError(
@@ -100,8 +103,8 @@ def prepare_run(
     if start.patients or (start.may_have_seen_patients and not starts_from_same_fold):
         is_held_out = splits["part"].isin([fold_name(fold), TEST_PART])
         check_unseen(splits.loc[is_held_out, "patient_id"], start.patients)
-    if settings.start_from.study and run.structures:
-        _warn_of_unlabelled_structures(samples, parts.train, start.patients)
+    if settings.start_from.study and run.structures and not states_absence:
+        _check_new_structures(samples, parts.train, start.patients)
 
     clinical = fit_clinical(samples, settings.clinical, parts.train)
     add_clinical(samples, clinical)
@@ -110,22 +113,21 @@ def prepare_run(
     return task, TrainingData(samples, parts, start.patients)
 
 
-def _warn_of_unlabelled_structures(
+def _check_new_structures(
     samples: SampleSet, training: Sequence[int], earlier_patients: Collection[str]
 ) -> None:
-    """Warn of structures that only new patients have, and that count as absent in the others."""
+    """Ask about structures that only new patients have, and that count as absent in the others."""
     earlier = [i for i in training if patient_digest(samples.patient_id[i]) in earlier_patients]
     sizes_vox = samples.columns["structure_vox"]
     is_added = sizes_vox[training].any(axis=0) & ~sizes_vox[earlier].any(axis=0)
     is_taken_as_absent = samples.drawn_by[earlier].any(axis=0)
     if names := [samples.structures[k] for k in np.flatnonzero(is_added & is_taken_as_absent)]:
-        LOG.warning(
-            "warning: you are fine-tuning with a new structure, but none of the earlier model's "
-            "%d cases has %s, so the model learns that this structure is absent from those "
-            "cases. If it simply wasn't labelled in them, add the line `missing: not_drawn` to "
-            "the file quorum.yaml in your data folder",
-            len(earlier),
-            ", ".join(names),
+        raise OpenQuestionError(
+            f"you are fine-tuning with a new structure, but none of the earlier model's "
+            f"{len(earlier)} cases has {', '.join(names)}",
+            "to be told whether it only wasn't labelled in those cases, or is absent from them",
+            "missing: not_drawn",
+            "missing: absent",
         )
 
 
