@@ -37,7 +37,7 @@ from quorum.config.samples import SamplesConfig, ShardsConfig
 from quorum.config.sweeps import SWEEP_SEPARATOR
 from quorum.config.task import ImageLevelTaskConfig
 from quorum.config.training import TrainingConfig
-from quorum.config.types import Consensus
+from quorum.config.types import Consensus, KeepModels
 from quorum.core.errors import InputError, errors_of
 from quorum.core.settings import Settings, unique
 from quorum.data.samples.source import DATASETS, SourceConfig
@@ -81,10 +81,11 @@ class StudyConfig(Settings):
 
     pathvars: PathVariables = PathVariables()
     """The output folders."""
-    keep_models: bool = False
-    """Whether to keep a trained model if only Quorum's code has changed, as after an upgrade.
+    keep_models: KeepModels = "auto"
+    """Whether to keep a trained model if only Quorum's code has changed.
 
-    Its record still names the code that trained it. One run with this setting is enough.
+    `auto` keeps it after an upgrade, but not after you edit Quorum. A model that a release declares
+    wrong is never kept. Its record still names the code that trained it. One run is enough.
     """
     source: Annotated[SerializeAsAny[SourceConfig], BeforeValidator(DATASETS.parse)] = Field(
         default_factory=lambda: DATASETS.parse({"kind": "phantom"})

@@ -187,12 +187,13 @@ def _digest_samples(samples: SampleSet, indices: Sequence[int], consensus: Conse
     units = [channel.unit for channel in samples.channels]
     digests = []
     for index in indices:
-        table, own_digest = samples.stored_table(index, consensus)
+        reference = samples.consensus_map(index, consensus)
         # Other samples decide how many empty rows the table has.
-        inside = [each.tolist() for each in table.nonzero()]
+        inside = [each.tolist() for each in reference.table.nonzero()]
         described = json.dumps([units, inside, list(samples.geometry(index).spacing_mm)])
-        arrays = samples.columns["sha256"][index].tobytes() + own_digest
-        digests.append(hashlib.sha256(arrays + described.encode()).hexdigest())
+        digest = hashlib.sha256(samples.columns["sha256"][index].tobytes() + described.encode())
+        digest.update(reference.values.tobytes())
+        digests.append(digest.hexdigest())
     return sha256_text(" ".join(sorted(digests)))
 
 
