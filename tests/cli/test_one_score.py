@@ -45,10 +45,10 @@ CASES = {
 }
 # Each case's value. Nobody marked p6, and p1 has no other reader.
 BY_HAND = {
-    # The consensus is 12 in p2, and otherwise 8.
-    ("dice", "consensus"): [0.8, 0.8, 0.8, 1, 0],
-    ("hd95_mm", "consensus"): [4, 4, 4, 0, DIAGONAL_MM],
-    ("volume_error_share", "consensus"): [1 / 2, -1 / 3, 1 / 2, 0, -1],
+    # The consensus is 8: in p2, as the average of two readers.
+    ("dice", "consensus"): [0.8, 1, 0.8, 1, 0],
+    ("hd95_mm", "consensus"): [4, 0, 4, 0, DIAGONAL_MM],
+    ("volume_error_share", "consensus"): [1 / 2, 0, 1 / 2, 0, -1],
     ("case_specificity", "consensus"): [0],
     # A pair of empty masks has no Dice, but the case's other pairs count.
     ("dice", "readers"): [(2 / 3 + 0.8) / 2, (1 / 2 + 0.8 + 1) / 3, (1 + 0.8) / 4, 0],

@@ -141,7 +141,8 @@ def test_dense_contours_stay_in_place_from_dicom_to_dicom(steps, first, count, s
     with tempfile.TemporaryDirectory() as folder:
         root = Path(folder)
         z_mm = write_case(root, steps, slices, source)
-        description, masks = read(root)
+        # A single slice could be a key slice.
+        description, masks = read(root, empty_slices="background" if count == 1 else None)
         image = read_channels(description.cases[0], root)
         mask = only_mask(masks)
         written = write_out(root, masks, mask, target)
@@ -155,8 +156,6 @@ def test_dense_contours_stay_in_place_from_dicom_to_dicom(steps, first, count, s
     true_mm = borders_mm[[first - 1, first + count - 1]]
     assert ends_mm(mask, image.geometry) == pytest.approx(true_mm, abs=max(steps) / 3)
     assert not masks.is_sparse
-    is_flagged = any("one slice per volume" in warning for warning in description.warnings)
-    assert is_flagged == (count == 1)
 
 
 @settings(max_examples=8)

@@ -99,6 +99,8 @@ class FolderCase:
     """A reader who has none for a structure didn't draw it. That differs from an empty mask."""
     field_of_view: str | None = None
     """A mask file outside of which all voxels are ignored."""
+    skips_slices: bool = False
+    """Whether a reader was found to have left slices out. These count as unlabelled."""
     unusable: tuple[UnusableMask, ...] = ()
     """The mask files that were taken out of `masks`, and why."""
     legend: Legend = field(default_factory=Legend)

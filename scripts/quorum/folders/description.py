@@ -28,6 +28,7 @@ from quorum.folders.issues import checks, folder_faults
 from quorum.folders.issues.leaks import Membership, find_leaks
 from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
 from quorum.folders.issues.shortcuts import find_shortcuts, with_acquisition
+from quorum.folders.issues.unlabelled_slices import find_skipping_cases, with_skipped_slices
 from quorum.folders.masks import boxes, channels, numbered_lesions, readers, segments, structures
 from quorum.folders.masks.lesion_structures import find_lesion_structures
 from quorum.folders.masks.mask_facts import conflict_warnings
@@ -235,10 +236,10 @@ class FolderDescription:
     @functools.cached_property
     def sparse_cases(self) -> frozenset[str]:
         """The names of the cases whose masks are scribbles, or on every few slices."""
-        if not (self.legend.ignored or self.legend.has_skipped_slices):
-            return frozenset()
+        may_all_be = self.legend.ignored or self.legend.has_skipped_slices
+        cases = [case for case in self.cases if may_all_be or case.skips_slices]
         read = functools.partial(read_masks, root=self.root)
-        return frozenset(case.name for case in self.cases if checks.has_sparse_masks(case, read))
+        return frozenset(case.name for case in cases if checks.has_sparse_masks(case, read))
 
     def require_cases(self) -> None:
         """Raise an `InputError` with the commonest reason if no case can be used."""
@@ -320,7 +321,7 @@ def _describe(query: FolderQuery, images: ImageSurveyor, threads: int) -> Folder
     has_pairs = draft.table.with_role("image") and draft.table.with_role("mask")
     if draft.table.is_guessed and not has_pairs:
         annotations.refuse_foreign_format(query)
-    seeks_skipped_slices = draft.needs_images and not query.settings.empty_slices
+    seeks_skipped_slices = not query.settings.empty_slices
     draft.decide(threads, seeks_skipped_slices=seeks_skipped_slices)
     draft.decide_lesions()
     table = draft.table
@@ -343,10 +344,8 @@ def _describe(query: FolderQuery, images: ImageSurveyor, threads: int) -> Folder
             table.patterns,
         )
     if seeks_skipped_slices:
-        warnings += checks.check_skipped_slices(cases, draft.surveys, draft.read_masks)
-        warnings += checks.check_key_slices(cases, draft.surveys, draft.read_masks, read)
-    elif draft.needs_images and draft.legend.has_skipped_slices:
-        warnings += checks.check_single_slices(cases, draft.surveys, draft.read_masks, read)
+        draft.decide_skipped_slices()
+        cases = draft.described_cases()
     if draft.legend.object_kind == "instances":
         warnings += checks.check_instances(cases, draft.read_masks)
         warnings += checks.check_object_counts(draft.surveys)
@@ -667,6 +666,11 @@ class _Draft:
         planes = find_planes([self.surveys[case.name].geometry for case in self.cases])
         self.legend = replace(self.legend, planes=planes)
         self.surveys = {name: survey.reoriented(planes) for name, survey in self.surveys.items()}
+
+    def decide_skipped_slices(self) -> None:
+        self.cases = list(self.described_cases())
+        skipping = find_skipping_cases(self.cases, self.surveys, self.read_masks)
+        self._refine(functools.partial(with_skipped_slices, skipping=skipping))
 
     def decide_lesions(self) -> None:
         if not self.legend.structures:

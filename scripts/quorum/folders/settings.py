@@ -179,8 +179,8 @@ class FolderSettings(Settings):
     empty_slices: Literal["background", "not_drawn"] | None = None
     """What the empty slices between labelled ones mean, if masks are on every few slices only.
 
-    Such masks stop the run until this is set. With `not_drawn`, the skipped slices count in neither
-    the loss nor the scores. Further than the widest gap beyond a mask, slices are background.
+    By default, they are ignored in the cases that look so, and many such cases stop the run. With
+    `not_drawn`, the skipped slices count in neither the loss nor the scores.
     """
     positive_class: Annotated[str, Field(coerce_numbers_to_str=True)] | None = None
     """Which of two classes sensitivity is measured on; by default a guess from their names."""

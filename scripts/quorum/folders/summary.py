@@ -333,6 +333,10 @@ def _mask_facts(description: FolderDescription) -> list[Fact]:
         facts.append(Fact("ignored", joined(map(format_label, ignored)), origins["ignore"]))
     if description.legend.has_skipped_slices:
         facts.append(Fact("skipped slices", "unlabelled", "see `empty_slices`"))
+    elif num_skipping := sum(case.skips_slices for case in description.cases):
+        value = f"unlabelled in {num_skipping} of the cases"
+        remedy = f"if they really are empty, set `empty_slices: background` in {SETTINGS_FILE}"
+        facts.append(Fact("skipped slices", value, remedy))
     if not kind:
         unlabelled = "unlabelled, neither learned nor scored"
         meaning = "absent" if description.is_missing_absent else unlabelled

@@ -47,6 +47,7 @@ REMEDY_BY_REASON = {
     "series excluded": (
         "use complete series, or relax the limits under `check_images` in your config file"
     ),
+    "skipped slices": "label each object on all of its slices",
     "time series": "save each time point as an image and a mask of its own",
     "unclear mask": (
         "save the masks in a lossless format, such as PNG or NIfTI, with one whole number per "

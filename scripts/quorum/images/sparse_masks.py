@@ -18,10 +18,6 @@ from quorum.images.resampling import grid_weights
 
 # ASSUME: a mask is sparse if at least half of its outline borders on unlabelled voxels (choice).
 _MIN_OPEN_SHARE = 0.5
-# ASSUME: slices were skipped if at least half of the labelled ones stand alone, and those on both
-# sides of a gap usually show the same thing: the smaller is half inside the larger (choice).
-_MIN_LONE_SHARE = 0.5
-_MIN_CONTAINMENT = 0.5
 # ASSUME: a structure extends beyond its scribbles by at most a quarter of their length (choice).
 _MARGIN_SHARE = 0.25
 # ASSUME: so many dots of background per labelled voxel are enough to learn from, and few enough for
@@ -131,38 +127,6 @@ def are_strokes(masks: Sequence[Mask]) -> bool:
     return len(planes) > 1 and not are_touching and all(map(_is_stroke, planes))
 
 
-def skipped_slices(mask: Mask) -> Mask | None:
-    """Return the empty slices that a reader skipped, who drew only every few; None if none.
-
-    These are the slices between the labelled ones, along any axis, and as many as the widest gap
-    has beyond both ends. There the structure must have ended, or another slice would be labelled.
-    """
-    for axis in range(3):
-        slices = np.moveaxis(mask.inside, axis, 0)
-        labelled = np.flatnonzero(slices.any(axis=(1, 2)))
-        if not _are_every_few(slices, labelled):
-            continue
-        labelled += mask.box[axis].start
-        widest_gap = np.diff(labelled).max() - 1
-        is_skipped = np.zeros(mask.shape, bool)
-        along_axis = np.moveaxis(is_skipped, axis, 0)
-        along_axis[max(labelled[0] - widest_gap, 0) : labelled[-1] + widest_gap + 1] = True
-        along_axis[labelled] = False
-        return Mask.of(is_skipped)
-    return None
-
-
-def skipped_in_structures(structures: Sequence[Mask]) -> Mask | None:
-    """Return the `skipped_slices` of a reader's structures together or, if none, of any of them."""
-    if not structures:
-        return None
-    shape = structures[0].shape
-    if together := skipped_slices(Mask.merge(shape, structures)):
-        return together
-    skipped = [slices for slices in map(skipped_slices, structures) if slices]
-    return Mask.merge(shape, skipped) if skipped else None
-
-
 def with_touched_components(labelled: Mask, predicted: Mask) -> Mask:
     """Return a sparse mask together with those components of a prediction that it overlaps."""
     confirmed = scipy.ndimage.binary_propagation(
@@ -178,22 +142,6 @@ def _is_stroke(plane: BoolArray) -> bool:
     width = 2 * scipy.ndimage.distance_transform_edt(np.pad(largest, 1)).max() - 1
     length = np.count_nonzero(largest) / width
     return bool(length >= _MIN_STROKE_ELONGATION * max(width, 2))
-
-
-def _are_every_few(slices: BoolArray, labelled: IntArray) -> bool:
-    """Return whether the `labelled` slices of a mask are cuts through something that goes on."""
-    after_gaps = np.flatnonzero(np.diff(labelled) > 1) + 1
-    if not after_gaps.size:
-        return False
-    runs = np.split(labelled, after_gaps)
-    containments = [
-        Mask.of(slices[None, before[-1]]).containment(Mask.of(slices[None, after[0]]))
-        for before, after in itertools.pairwise(runs)
-    ]
-    # Pairs of slices count too, if they recur. Only two of them may well be two thin structures.
-    max_length = 2 if len(runs) > 2 else 1
-    lone_share = sum(len(run) for run in runs if len(run) <= max_length) / len(labelled)
-    return bool(lone_share >= _MIN_LONE_SHARE and np.median(containments) >= _MIN_CONTAINMENT)
 
 
 def _surroundings(is_segmented: BoolArray, spacing_mm: tuple[float, ...]) -> tuple[slice, ...]:

@@ -5,15 +5,16 @@ import pytest
 from labelled_folders import ORGAN, SLICE, follow_advice, photo, save, save_pairs
 from sample_steps import list_data_set, make_data_set, make_single_shard, split
 
+import quorum
 from quorum.core.errors import InputError
 from quorum.data.datasets.folder import FolderSource
 from quorum.folders.description import describe_folder
 from quorum.folders.settings import FolderSettings
 from quorum.images.mask import Mask
+from quorum.images.skipped_slices import skipped_slices
 from quorum.images.sparse_masks import (
     are_strokes,
     is_sparse,
-    skipped_slices,
     with_touched_components,
 )
 from quorum.learning.planning.fingerprint import extract_fingerprint
@@ -163,28 +164,53 @@ def test_thin_structures_are_no_strokes(masks):
 
 
 @pytest.mark.parametrize("others", [[], [BALL], [BALL & False]], ids=["alone", "full", "empty"])
-def test_one_slice_of_most_volumes_is_warned_of(tmp_path, others):
+def test_one_slice_of_most_volumes_is_asked_about(tmp_path, others):
     masks = [BALL & (Z == 12)] * 2 + others
     save_pairs(tmp_path, [mask.astype(np.uint8) for mask in masks], noisy_ball)
-    (warning,) = describe_folder(tmp_path).warnings
-    assert "one slice per volume" in warning
+    follow_advice(tmp_path, "one slice per volume")
+    assert describe_folder(tmp_path).sparse_cases == {"c0", "c1"}
 
 
-def test_a_single_case_that_skips_slices_is_named(tmp_path):
-    save_pairs(tmp_path, [BALL.astype(np.uint8)] * 9 + [every_fourth_slice(0)], noisy_ball)
-    (warning,) = describe_folder(tmp_path).warnings
-    assert warning.endswith("in 1 of the cases, such as c9")
+@pytest.mark.parametrize(
+    "mask",
+    [BALL & (Z % 4 == 1), BALL & (X % 3 == 0), BALL & (Y == 20), BALL & ((Z % 4 == 1) | (Y == 20))],
+    ids=["axial", "sagittal", "key slice", "two planes"],
+)
+def test_skipped_slices_of_a_single_case_are_no_background(tmp_path, mask):
+    samples = make(tmp_path, [BALL.astype(np.uint8)] * 5 + [mask.astype(np.uint8)])
+    assert samples.is_sparse.tolist() == [False] * 5 + [True]
+    assert not samples.coverage(5)[BALL & ~mask].any()
+    assert samples.coverage(0).all()
 
 
-def test_one_sparse_structure_is_enough_and_a_single_slice_is_named(tmp_path):
+def test_a_forgotten_slice_is_ignored_and_its_case_is_still_scored(tmp_path):
+    samples = make(tmp_path, [(BALL & (Z != 14)).astype(np.uint8)])
+    assert not samples.is_sparse[0]
+    assert not samples.coverage(0)[BALL & (Z == 14)].any()
+    assert samples.coverage(0)[Z != 14].all()
+
+
+def test_compare_leaves_out_the_one_case_in_which_a_reader_skipped_slices(tmp_path):
+    for case in range(5):
+        save(tmp_path / f"ann/c{case}.nii.gz", BALL)
+        save(tmp_path / f"bob/c{case}.nii.gz", BALL if case else every_fourth_slice(0))
+    comparison = quorum.compare(tmp_path)
+    assert comparison.pairs["dice"].tolist() == [1] * 4
+    assert comparison.skipped["reason"].tolist() == ["sparse masks"]
+
+
+def test_an_object_that_skips_slices_excludes_its_case(tmp_path):
+    save_pairs(tmp_path, [BALL.astype(np.uint8), every_fourth_slice(0)], noisy_ball)
+    (excluded,) = describe_folder(tmp_path, FolderSettings(instances=True)).excluded
+    assert (excluded.name, excluded.dropped.reason) == ("c1", "skipped slices")
+
+
+def test_one_sparse_structure_is_enough_even_on_a_single_slice(tmp_path):
     mixed = np.where(X < 5, 2, every_fourth_slice(0)).astype(np.uint8)
     single = np.where(X < 5, 2, BALL & (Z == 12)).astype(np.uint8)
     save_pairs(tmp_path, [mixed, single], noisy_ball)
     description = describe_folder(tmp_path, FolderSettings(empty_slices="not_drawn"))
-    assert description.sparse_cases == {"c0"}
-    (warning,) = description.warnings
-    assert "one slice only" in warning
-    assert warning.endswith("such as c1")
+    assert description.sparse_cases == {"c0", "c1"}
 
 
 def test_only_fully_labelled_patients_are_held_out(tmp_path):
@@ -224,10 +250,28 @@ def test_skipped_slices_are_found_along_any_axis():
     assert np.flatnonzero(skipped.to_array()[0, 0]).tolist() == list(range(11, 30, 2))
 
 
+def small_ball(z, y=20, x=20, radius=4.5):
+    return (Z - z) ** 2 + (Y - y) ** 2 + (X - x) ** 2 < radius**2
+
+
+def test_one_lesion_may_skip_slices_beside_a_complete_one():
+    lesion, complete = small_ball(12, 8, 8, radius=6), small_ball(12, 28, 28, radius=10)
+    skipped = skipped_slices(Mask.of((lesion & (Z % 3 == 0)) | complete)).to_array()
+    assert skipped[lesion & (Z % 3 > 0)].all()
+    assert not skipped[complete].any()
+
+
 @pytest.mark.parametrize(
     "mask",
-    [BALL & (np.abs(Z - 12) > 1), ((Z == 3) & (X < 9)) | ((Z == 8) & (X > 30))],
-    ids=["two thick parts", "flat lesions in different places"],
+    [
+        BALL & (np.abs(Z - 12) > 1),
+        ((Z == 3) & (X < 9)) | ((Z == 8) & (X > 30)),
+        small_ball(6) | small_ball(16),
+        small_ball(3, radius=2.5) | small_ball(9, radius=2.5) | small_ball(15, radius=2.5),
+        np.isin(Z, [3, 20]) & (np.hypot(Y - 20, X - 20) < 4),
+        np.isin(Z, [3, 4, 5, 8, 9, 10]) & (np.hypot(Y - 20, X - 20) < 4),
+    ],
+    ids=["thick parts", "flat lesions", "close balls", "three balls", "far discs", "blocks"],
 )
 def test_separate_structures_are_no_skipped_slices(mask):
     assert skipped_slices(Mask.of(mask)) is None

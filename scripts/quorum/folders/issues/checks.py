@@ -24,12 +24,11 @@ from quorum.folders.files.listing import NO_ROLE
 from quorum.folders.masks.numbered_lesions import are_connected
 from quorum.folders.masks.structures import MANY_OBJECTS
 from quorum.folders.parsers.outlines import has_outlines, read_outlines, shape_kinds
-from quorum.folders.settings import OpenQuestionError
 from quorum.folders.voxels.reading import CaseMasks
 from quorum.folders.voxels.survey import CaseSurvey
 from quorum.images.lesions import split_components
 from quorum.images.mask import Mask
-from quorum.images.sparse_masks import are_strokes, skipped_in_structures
+from quorum.images.sparse_masks import are_strokes
 
 SCATTERED_OBJECTS = (
     "many objects consist of separate parts, as if the masks' labels were classes; but the masks "
@@ -53,15 +52,10 @@ _CASES_PER_SOURCE = 5
 _MIN_SYSTEMATIC_CASES = 3
 # ASSUME: at most a tenth of a mask is outside the field of view (choice).
 _MAX_SHARE_OUT_OF_VIEW = 0.1
-# ASSUME: skipping slices is systematic if a quarter of the cases show it. A single case may have
-# two flat lesions, one above the other (choice).
-_MIN_SKIPPING_SHARE = 0.25
-_DICOM_CASES_FOR_SKIPPING = 8
 _CASES_FOR_TOUCHING = 20
 # ASSUME: labels may be incomplete if most images have a fifth of the fullest one's (choice).
 _MAX_OBJECTS_RATIO = 5
 _MAX_READ_OBJECTS = 50
-_MAX_NAMED_CASES = 20
 # ASSUME: a separately labelled collection has at least a seventh of all cases (choice).
 _MIN_COLLECTION_SHARE = 1 / 7
 _ANNOTATION_FILE = re.compile(r"annot[^/]*(?:/[^/]*)?\.(?:json|xml)$", re.I)
@@ -97,7 +91,7 @@ def check_masks(
         *_masks_out_of_view(cases, read_masks),
     ]
     if any(row.structure and not row.segment for row in table.rows):
-        warnings += _coinciding_structures([read(case) for case in _sample_evenly(cases)])
+        warnings += _coinciding_structures([read(case) for case in sample_evenly(cases)])
     if not table.is_guessed and any(row.merge for row in table.rows):
         warnings += _merged_readings(cases, read_masks)
     return warnings
@@ -109,88 +103,16 @@ def check_readers(cases: Sequence[FolderCase], read: ReadByReader) -> list[str]:
     return [*_disagreeing_readers(compared), *_swapped_between_readers(compared)]
 
 
-def check_skipped_slices(
-    cases: Sequence[FolderCase], surveys: Mapping[str, CaseSurvey], read_masks: ReadMasks
-) -> Iterator[str]:
-    """Yield a sentence if a few masks skip slices, which are then taken as background.
-
-    All files that the survey has read are tested, and DICOM's masks in a few cases.
-
-    Raises:
-        InputError: If many masks are on every few slices only, and the others are simply empty.
-    """
-    volumes = _volumes(cases, surveys)
-    surveyed = [case for case in volumes if surveys[case.name].masks]
-    in_dicom = [case for case in volumes if not surveys[case.name].masks]
-    sampled = _sample_evenly(in_dicom, _DICOM_CASES_FOR_SKIPPING)
-    examined = [*surveyed, *sampled]
-    suspects = [
-        case
-        for case in surveyed
-        if any(file.skips_slices for file in surveys[case.name].masks.values())
-    ]
-    skipping = [case for case in (*suspects, *sampled) if _skips_slices(case, read_masks)]
-    if skipping and len(skipping) >= _MIN_SKIPPING_SHARE * len(examined):
-        raise OpenQuestionError(
-            f"the masks have empty slices between labelled ones in {len(skipping)} of "
-            f"{len(examined)} examined cases, so a model would learn structures that are too small",
-            "to be told whether the annotator skipped these slices (not_drawn), or the structure "
-            "really isn't in them (background)",
-            "empty_slices: not_drawn",
-            "empty_slices: background",
-        )
-    if skipping:
-        yield (
-            "some masks have empty slices between labelled ones, which count as background; if "
-            "the annotator skipped these slices, add `empty_slices: not_drawn` to quorum.yaml. "
-            f"This was found in {_count_and_name(skipping)}"
-        )
-
-
-def check_key_slices(
-    cases: Sequence[FolderCase],
-    surveys: Mapping[str, CaseSurvey],
-    read_masks: ReadMasks,
-    read: ReadByReader,
-) -> Iterator[str]:
-    """Yield a sentence if readers seem to draw one slice of each volume. Only a few are read."""
-    sampled = _sample_evenly(_volumes(cases, surveys))
-    if _holds_for_most(sampled, lambda case: _has_single_slice(case, read_masks, read)):
-        yield (
-            "a structure seems to be labelled on one slice per volume, and counts as absent from "
-            "the other slices; if you didn't label those slices, fill them with an unused label, "
-            "for example 255, and add `ignore: 255` to the file quorum.yaml in your data folder"
-        )
-
-
 def check_strokes(cases: Sequence[FolderCase], read: ReadByReader) -> Iterator[str]:
     """Yield a sentence if masks look like scribbles on an unlabelled 0. Only a few are read."""
     labelled = [case for case in cases if case.masks and len(case.legend.structures) > 1]
-    sampled = _sample_evenly([case for case in labelled if not case.legend.ignored])
-    if _holds_for_most(sampled, lambda case: _has_only_strokes(read(case))):
+    sampled = sample_evenly([case for case in labelled if not case.legend.ignored])
+    if holds_for_most(sampled, lambda case: _has_only_strokes(read(case))):
         yield (
             "the masks look like scribbles, but everything around the strokes counts as "
             "background; if 0 means unlabelled, add the lines `ignore: 0` and `background: N` to "
             "the file quorum.yaml in your data folder, where N is the label of your strokes on "
             "the background"
-        )
-
-
-def check_single_slices(
-    cases: Sequence[FolderCase],
-    surveys: Mapping[str, CaseSurvey],
-    read_masks: ReadMasks,
-    read: ReadByReader,
-) -> Iterator[str]:
-    """Yield a sentence if `empty_slices: not_drawn` can't apply, because a mask has one slice."""
-    single = [
-        case for case in _volumes(cases, surveys) if _has_single_slice(case, read_masks, read)
-    ]
-    if single:
-        yield (
-            "a structure is labelled on one slice only, so Quorum can't tell which slices were "
-            "skipped, and the other slices count as background unless you fill them with the "
-            f"label in the setting `ignore`. This was found in {_count_and_name(single)}"
         )
 
 
@@ -229,7 +151,7 @@ def check_partial_labels(
 def check_instances(cases: Sequence[FolderCase], read_masks: ReadMasks) -> Iterator[str]:
     """Yield a sentence if the objects in a few cases aren't single objects."""
     objects = []
-    for case in _sample_evenly([case for case in cases if case.masks]):
+    for case in sample_evenly([case for case in cases if case.masks]):
         with contextlib.suppress(Dropped):
             by_reader = read_masks(replace(case, masks=case.masks[:_MAX_READ_OBJECTS])).instances
             objects += [each.mask for instances in by_reader.values() for each in instances]
@@ -258,7 +180,7 @@ def check_outlines(cases: Sequence[FolderCase], read: ReadByReader) -> Iterator[
             "the outlines are rectangles, and are read as masks; if they are meant as bounding "
             "boxes, add the line `boxes: true` to the file quorum.yaml in your data folder"
         )
-    for case in _sample_evenly(outlined, _CASES_FOR_TOUCHING):
+    for case in sample_evenly(outlined, _CASES_FOR_TOUCHING):
         for source in case.masks:
             mask = read(case).get(source.reader, {}).get(source.structure)
             if mask and _count_outlines(source, mask.shape) > len(split_components(mask)):
@@ -317,6 +239,20 @@ def without_example(warning: str) -> str:
     return warning.partition(", such as ")[0]
 
 
+def holds_for_most(cases: Sequence[FolderCase], condition: Callable[[FolderCase], bool]) -> bool:
+    """Return whether a condition holds for over half of the cases; stop once it fails for half."""
+    half = math.ceil(len(cases) / 2)
+    exceptions = list(islice(filterfalse(condition, cases), half))
+    return len(exceptions) < half
+
+
+def sample_evenly(
+    cases: Sequence[FolderCase], count: int = _CASES_PER_SOURCE
+) -> Sequence[FolderCase]:
+    """Return at most `count` cases, from all over the list."""
+    return cases[:: max(1, len(cases) // count)][:count]
+
+
 def _count_outlines(source: MaskSource, shape: Sequence[int]) -> int:
     try:
         objects = read_outlines(source.path, shape, is_numbered=True).segments
@@ -349,52 +285,8 @@ def _labelled_structures(
     return list(label_of), np.array(rows, int).reshape(len(rows), len(label_of))
 
 
-def _volumes(cases: Sequence[FolderCase], surveys: Mapping[str, CaseSurvey]) -> list[FolderCase]:
-    return [case for case in cases if case.masks and min(surveys[case.name].shape_vox) > 1]
-
-
-def _count_and_name(cases: Sequence[FolderCase]) -> str:
-    names = ", ".join(case.name for case in cases[:_MAX_NAMED_CASES])
-    return f"{len(cases)} of the cases, such as {names}"
-
-
-def _holds_for_most(cases: Sequence[FolderCase], condition: Callable[[FolderCase], bool]) -> bool:
-    """Return whether a condition holds for over half of the cases; stop once it fails for half."""
-    half = math.ceil(len(cases) / 2)
-    exceptions = list(islice(filterfalse(condition, cases), half))
-    return len(exceptions) < half
-
-
 def _has_only_strokes(by_reader: _MasksByReader) -> bool:
     return any(are_strokes(list(masks.values())) for masks in by_reader.values())
-
-
-def _has_single_slice(case: FolderCase, read_masks: ReadMasks, read: ReadByReader) -> bool:
-    """Return whether a structure is on one slice, in a case that counts as fully labelled."""
-    everything = (mask for masks in read(case).values() for mask in masks.values())
-    is_flat = any(min(mask.inside.shape) == 1 for mask in everything)
-    return is_flat and not has_sparse_masks(case, read_masks)
-
-
-def _skips_slices(case: FolderCase, read_masks: ReadMasks) -> bool:
-    """Return whether a reader skipped slices of a case, without marking them as ignored."""
-    try:
-        masks = read_masks(case).as_drawn()
-    except Dropped:
-        return False
-    for reader in case.legend.readers:
-        structures = masks.structures_of(reader)
-        if skipped := skipped_in_structures(structures):
-            box = Mask.merge(skipped.shape, structures).box
-            if masks.ignored is None or not masks.ignored[box][skipped.within(box)].any():
-                return True
-    return False
-
-
-def _sample_evenly(
-    cases: Sequence[FolderCase], count: int = _CASES_PER_SOURCE
-) -> Sequence[FolderCase]:
-    return cases[:: max(1, len(cases) // count)][:count]
 
 
 def _cases_by_reader(cases: Sequence[FolderCase]) -> dict[str, list[FolderCase]]:
@@ -408,7 +300,7 @@ def _cases_by_reader(cases: Sequence[FolderCase]) -> dict[str, list[FolderCase]]
 def _cases_to_compare(cases: Sequence[FolderCase]) -> list[FolderCase]:
     """Return a few cases of each reader that others have labelled too."""
     shared = [case for case in cases if len({source.reader for source in case.masks}) > 1]
-    chosen = (case for group in _cases_by_reader(shared).values() for case in _sample_evenly(group))
+    chosen = (case for group in _cases_by_reader(shared).values() for case in sample_evenly(group))
     return list({case.name: case for case in chosen}.values())
 
 
@@ -422,7 +314,7 @@ def empty_readers(cases: Sequence[FolderCase], read: ReadByReader) -> Iterator[s
 
 
 def _masks_out_of_view(cases: Sequence[FolderCase], read_masks: ReadMasks) -> Iterator[str]:
-    for case in _sample_evenly([case for case in cases if case.field_of_view]):
+    for case in sample_evenly([case for case in cases if case.field_of_view]):
         with contextlib.suppress(Dropped):
             masks = read_masks(case)
             everything = (
@@ -519,7 +411,7 @@ def _swapped_between_sites(cases: Sequence[FolderCase], read: ReadByReader) -> I
     source_of_order: dict[tuple[str, str], str] = {}
     for source, group in sources.items():
         for larger, smaller in sorted(
-            set.intersection(*map(_orders, map(read, _sample_evenly(group))))
+            set.intersection(*map(_orders, map(read, sample_evenly(group))))
         ):
             source_of_order[larger, smaller] = source
             if other := source_of_order.get((smaller, larger)):

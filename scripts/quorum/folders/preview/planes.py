@@ -248,7 +248,7 @@ def _outlines(case: FolderCase, masks: CaseMasks) -> Iterator[Outline]:
             name = reader if _is_by_reader(case.legend) else structure
             yield Outline(name, f"{structure}, {reader}", mask)
     if masks.ignored is not None:
-        yield Outline(_IGNORED, _IGNORED, Mask.of(masks.ignored), is_reference=True)
+        yield Outline(_IGNORED, _IGNORED, Mask.of(masks.ignored), is_reference=True, color=_WHITE)
 
 
 def _is_by_reader(legend: Legend) -> bool:

@@ -39,7 +39,8 @@ from quorum.images.limits import BadFile
 from quorum.images.mask import Mask
 from quorum.images.padding import PADDING_BELOW_HU
 from quorum.images.scans import Scan, ScanIndex
-from quorum.images.sparse_masks import is_sparse, skipped_in_structures
+from quorum.images.skipped_slices import outside_key_slices, skipped_in_structures
+from quorum.images.sparse_masks import is_sparse
 from quorum.images.suffixes import SLICER_SUFFIX
 from quorum.images.usable_files import read_usable_geometry, read_usable_image
 from quorum.images.whole_series import (
@@ -361,7 +362,7 @@ def read_masks(
         unusable=case.unusable,
         instances=_instances(parts, by_structure) if case.legend.object_kind else {},
     )
-    if case.legend.has_skipped_slices:
+    if case.skips_slices or case.legend.has_skipped_slices:
         return _with_skipped_slices_ignored(case_masks, case)
     return case_masks
 
@@ -403,7 +404,9 @@ def _with_skipped_slices_ignored(masks: CaseMasks, case: FolderCase) -> CaseMask
     drawn = masks.as_drawn()
     slices = uneven_slices(masks.scan)
     for reader in {source.reader for source in case.masks if not source.is_model}:
-        if skipped := skipped_in_structures(drawn.structures_of(reader)):
+        structures = drawn.structures_of(reader)
+        skipped = skipped_in_structures(structures)
+        if skipped := skipped or outside_key_slices(structures, drawn.geometry.spacing_mm):
             skipped = skipped.on_slices(slices.nearest) if slices else skipped
             ignored = skipped.to_array() if ignored is None else ignored | skipped.to_array()
     return replace(masks, ignored=ignored)

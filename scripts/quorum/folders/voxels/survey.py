@@ -62,7 +62,7 @@ from quorum.images.limits import BadFile
 from quorum.images.mask import Mask
 from quorum.images.orientation import find_orientation, upright_orientation
 from quorum.images.scans import Scan
-from quorum.images.sparse_masks import skipped_in_structures
+from quorum.images.skipped_slices import KEY_SLICE_WIDTH, key_slices, skipped_in_structures
 from quorum.images.usable_files import read_usable_image
 from quorum.images.volume_files import is_nifti
 from quorum.images.whole_series import uneven_slices
@@ -166,7 +166,7 @@ class MaskValues:
     num_frames: int
     """The number of its layers if they show one structure as it moves; otherwise 0."""
     skips_slices: bool
-    """Whether a label is on every few slices only; false unless the survey sought these."""
+    """Whether a label skips slices, or all are on key slices; false unless that was sought."""
     conflict: str | None
     """See `Geometry.conflict`."""
 
@@ -391,7 +391,7 @@ class MaskSurveyor:
                 continue
             drawn = layers[:, slices.at_stored] if slices else layers
             skips_slices = self.seeks_skipped_slices and any(
-                _skips_slices(layer, self.background) for layer in drawn
+                _skips_slices(layer, self.background, grid.as_acquired) for layer in drawn
             )
             files[path] = MaskValues.of(file, path, layers, placement, skips_slices=skips_slices)
         return SurveyedMasks(case, files, soft)
@@ -618,10 +618,11 @@ def _only_label(plane: Array) -> int:
     return label if label and (plane == label).all() else 0
 
 
-def _skips_slices(labels: Array, background: int) -> bool:
+def _skips_slices(labels: Array, background: int, grid: Geometry) -> bool:
     if min(labels.shape) == 1:
         return False
-    return skipped_in_structures(list(split_labels(labels, {background}).values())) is not None
+    masks = list(split_labels(labels, {background}).values())
+    return bool(skipped_in_structures(masks) or key_slices(masks, grid.spacing_mm, KEY_SLICE_WIDTH))
 
 
 def _are_frames(layers: Array, path: str) -> bool:

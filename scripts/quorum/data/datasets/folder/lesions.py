@@ -244,7 +244,7 @@ def find_case_lesions(
             "the image has a single slice, but --study cubes needs 3D volumes to cut out the "
             "lesions",
         )
-    if masks.is_sparse:
+    if masks.is_sparse or case.skips_slices:
         raise Dropped(
             "sparse masks",
             "the case has only scribbles or masks on a few slices, but --study cubes needs each "
