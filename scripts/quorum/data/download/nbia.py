@@ -20,7 +20,7 @@ from quorum.core.http import HttpClient, TransferError
 from quorum.data.download.transfers import RemoteSeries, StoredFile
 from quorum.images.limits import checked_file_name
 
-_PUBLIC_ENDPOINT = "https://services.cancerimagingarchive.net/nbia-api/services/v4"
+_PUBLIC_ENDPOINT = "https://nbia.cancerimagingarchive.net/nbia-api/services/v4"
 _HASHES_NAME = "md5hashes.csv"
 _MD5 = re.compile(r"[0-9a-fA-F]{32}")
 # A series' zip can't be larger than its files plus this margin for headers and licence.
