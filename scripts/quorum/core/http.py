@@ -2,7 +2,6 @@
 
 import contextlib
 import functools
-import random
 import re
 import ssl
 import time
@@ -12,6 +11,7 @@ from pathlib import Path
 from typing import Any, TypeAlias, TypeVar
 
 import requests
+import tenacity
 import truststore
 import urllib3
 from requests.adapters import HTTPAdapter
@@ -43,7 +43,7 @@ class TransferError(Exception):
     """A failed transfer; its text is the reason."""
 
 
-class _TemporaryError(TransferError):
+class TemporaryError(TransferError):
     """The server is busy, or the connection broke: the same request may succeed later."""
 
 
@@ -58,7 +58,7 @@ class HttpClient:
     Args:
         stall_s: A transfer is aborted after this long without a byte.
         workers: The number of connections to keep.
-        attempts: How often a request is tried. With 1, the caller can retry after `pause`.
+        attempts: How often a request is tried. With 1, the caller can retry by `retrying`.
     """
 
     def __init__(self, stall_s: float, workers: int = 4, attempts: int = _NUM_ATTEMPTS) -> None:
@@ -94,36 +94,46 @@ class HttpClient:
             path.unlink(missing_ok=True)
             raise
 
-    def pause(self, problem: str, num_failures: int) -> None:
-        """Log a problem and wait: longer after each failure, and as long as the server asked."""
-        pause_s = min(_LONGEST_PAUSE_S, _FIRST_PAUSE_S * 2 ** (num_failures - 1))
-        # Up to twice as long, at random, so that parallel jobs don't all retry at once.
-        pause_s *= 1 + random.random()
-        pause_s = max(pause_s, self._blocked_until_s - time.monotonic())
-        LOG.warning("warning: %s; trying again in %.1f s", problem, pause_s)
-        time.sleep(pause_s)
+    def retrying(self, attempts: int, subject: str) -> tenacity.Retrying:
+        """Return a policy that retries after a `TemporaryError`, and raises the last one.
+
+        Each pause is logged with the subject, such as `a download`.
+        """
+
+        def log_pause(state: tenacity.RetryCallState) -> None:
+            assert state.outcome is not None
+            message = "warning: %s is held up (%s); trying again in %.1f s"
+            LOG.warning(message, subject, state.outcome.exception(), state.upcoming_sleep)
+
+        # The pauses are random, so that parallel jobs don't all retry at once.
+        shortest = tenacity.wait_exponential(_FIRST_PAUSE_S, _LONGEST_PAUSE_S)
+        backoff = shortest + tenacity.wait_random_exponential(_FIRST_PAUSE_S, _LONGEST_PAUSE_S)
+        return tenacity.Retrying(
+            retry=tenacity.retry_if_exception_type(TemporaryError),
+            stop=tenacity.stop_after_attempt(attempts),
+            wait=lambda state: max(backoff(state), self._blocked_until_s - time.monotonic()),
+            before_sleep=log_pause,
+            sleep=time.sleep,
+            reraise=True,
+        )
 
     def _transfer(
         self, url: str, query: Query | None, consume: Callable[[requests.Response], _Result]
     ) -> _Result:
         """Return what `consume` makes of a URL's response, retrying after temporary failures."""
-        num_failures = 0
-        while True:
-            try:
-                with self._get(url, query) as response:
-                    return consume(response)
-            except _TemporaryError as error:
-                num_failures += 1
-                if num_failures >= self._attempts:
-                    raise
-                self.pause(f"a download is held up ({error})", num_failures)
+
+        def attempt() -> _Result:
+            with self._get(url, query) as response:
+                return consume(response)
+
+        return self.retrying(self._attempts, "a download")(attempt)
 
     @contextlib.contextmanager
     def _get(self, url: str, query: Query | None) -> Iterator[requests.Response]:
         """Open a URL for streaming. Any failure, also while it is read, raises a TransferError."""
         if time.monotonic() < self._blocked_until_s:
             # Another thread's request was told to wait, which holds for this one too.
-            raise _TemporaryError(self._blocking_answer)
+            raise TemporaryError(self._blocking_answer)
         try:
             with self._session.get(url, params=query, stream=True, timeout=self._stall_s) as answer:
                 self._has_reached_server = True
@@ -133,7 +143,7 @@ class HttpClient:
         except requests.RequestException as error:
             message = f"{url} failed ({_root_cause(error)})"
             if self._has_reached_server or _had_connected(error):
-                raise _TemporaryError(message) from error
+                raise TemporaryError(message) from error
             raise TransferError(message) from error
 
     def _refusal(self, url: str, response: requests.Response) -> TransferError:
@@ -149,7 +159,7 @@ class HttpClient:
             self._blocking_answer = message
             self._blocked_until_s = max(self._blocked_until_s, time.monotonic() + wait_s)
         if wait_s or status in _TEMPORARY_STATUSES or status >= HTTPStatus.INTERNAL_SERVER_ERROR:
-            return _TemporaryError(message)
+            return TemporaryError(message)
         return TransferError(message)
 
 

@@ -13,7 +13,7 @@ from typing import Literal
 from pydantic import Field, PositiveFloat, PositiveInt
 
 from quorum.core.errors import InputError
-from quorum.core.http import HttpClient, TransferError
+from quorum.core.http import HttpClient, TemporaryError, TransferError
 from quorum.core.logs import LOG
 from quorum.core.settings import Settings
 from quorum.data.download import nbia, s3
@@ -58,6 +58,8 @@ class SeriesDownload:
         self._file_pool = ThreadPoolExecutor(config.workers)
         # Counts files downloaded and series completed. If it grows, an attempt made progress.
         self._num_successes = 0
+        self._missing: list[RemoteSeries] = []
+        self._records: list[FileRecord] = []
 
     def run(
         self, wanted: Sequence[RemoteSeries], describe_progress: Callable[[], str]
@@ -73,43 +75,39 @@ class SeriesDownload:
         Raises:
             InputError: After too many attempts without progress.
         """
-        records: list[FileRecord] = []
-        num_futile_attempts = 0
+        self._missing = list(wanted)
+        retrying = self._client.retrying(self._config.attempts, f"the download {self._folder.name}")
         try:
-            while wanted:
-                successes_before = self._num_successes
-                new_records, failures = self._attempt(wanted, describe_progress)
-                records += new_records
-                # An attempt with progress resets the count, but then counts as the first futile
-                # one itself. That gives the shortest pause.
-                if self._num_successes > successes_before:
-                    num_futile_attempts = 0
-                num_futile_attempts += 1
-                if failures:
-                    self._pause_or_give_up(failures, num_futile_attempts)
-                wanted = list(failures)
+            while self._missing:
+                retrying(self._attempt, describe_progress)
+        except TemporaryError as error:
+            raise self._final_error(error) from error
         finally:
             self._file_pool.shutdown(cancel_futures=True)
             self._series_pool.shutdown(cancel_futures=True)
-        return sorted(records, key=lambda record: (record.series_uid, record.name))
+        return sorted(self._records, key=lambda record: (record.series_uid, record.name))
 
-    def _attempt(
-        self, wanted: Sequence[RemoteSeries], describe_progress: Callable[[], str]
-    ) -> tuple[list[FileRecord], dict[RemoteSeries, TransferError]]:
-        """Try each series once; return the files of the complete ones, and why others failed."""
-        jobs = [self._series_pool.submit(self._complete_series, series) for series in wanted]
+    def _attempt(self, describe_progress: Callable[[], str]) -> None:
+        """Try each missing series once; raise a `TemporaryError` if that brought no progress."""
+        successes_before = self._num_successes
+        jobs = [self._series_pool.submit(self._complete_series, each) for each in self._missing]
         interval_s = _PROGRESS_ON_TERMINAL_S if sys.stderr.isatty() else _PROGRESS_IN_LOG_S
         while wait(jobs, timeout=interval_s).not_done:
             LOG.info("%s", describe_progress())
-        records = []
         failures = {}
-        for series, job in zip(wanted, jobs, strict=True):
+        for series, job in zip(self._missing, jobs, strict=True):
             try:
-                records += job.result()
+                self._records += job.result()
                 self._num_successes += 1
             except TransferError as error:
                 failures[series] = error
-        return records, failures
+        self._missing = list(failures)
+        if self._num_successes == successes_before:
+            first = self._missing[0]
+            raise TemporaryError(
+                f"{len(failures)} series are incomplete, such as {first.series_uid}: "
+                f"{failures[first]}"
+            )
 
     def _complete_series(self, series: RemoteSeries) -> list[FileRecord]:
         """Download what a series lacks, and return its files' records."""
@@ -151,27 +149,15 @@ class SeriesDownload:
         self._num_successes += 1
         return record
 
-    def _pause_or_give_up(
-        self, failures: dict[RemoteSeries, TransferError], num_futile_attempts: int
-    ) -> None:
-        """Wait before the next attempt, longer each time; after too many, raise an InputError."""
-        series, error = next(iter(failures.items()))
-        if num_futile_attempts >= self._config.attempts:
-            raise InputError(
-                f"the download failed: {len(failures)} series are incomplete after "
-                f"{num_futile_attempts} attempts without progress, such as {series.series_uid} "
-                f"({error})",
-                f"{series.num_instances} files with {series.num_bytes} bytes from "
-                f"{self._config.endpoint or series.url}",
-                "check your internet connection, and the server's URL if you have set "
-                "source.endpoint; then run the same command again, which keeps the files that are "
-                "complete",
-            ) from error
-        problem = (
-            f"the download of {len(failures)} series is incomplete, such as {series.series_uid} "
-            f"({error})"
+    def _final_error(self, error: TemporaryError) -> InputError:
+        series = self._missing[0]
+        return InputError(
+            f"the download failed after {self._config.attempts} attempts without progress: {error}",
+            f"{series.num_instances} files with {series.num_bytes} bytes from "
+            f"{self._config.endpoint or series.url}",
+            "check your internet connection, and the server's URL if you have set source.endpoint; "
+            "then run the same command again, which keeps the files that are complete",
         )
-        self._client.pause(f"{self._folder.name}: {problem}", num_futile_attempts)
 
 
 def _inspect_or_remove(path: Path, file: StoredFile) -> FileRecord:
