@@ -65,6 +65,7 @@ dependencies:
       - lazy-loader==0.6
       - lightning-fabric==2.6.6
       - lightning-utilities==0.15.3
+      - loky==3.7.0
       - Markdown==3.11.3
       - markdown-it-py==4.3.0
       - MarkupSafe==3.0.4

@@ -53,23 +53,17 @@ def shared():
 
 
 @pytest.mark.parametrize(
-    ("variables", "quota", "num_cpus", "num_threads"),
+    ("variables", "allowed", "num_cpus", "num_threads"),
     [
-        ({}, "max 100000", 16, 16),
-        ({"SLURM_CPUS_PER_TASK": "4", "SLURM_CPUS_ON_NODE": "8"}, "max 100000", 4, 4),
-        ({"NSLOTS": "many", "OMP_NUM_THREADS": "2"}, "250000 100000", 3, 2),
+        ({}, 16, 16, 16),
+        ({"SLURM_CPUS_PER_TASK": "4", "SLURM_CPUS_ON_NODE": "8"}, 16, 4, 4),
+        ({"NSLOTS": "many", "OMP_NUM_THREADS": "2"}, 3, 3, 2),
     ],
 )
-def test_the_tightest_limit_gives_the_cores(
-    variables, quota, num_cpus, num_threads, tmp_path, monkeypatch
-):
-    (tmp_path / "cpu.max").write_text(quota)
+def test_the_tightest_limit_gives_the_cores(variables, allowed, num_cpus, num_threads, monkeypatch):
     with monkeypatch.context() as patch:
-        patch.setattr(cpus, "_CGROUP", tmp_path)
+        patch.setattr("loky.cpu_count", lambda: allowed)
         patch.setattr(os, "environ", variables)
-        patch.setattr(sys, "platform", "linux")
-        patch.setattr(os, "cpu_count", lambda: 128)
-        patch.setattr(os, "sched_getaffinity", lambda pid: range(16), raising=False)
         assert (cpus.num_allotted_cpus(), cpus.resolve_threads(0)) == (num_cpus, num_threads)
 
 

@@ -1,11 +1,6 @@
 """How many cores a process may use. On a shared machine, that is fewer than `os.cpu_count()`."""
 
-import contextlib
-import math
 import os
-import sys
-from collections.abc import Iterator
-from pathlib import Path
 
 THREAD_VARIABLES = {
     # By default, a thread that waits for the others keeps its core busy. If another program needs
@@ -26,17 +21,14 @@ _SCHEDULER_VARIABLES = (
     "NCPUS",
     "LSB_DJOB_NUMPROC",
 )
-_CGROUP = Path("/sys/fs/cgroup")
-# In versions 2 and 1 of cgroups. Together, each version's files hold a quota and its period.
-_QUOTA_FILES = (("cpu.max",), ("cpu/cpu.cfs_quota_us", "cpu/cpu.cfs_period_us"))
 
 
 def num_allotted_cpus() -> int:
     """Return the number of cores that the CPU affinity, a scheduler and a container allow."""
-    limits = [os.cpu_count() or 1, *_limits_in(*_SCHEDULER_VARIABLES), *_container_limits()]
-    if sys.platform == "linux":
-        limits.append(len(os.sched_getaffinity(0)))
-    return min(limits)
+    # joblib has the same function, but imports NumPy, whose threads `limit_threads` has yet to set.
+    import loky
+
+    return int(min([loky.cpu_count(), *_limits_in(*_SCHEDULER_VARIABLES)]))
 
 
 def default_num_threads() -> int:
@@ -63,13 +55,3 @@ def limit_threads() -> None:
 def _limits_in(*variables: str) -> list[int]:
     values = [os.environ.get(name, "") for name in variables]
     return [int(value) for value in values if value.isdecimal() and int(value) > 0]
-
-
-def _container_limits() -> Iterator[int]:
-    for names in _QUOTA_FILES:
-        # Without a limit, the quota is `max` or -1.
-        with contextlib.suppress(OSError, ValueError):
-            text = " ".join((_CGROUP / name).read_text(encoding="ascii") for name in names)
-            quota_us, period_us = map(int, text.split())
-            if quota_us > 0:
-                yield math.ceil(quota_us / period_us)
