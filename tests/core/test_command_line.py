@@ -130,13 +130,15 @@ def test_counts_that_do_not_add_up_are_refused():
 
 def test_progress_yields_everything_and_tells_what_is_left(monkeypatch, caplog):
     caplog.set_level(logging.INFO)
-    clock = iter(range(0, 1000, 6))
-    monkeypatch.setattr(logs.time, "monotonic", lambda: next(clock))
-    assert list(logs.progress(range(4), "cubes")) == [0, 1, 2, 3]
-    # One item takes 6 s of this clock, and a line is due every 10 s.
-    assert [record.getMessage() for record in caplog.records] == [
-        "cubes: 2 of 4 done, about 12 s left",
-        "cubes: 4 of 4 done, about 0 s left",
+    elapsed_s = [0]
+    monkeypatch.setattr("tqdm.std.time", lambda: sum(elapsed_s))
+    # The slow first item doesn't count, and a line is due every 10 s.
+    for duration_s in logs.progress([90, 6, 6, 6, 6], "cubes"):
+        elapsed_s.append(duration_s)
+    assert sum(elapsed_s) == 114
+    assert caplog.messages == [
+        "cubes: 3 of 5 done, about 12 s left",
+        "cubes: 5 of 5 done, about 0 s left",
     ]
 
 
@@ -177,11 +179,3 @@ def test_inputs_of_the_same_name_are_all_kept(tmp_path):
         table.write_text(table.parent.name)
     made_by = describe(tables=tables, out_table=tmp_path / "x", config=SplitConfig())
     assert len(made_by["input_sha256"]) == 2
-
-
-def test_the_time_left_leaves_out_a_slow_first_item(monkeypatch, caplog):
-    caplog.set_level(logging.INFO)
-    clock = iter([0, 90, 92, 94])
-    monkeypatch.setattr(logs.time, "monotonic", lambda: next(clock))
-    list(logs.progress(range(3), "steps", total=1000))
-    assert caplog.messages == ["steps: 1 of 1000 done", "steps: 2 of 1000 done, about 1996 s left"]

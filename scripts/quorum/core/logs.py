@@ -2,17 +2,16 @@
 
 import contextlib
 import logging
-import time
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from contextvars import ContextVar
+from itertools import islice
 from typing import TextIO, TypeVar
 
 LOG = logging.getLogger("quorum")
 LIBRARY_LOG = LOG.getChild("libraries")
 """Libraries' remarks, at the level DEBUG. They go to log files, and never to the console."""
 
-_PROGRESS_EVERY_S = 10.0
 _Item = TypeVar("_Item")
 _collected_warnings: ContextVar[list[str] | None] = ContextVar("warnings", default=None)
 
@@ -58,18 +57,12 @@ def progress(items: Iterable[_Item], label: str, total: int | None = None) -> It
     if total is None:
         items = list(items)
         total = len(items)
-    last_logged = first_done = time.monotonic()
-    for num_done, item in enumerate(items, start=1):
-        yield item
-        now = time.monotonic()
-        if num_done == 1:
-            first_done = now
-            if now - last_logged >= _PROGRESS_EVERY_S:
-                LOG.info("%s: 1 of %d done", label, total)
-        elif now - last_logged >= _PROGRESS_EVERY_S:
-            last_logged = now
-            left_s = (now - first_done) / (num_done - 1) * (total - num_done)
-            LOG.info("%s: %d of %d done, about %.0f s left", label, num_done, total, left_s)
+    # The Snakefile imports this module, and its environment may lack tqdm.
+    from quorum.core.progress_lines import ProgressLines
+
+    remaining = iter(items)
+    yield from islice(remaining, 1)
+    yield from ProgressLines(remaining, LOG, label, num_done=1, total=total)
 
 
 def log_counts(
