@@ -109,6 +109,7 @@ dependencies:
       - PyWavelets==1.9.0
       - PyYAML==6.0.3
       - referencing==0.37.0
+      - regex==2026.11.15
       - requests==2.34.2
       - rich==15.0.0
       - rpds-py==2026.9.1

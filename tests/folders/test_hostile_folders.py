@@ -15,7 +15,7 @@ from PIL import Image
 from pycocotools import mask as coco_mask
 
 from quorum.cli import main
-from quorum.core import time_limits
+from quorum.core import user_regex
 from quorum.core.errors import Dropped, InputError
 from quorum.core.yaml_files import parse_yaml
 from quorum.folders.description import describe_folder
@@ -67,14 +67,15 @@ HOSTILE_FILES = {
     "base 60": ("quorum.yaml", "ignore: 1" + ":1" * 400_000, "too many digits"),
     "size": ("quorum.yaml", "#" * 2_000_000, "limit of 1 MB"),
     "date": ("quorum.yaml", "images: 2020-13-01", "malformed"),
-    "wildcard": ("quorum.yaml", "images: 'images/{case,(a+)+b}.png'", "takes too long"),
-    "stars": ("quorum.yaml", f"images: 'images/{'*a' * 20}b{{case}}'", "takes too long"),
-    "patient": ("quorum.yaml", "patient: (a+)+b", "takes too long"),
+    "wildcard": ("quorum.yaml", "images: 'images/{case,(a|a)+[bc]}.png'", "takes too long"),
+    "stars": ("quorum.yaml", f"images: 'images/{'*a' * 20}b{{case}}'", "matches no file"),
+    "patient": ("quorum.yaml", "patient: (a|a)+[bc]", "takes too long"),
     "structure": (
         "quorum.yaml",
-        "masks: 'masks/{structure}.png'\nimages: 'images/*.png'\nstructures: {x: (a+)+b}",
+        "masks: 'masks/{structure}.png'\nimages: 'images/*.png'\nstructures: {x: '(a|a)+[bc]'}",
         "takes too long",
     ),
+    "repeats": ("quorum.yaml", "patient: ((a{1000}){1000}){1000}", "too many repeats"),
     "groups": ("quorum.yaml", f"patient: '{'(' * 900}{')' * 900}'", "expression is wrong"),
     "empty cells": ("files.csv", "path,role" + ",x" * 9000 + "\n" * 9000, "cells"),
     "columns": ("files.csv", "path,role,Path\na,image,b", "same name"),
@@ -86,7 +87,7 @@ HOSTILE_FILES = {
 
 @pytest.mark.parametrize(("name", "text", "message"), HOSTILE_FILES.values(), ids=HOSTILE_FILES)
 def test_a_small_file_neither_crashes_nor_hangs(name, text, message, tmp_path, monkeypatch):
-    monkeypatch.setattr(time_limits, "_MAX_CPU_S", 0.1)
+    monkeypatch.setattr(user_regex, "_MAX_CPU_S", 0.1)
     add_cases(tmp_path, [LONG_NAME])
     (tmp_path / name).write_text(text)
     with pytest.raises(InputError, match=message):

@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from quorum.core.errors import InputError
-from quorum.core.time_limits import matching_in_time
+from quorum.core.user_regex import UserRegex
 from quorum.core.walking import can_list, is_hidden
 from quorum.images.suffixes import IMAGE_SUFFIXES
 
@@ -128,9 +128,8 @@ def find_patient(name: str, pattern: str) -> str:
     Raises:
         InputError: If the pattern doesn't match.
     """
-    with matching_in_time(pattern):
-        match = re.search(pattern, name)
-    patient = match and match[1 if match.re.groups else 0]
+    whole, *groups = UserRegex(pattern).search(name) or (None,)
+    patient = groups[0] if groups else whole
     if patient is None:
         raise InputError(
             f"the setting `patient` is {pattern!r}, which doesn't match the name {name}",

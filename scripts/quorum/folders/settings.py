@@ -12,7 +12,8 @@ from pydantic import AfterValidator, BeforeValidator, Field, PositiveFloat
 
 from quorum.core.errors import InputError
 from quorum.core.settings import Settings
-from quorum.folders.parsers.patterns import PatternEntry, compile_regex, parse_pattern
+from quorum.core.user_regex import UserRegex
+from quorum.folders.parsers.patterns import PatternEntry, parse_pattern
 from quorum.images.legend import BoxUnits, colour_label
 
 SETTINGS_FILE = "quorum.yaml"
@@ -45,7 +46,8 @@ def _parse_channels(value: object) -> object:
 
 
 def _check_regex(pattern: str) -> str:
-    return compile_regex(pattern).pattern
+    UserRegex(pattern)
+    return pattern
 
 
 def _check_encoding(name: str) -> str:

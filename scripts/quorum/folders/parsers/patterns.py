@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TypeAlias
 
 from quorum.core.errors import suggest_name
-from quorum.core.time_limits import matching_in_time
+from quorum.core.user_regex import UserRegex
 
 WILDCARDS = ("case", "patient", "reader", "repeat", "structure", "channel", "class", "part", "site")
 
@@ -55,7 +55,7 @@ class Pattern:
     """
 
     text: str
-    regex: re.Pattern[str]
+    regex: UserRegex
     fixed: Mapping[str, str]
     merges: bool
     specificity: tuple[int, int]
@@ -66,22 +66,8 @@ class Pattern:
 
     def match_each(self, names: Sequence[str]) -> list[dict[str, str] | None]:
         """Return `match` for each name; raises an `InputError` if that takes too long."""
-        with matching_in_time(self.text, len(names)):
-            matches = [self.regex.fullmatch(name) for name in names]
-        return [{**self.fixed, **match.groupdict("")} if match else None for match in matches]
-
-
-def compile_regex(expression: str) -> re.Pattern[str]:
-    """Compile an untrusted regular expression. Match it within `matching_in_time`.
-
-    Raises:
-        ValueError: If it is malformed.
-    """
-    try:
-        return re.compile(expression)
-    except (re.error, OverflowError, RecursionError) as error:
-        reason = error.msg if isinstance(error, re.error) else error
-        raise ValueError(f"the regular expression is wrong: {reason}") from error
+        matches = self.regex.match_each(names)
+        return [None if groups is None else {**self.fixed, **groups} for groups in matches]
 
 
 def names_match(rule: str, name: str) -> bool:
@@ -90,8 +76,7 @@ def names_match(rule: str, name: str) -> bool:
     Raises:
         InputError: If that takes too long.
     """
-    with matching_in_time(rule):
-        return bool(re.search(rule, name, re.IGNORECASE))
+    return UserRegex(f"(?i){rule}", rule).search(name) is not None
 
 
 def parse_pattern(entry: PatternEntry) -> Pattern:
@@ -181,7 +166,7 @@ def _count_choices(token: re.Match[str]) -> int:
     return max(1, len(_REPETITION.findall(regex)))
 
 
-def _compile(text: str, tokens: list[re.Match[str]]) -> re.Pattern[str]:
+def _compile(text: str, tokens: list[re.Match[str]]) -> UserRegex:
     regex = ""
     position = 0
     seen = set()
@@ -197,8 +182,8 @@ def _compile(text: str, tokens: list[re.Match[str]]) -> re.Pattern[str]:
             _require_wildcard(name)
             seen.add(name)
             regex += f"(?P<{name}>{token['regex'] or '[^/]+'})"
-    compiled = compile_regex(regex + re.escape(text[position:]))
-    for name in compiled.groupindex:
+    compiled = UserRegex(regex + re.escape(text[position:]), text)
+    for name in compiled.group_names:
         _require_wildcard(name)
     return compiled
 
