@@ -90,6 +90,7 @@ dependencies:
       - patsy==1.0.3
       - pillow==13.0.0
       - platformdirs==4.14.5
+      - pooch==1.9.0
       - propcache==0.5.4
       - protobuf==7.36.2
       - psutil==7.2.2

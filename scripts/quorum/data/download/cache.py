@@ -1,19 +1,17 @@
 """The user's cache of published files, which all studies share."""
 
-import contextlib
 import os
 import tempfile
 from collections.abc import Callable
 from pathlib import Path, PurePosixPath
-from typing import TypeVar
+from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
-import platformdirs
+import pooch
 
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_file
 from quorum.core.http import HttpClient, TransferError
-from quorum.core.logs import LOG
 
 _STALL_S = 60.0
 
@@ -42,17 +40,33 @@ def read_published(
             _download(url, path, limit, fix)
             return read(path)
 
-    path = _make_cache_folder(key) / file_name_in(url)
-    if path.is_file():
-        LOG.info("found %s", path)
-        with contextlib.suppress(InputError):
-            return read(path)
-    _download(url, path, limit, fix)
+    # pooch gets no checksum, since Quorum's are those of the unpacked content.
+    name = f"{key}/{file_name_in(url)}"
+    cache = pooch.create(
+        pooch.os_cache("quorum"), "", env="QUORUM_CACHE", registry={name: None}, urls={name: url}
+    )
+
+    def download(url: str, path: str, _cache: object) -> None:
+        _download(url, Path(path), limit, fix)
+
+    def read_or_replace(path: str, action: str, _cache: object) -> Any:
+        try:
+            return read(Path(path))
+        except InputError:
+            os.unlink(path)
+            if action == "download":
+                raise
+        return cache.fetch(name, read_or_replace, download)
+
     try:
-        return read(path)
-    except InputError:
-        path.unlink(missing_ok=True)
-        raise
+        content: _Content = cache.fetch(name, read_or_replace, download)
+    except OSError as error:
+        raise InputError(
+            f"the folder for cached downloads, {cache.abspath}, can't be written ({error})",
+            "a folder that you may write to, with free space",
+            "set the environment variable QUORUM_CACHE to another folder",
+        ) from error
+    return content
 
 
 def file_name_in(url: str) -> str:
@@ -60,21 +74,7 @@ def file_name_in(url: str) -> str:
     return PurePosixPath(urlsplit(url).path).name or "download"
 
 
-def _make_cache_folder(key: str) -> Path:
-    cache = Path(os.environ.get("QUORUM_CACHE") or platformdirs.user_cache_path("quorum"))
-    try:
-        (cache / key).mkdir(parents=True, exist_ok=True)
-    except OSError as error:
-        raise InputError(
-            f"the folder for cached downloads, {cache}, can't be written ({error.strerror})",
-            "a folder that you may write to, with free space",
-            "set the environment variable QUORUM_CACHE to another folder",
-        ) from error
-    return cache / key
-
-
 def _download(url: str, path: Path, limit: int, fix: str) -> None:
-    LOG.info("downloading %s", url)
     with atomic_file(path, is_shared=True) as temporary:
         try:
             HttpClient(_STALL_S).fetch(url, temporary, limit=limit)
