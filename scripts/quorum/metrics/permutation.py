@@ -1,21 +1,19 @@
 """The paired permutation test, with the patient as its unit."""
 
-import itertools
-from collections.abc import Iterator
 from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import ArrayLike
+from scipy import stats
 
 from quorum.core.arrays import FloatArray
 from quorum.metrics.bootstrap import (
     number_patients,
 )
 
-# A block of flips takes 20 MB.
-_SIGNS_PER_BLOCK = 5_000_000
-# Sums that differ by less than this, relatively, are equal: the signs are float32.
-_TIE_TOLERANCE = 1e-6
+_SIGNS_PER_BATCH = 500_000
+# Sums that differ only by their rounding errors are ties.
+_DECIMALS = 9
 
 
 class SignFlipResult(NamedTuple):
@@ -33,8 +31,7 @@ def sign_flip_test(
     Under the null hypothesis, a patient's differences are as likely as their negatives. All samples
     of a patient change sign together.
 
-    Source: Good 2005, Permutation, Parametric and Bootstrap Tests; as scipy.stats.permutation_test
-    with permutation_type `samples` on patients' sums.
+    Source: Good 2005, Permutation, Parametric and Bootstrap Tests.
 
     Args:
         differences: (samples, columns); nan is missing.
@@ -47,27 +44,18 @@ def sign_flip_test(
     values = np.nan_to_num(np.asarray(differences, float))
     patient_sums = np.zeros((len(patient_ids), values.shape[1]))
     np.add.at(patient_sums, patient_numbers, values)
-    observed = np.abs(patient_sums.sum(0))
-    # p is the share of flips whose sum is extreme: as far from 0 as the observed one, or further.
-    min_extreme_sums = observed - _TIE_TOLERANCE * np.maximum(1, observed)
-
-    def count_extreme(signs: FloatArray) -> FloatArray:
-        """Count, per column, the rows of signs (flips, patients) whose sum is extreme too."""
-        counts: FloatArray = (np.abs(signs @ patient_sums) >= min_extreme_sums).sum(0, dtype=float)
-        return counts
-
-    if 2 ** len(patient_ids) <= max_flips:
-        all_signs = np.array(list(itertools.product((1, -1), repeat=len(patient_ids))), np.float32)
-        return SignFlipResult(count_extreme(all_signs) / len(all_signs), len(all_signs))
-    counts = [count_extreme(signs) for signs in _random_signs(len(patient_ids), max_flips, seed)]
-    # The observed signs count as one more flip, so that p is never 0.
-    return SignFlipResult((np.sum(counts, axis=0) + 1) / (max_flips + 1), max_flips)
-
-
-def _random_signs(num_patients: int, num_flips: int, seed: int) -> Iterator[FloatArray]:
-    """Yield random signs, -1 or 1, in blocks (flips, patients) that add up to `num_flips`."""
-    generator = np.random.default_rng(seed)
-    flips_per_block = max(_SIGNS_PER_BLOCK // num_patients, 1)
-    for first in range(0, num_flips, flips_per_block):
-        shape = (min(flips_per_block, num_flips - first), num_patients)
-        yield generator.integers(0, 2, shape, dtype=np.int8).astype(np.float32) * 2 - 1
+    if len(patient_ids) < 2:
+        # SciPy needs two. A single patient's sum is as far from 0 with either sign.
+        return SignFlipResult(np.ones(values.shape[1]), 2 ** len(patient_ids))
+    # SciPy flips only the signs, so that one product gives the sums of all columns.
+    result = stats.permutation_test(
+        (np.ones(len(patient_ids)),),
+        lambda signs, axis: np.abs(signs @ patient_sums).round(_DECIMALS),
+        permutation_type="samples",
+        vectorized=True,
+        n_resamples=max_flips,
+        batch=max(_SIGNS_PER_BATCH // len(patient_ids), 1),
+        alternative="greater",
+        rng=seed,
+    )
+    return SignFlipResult(result.pvalue, len(result.null_distribution))
