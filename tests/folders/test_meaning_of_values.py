@@ -31,8 +31,8 @@ def test_several_findings_are_written_alike_in_any_order(tmp_path, separator):
     assert categories == ["mass", "effusion", "effusion|mass", "effusion|mass"]
 
 
-@pytest.mark.parametrize("classes", [("mass", "mass/effusion"), ("mass;effusion", "effusion;mass")])
-def test_a_class_that_may_be_several_findings_gets_a_warning(tmp_path, classes):
+def test_a_class_that_may_be_several_findings_gets_a_warning(tmp_path):
+    classes = ("mass", "mass/effusion")
     for number in range(2):
         save(tmp_path / f"x{number}.png", photo(number))
     (tmp_path / "labels.csv").write_text('image,class\nx0.png,"{}"\nx1.png,"{}"'.format(*classes))

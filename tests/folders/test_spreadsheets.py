@@ -89,10 +89,9 @@ def test_classes_that_were_typed_by_hand(tmp_path, cells, expected):
 
 def test_merges_are_said_and_a_typing_error_gets_the_line_that_mends_it(tmp_path):
     save_labelled(tmp_path, {"class": [*["malignant"] * 4, "Malignant", "malignent"]})
+    follow_advice(tmp_path, "malignent is a class of its own")
     lines = summarize(describe(tmp_path))
     assert any("`Malignant` is malignant" in line for line in lines)
-    (warning,) = (line for line in lines if line.startswith("warning"))
-    (tmp_path / "quorum.yaml").write_text(warning.split("`")[-2])
     assert set(classes_in(describe(tmp_path))) == {"malignant"}
 
 

@@ -189,10 +189,12 @@ def test_an_id_under_two_sites_of_a_table_is_asked_about(tmp_path):
         describe(tmp_path)
 
 
-def test_a_table_that_contradicts_the_class_folders_gets_a_warning(tmp_path):
+def test_a_table_that_contradicts_the_class_folders_excludes_the_case(tmp_path):
     save_images(tmp_path, "benign/c1.png", "cancer/c2.png")
     save_table(tmp_path, {"id": ["c1", "c2"], "class": ["Benign", "benign"]})
-    assert "1 cases have a different class" in str(summarize(describe(tmp_path)))
+    description = describe_folder(tmp_path)
+    assert [case.name for case in description.cases] == ["c1"]
+    assert description.excluded[0].dropped.reason == "conflicting classes"
 
 
 @pytest.mark.parametrize("header", ["id", "image", "patient_id", "Proband"])

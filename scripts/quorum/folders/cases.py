@@ -139,6 +139,13 @@ class FolderCase:
         answers = (self.labels.get(name) for name in names)
         return [answer if isinstance(answer, float) else math.nan for answer in answers]
 
+    def without_labels(self) -> "FolderCase":
+        """Return the case with an unknown class, and unknown findings."""
+        unknown: dict[str, CaseLabel] = dict.fromkeys(self.legend.findings, math.nan)
+        if self.category:
+            unknown["class"] = ""
+        return replace(self, category=None, labels=self.labels | unknown)
+
     def without_file(self, path: str, fault: Dropped) -> "FolderCase":
         """Return the case with a mask file moved from `masks` to `unusable`."""
         unusable = dict.fromkeys(

@@ -8,6 +8,7 @@ import statistics
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import chain
 from pathlib import Path
 
 import pandas as pd
@@ -60,6 +61,7 @@ from quorum.images.legend import COLOURS, UNNAMED_STRUCTURE, Channel, Legend, St
 from quorum.images.orientation import find_planes
 
 _SETTINGS = "your settings"
+_DISPUTED = "conflicting duplicates"
 # ASSUME: a spacing that is a hundred times off is in another unit, such as metres (choice).
 _MAX_SPACING_RATIO = 100
 # Channels and structures are keys in quorum.yaml, and YAML limits a key's length.
@@ -188,18 +190,28 @@ class FolderDescription:
 
     @functools.cached_property
     def left_out(self) -> dict[str, DropReason]:
-        """The usable cases that a study leaves out, because they would leak, by their names."""
-        return find_leaks(
+        """The usable cases that a study leaves out, by name: they would leak, or are disputed."""
+        group_of = self.duplicate_groups
+        left_out = find_leaks(
             [
-                Membership(
-                    case.name,
-                    case.patient,
-                    case.published_part,
-                    self.duplicate_groups.get(case.name),
-                )
+                Membership(case.name, case.patient, case.published_part, group_of.get(case.name))
                 for case in self.cases
             ]
         )
+        if not group_of:
+            return left_out
+        segmented = {case.name for case in self.cases if case.masks}
+        for name in self.disputed_labels - segmented:
+            left_out[name] = DropReason(_DISPUTED, "a duplicate of its image has another label")
+        for name in chain.from_iterable(self.mask_conflicts):
+            left_out[name] = DropReason(_DISPUTED, "a duplicate of its image has another mask")
+        return left_out
+
+    @functools.cached_property
+    def disputed_labels(self) -> frozenset[str]:
+        """The cases whose class or findings a study doesn't use, given the `label_conflicts`."""
+        groups = self.label_conflicts if self.duplicate_groups else ()
+        return frozenset(chain.from_iterable(groups))
 
     @functools.cached_property
     def shortcuts(self) -> ShortcutBaseline | None:
@@ -434,7 +446,9 @@ class _Draft:
         self.placer = boxes.BoxPlacer()
         self.needs_images = query.needs_images is not False and bool(self.table.with_role("image"))
         self.settings = query.settings
-        listed = exclude_unreadable(to_cases(self.table, query), query)
+        listed = exclude_unreadable(
+            readers.join_spellings(to_cases(self.table, query), self.settings), query
+        )
         self.cases = [case for case in listed if not case.dropped]
         self.has_dicom = any(row.modality for row in self.table.rows)
         self.excluded = [case for case in listed if case.dropped]
@@ -591,6 +605,8 @@ class _Draft:
             return
         files = mask_values(self.surveys[case.name] for case in self.cases)
         self._split_into_segments(files)
+        # The segments' names may have added readers.
+        self.cases = readers.join_spellings(self.cases, self.settings)
         if self.legend.object_kind == "instances":
             if self.settings.ignore is None:
                 structures.refuse_void_label(files.values(), self.legend)

@@ -172,6 +172,8 @@ class FileRow:
     # What the headers of DICOM files add.
     series: str = ""
     modality: str = ""
+    laterality: str = ""
+    """`left` or `right`. It is only read if a spreadsheet names sides."""
     coding: Coding = "labels"
     numbers: tuple[int, ...] | None = None
     """The numbers of the segments that have this name."""

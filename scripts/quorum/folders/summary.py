@@ -135,6 +135,7 @@ def channel_offers(description: FolderDescription) -> list[Fact]:
 def label_warnings(description: FolderDescription) -> list[Fact]:
     """Return a warning if duplicates of an image leak into the test set, or conflict."""
     warnings = []
+    use = "a study uses none of these" if description.duplicate_groups else "all are used"
     test = {case.name for case in description.cases if case.published_part == "test"}
     mixed = [group for group in description.duplicates if not test.issuperset(group)]
     leaked = [name for group in mixed for name in group if name in test]
@@ -153,11 +154,13 @@ def label_warnings(description: FolderDescription) -> list[Fact]:
             for group, labels in label_conflicts.items()
         ]
         text += f", such as {joined(dict.fromkeys(examples))}"
-        warnings.append(Fact("warning", text, "correct the labels, or remove these images"))
+        warnings.append(Fact("warning", text, f"{use}; correct the labels"))
     if groups := description.mask_conflicts:
         text = f"{len(groups)} groups of duplicates have masks that contradict each other"
         text += "" if description.is_private else f", such as {' = '.join(groups[0])}"
-        warnings.append(Fact("warning", text, "give each image one mask with all of its objects"))
+        warnings.append(
+            Fact("warning", text, f"{use}; give each image one mask with all of its objects")
+        )
     return warnings
 
 

@@ -20,6 +20,7 @@ from quorum.folders.names import (
 )
 from quorum.folders.parsers.declarations import read_declaration
 from quorum.folders.settings import OpenQuestionError, pattern_line
+from quorum.folders.sides import are_opposite
 from quorum.folders.tables.columns import CLINICAL_COLUMNS, find_columns
 
 CASE_FIELDS = ("case", "patient", "category", "part", "site")
@@ -105,6 +106,9 @@ def mark_incomplete(rows_by_case: RowsByCase, table: FileTable, query: FolderQue
                 f"this case lacks the channel {min(missing)}: it has no image file for it, unlike "
                 "the other cases",
             )
+        elif mask := _mask_of_other_side(rows):
+            detail = f"the mask {mask} names another side than its image, {first.path}"
+            dropped = DropReason("other side", detail)
         elif channels > usual:
             for row in rows:
                 if row.role == "image" and row.channel not in usual:
@@ -183,6 +187,15 @@ def mask_source(row: FileRow, root: Path) -> MaskSource:
         repeat=row.repeat,
         segment=row.segment,
     )
+
+
+def _mask_of_other_side(rows: Sequence[FileRow]) -> str:
+    """Return a mask such as OS_mask.png of OD.png, unless a wildcard explains its side."""
+    masks = (row for row in rows[1:] if row.role == "mask" and not row.structure)
+    paths = (
+        row.path for row in masks if are_opposite(rows[0].path, row.path.replace(row.reader, ""))
+    )
+    return next(paths, "") if rows[0].role == "image" else ""
 
 
 def _is_labelled(row: FileRow, findings: Iterable[str]) -> bool:

@@ -12,6 +12,7 @@ from quorum.folders.cases import ONLY_READER, FolderCase, MaskSource
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
 from quorum.folders.parsers.patterns import PatternEntry, parse_pattern
 from quorum.folders.settings import FolderSettings
+from quorum.folders.spellings import person_key, usual_spellings
 from quorum.images.dicom_masks.reading import read_author
 
 UNMATCHED = "its name doesn't match the pattern of segments"
@@ -36,6 +37,33 @@ def change_masks(
         replace(case, masks=tuple(new for source in case.masks for new in change(source)))
         for case in cases
     ]
+
+
+def join_spellings(cases: Sequence[FolderCase], settings: FolderSettings) -> list[FolderCase]:
+    """Give each reader one name, such as `Ann` for `ann`: that in the settings, or the usual one.
+
+    Raises:
+        InputError: If two spellings have each drawn a structure of one case.
+    """
+    names = [source.reader for case in cases for source in case.masks]
+    usual = usual_spellings(names, person_key)
+    in_settings = [*(settings.structures_of or ()), *(settings.scale_of or ())]
+    stated = {person_key(name): name for name in in_settings}
+    name_of = {name: stated.get(person_key(name), usual[name]) for name in usual}
+    if all(name == new_name for name, new_name in name_of.items()):
+        return list(cases)
+    for case in cases:
+        first_of: dict[tuple[str, str, str], str] = {}
+        for source in case.masks:
+            drawing = (name_of[source.reader], source.repeat, source.structure)
+            if (first := first_of.setdefault(drawing, source.reader)) != source.reader:
+                raise InputError(
+                    f"a case has masks by {first} and by {source.reader}, who may be one reader",
+                    "clearly different names for different readers",
+                    "rename one of the two; or, if one reader has drawn twice, tell the drawings "
+                    "apart with the wildcard {repeat} in the masks' pattern",
+                )
+    return change_masks(cases, lambda source: [replace(source, reader=name_of[source.reader])])
 
 
 def may_name_a_reader(segment: str) -> bool:

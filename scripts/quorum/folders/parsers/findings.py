@@ -1,7 +1,6 @@
 """Recognise a class that lists several findings, such as `mass|effusion`."""
 
 import re
-from collections import Counter
 from collections.abc import Collection
 
 SEPARATOR = "|"
@@ -34,21 +33,22 @@ def split_findings(name: str) -> list[str]:
     return sorted({finding.strip() for finding in name.split(SEPARATOR)} - {""})
 
 
+def possible_findings(name: str) -> frozenset[str]:
+    """Return the parts of a class between all signs that might separate findings, such as `/`."""
+    return frozenset(part.strip() for part in _ANY_SEPARATOR.split(name)) - {""}
+
+
 def class_warnings(classes: Collection[str]) -> list[str]:
     """Return a sentence if some of the `standard_classes` may still list several findings.
 
-    The signs are a part that is a finding itself, and the same parts in another order.
+    The sign is a part that is a finding itself.
     """
     findings = {finding for name in classes for finding in split_findings(name)}
-    parts_of = {
-        name: frozenset(part.strip() for part in _ANY_SEPARATOR.split(name)) - {""}
-        for name in sorted(findings)
-    }
-    counts = Counter(parts_of.values())
+    parts_of = {name: possible_findings(name) for name in sorted(findings)}
     doubtful = [
         name
         for name, parts in parts_of.items()
-        if len(parts) > 1 and (counts[parts] > 1 or not findings.isdisjoint(parts))
+        if len(parts) > 1 and not findings.isdisjoint(parts)
     ]
     if not doubtful:
         return []

@@ -11,9 +11,15 @@ from typing import TypeAlias
 from quorum.core.errors import InputError, check_name
 from quorum.folders.facts import Fact, counted, joined
 from quorum.folders.file_table import FileRow, FileTable
-from quorum.folders.parsers.findings import SEPARATOR, split_findings, standard_classes
+from quorum.folders.parsers.findings import (
+    SEPARATOR,
+    possible_findings,
+    split_findings,
+    standard_classes,
+)
 from quorum.folders.parsers.spreadsheets import column_name
-from quorum.folders.settings import SETTINGS_FILE, FolderSettings
+from quorum.folders.settings import SETTINGS_FILE, FolderSettings, OpenQuestionError
+from quorum.folders.sides import sides_of_images
 from quorum.folders.spellings import plain_number, spelling_key, usual_spellings
 from quorum.folders.tables.cells import (
     Mark,
@@ -30,6 +36,7 @@ from quorum.folders.tables.columns import (
     find_column,
     find_columns,
 )
+from quorum.folders.tables.side_columns import sides_of_headers
 
 Columns: TypeAlias = Mapping[str, Sequence[str]]
 """The cells of a table, by the name of their column."""
@@ -62,6 +69,7 @@ def assign_labels(rows: Sequence[FileRow], table: FileTable, settings: FolderSet
     """
     names = dict.fromkeys(name for row in rows for name in row.cells or ())
     columns = {name: [(row.cells or {}).get(name, "") for row in rows] for name in names}
+    columns |= _on_their_sides(columns, rows)
     class_column, findings = _choose_targets(columns, rows, table, settings)
     for name, cells in columns.items():
         is_withheld = name in table.private_columns and not find_column([name], CLINICAL_COLUMNS)
@@ -103,6 +111,19 @@ def rename_line(new_names: Mapping[str, str | None], settings: FolderSettings) -
     earlier = (settings.rename_classes or {}).items()
     renamed = {old: new and new_names.get(new, new) for old, new in earlier} | dict(new_names)
     return f"rename_classes: {json.dumps(renamed, ensure_ascii=False)}"
+
+
+def _on_their_sides(columns: Columns, rows: Sequence[FileRow]) -> dict[str, list[str]]:
+    """Return the columns such as `glaucoma_OD`, unknown for the images of the other side."""
+    side_of = sides_of_headers(columns)
+    sides = sides_of_images(rows) if side_of else []
+    return {
+        name: [
+            cell if own in ("", side) else "n/a"
+            for cell, own in zip(columns[name], sides, strict=True)
+        ]
+        for name, side in side_of.items()
+    }
 
 
 def _choose_targets(
@@ -258,7 +279,7 @@ def _assign_classes(rows: Sequence[FileRow], table: FileTable, settings: FolderS
     if any(row.cells is not None for row in rows) and are_measurements(classes):
         _refuse_regression(classes, table)
         class_of = {}
-    table.label_facts += _typing_errors(Counter(classes), settings)
+    table.questions += _ask_about_classes(Counter(classes), settings)
     for row in rows:
         row.category = class_of.get(row.category, "")
 
@@ -319,8 +340,25 @@ def _refuse_regression(cells: Sequence[str], table: FileTable) -> None:
     table.label_facts.append(Fact("warning", what, "only the masks are learned"))
 
 
-def _typing_errors(counts: Counter[str], settings: FolderSettings) -> Iterator[Fact]:
-    """Yield a warning for each rare class that is spelled nearly like a frequent one."""
+def _ask_about_classes(
+    counts: Counter[str], settings: FolderSettings
+) -> Iterator[OpenQuestionError]:
+    """Yield a question if classes may be other spellings, unless `rename_classes` has them."""
+    settled = {spelling_key(name) for pair in _new_names(settings).items() for name in pair}
+    suspects = dict([*_typing_errors(counts), *_reordered_findings(counts)])
+    meant = {name: new for name, new in suspects.items() if spelling_key(name) not in settled}
+    if meant:
+        name = next(iter(meant))
+        yield OpenQuestionError(
+            f"it is unclear whether {name} is a class of its own, or means {meant[name]}",
+            "to be told whether to rename such classes, or to keep them",
+            rename_line(meant, settings),
+            rename_line({name: name for name in meant}, settings),
+        )
+
+
+def _typing_errors(counts: Counter[str]) -> Iterator[tuple[str, str]]:
+    """Yield each rare class that is spelled nearly like a frequent one, and that one."""
     names = [name for name, _ in counts.most_common(_MAX_COMPARED_CLASSES)]
     # Grades differ in one character, as `grade 2` and `stage III` do.
     words = [name for name in names if not re.search(r"[\d|]|\b([IV]+|\w)$", name)]
@@ -329,8 +367,15 @@ def _typing_errors(counts: Counter[str], settings: FolderSettings) -> Iterator[F
         for meant in difflib.get_close_matches(name, frequent, 1, _TYPO_SIMILARITY):
             # A prefix makes the opposite, as in `atypical`.
             if not (name.endswith(meant) or meant.endswith(name)):
-                remedy = (
-                    f"if it is a misspelling of {meant}, add "
-                    f"`{rename_line({name: meant}, settings)}`"
-                )
-                yield Fact("warning", f"`{name}` is taken as a class of its own", remedy)
+                yield name, meant
+
+
+def _reordered_findings(counts: Counter[str]) -> Iterator[tuple[str, str]]:
+    """Yield each class such as `mass/effusion` whose parts occur alone, or in another order."""
+    parts_of = {name: possible_findings(name) for name in counts if SEPARATOR not in name}
+    num_orders = Counter(parts_of.values())
+    for name, parts in parts_of.items():
+        is_list = len(parts) > 1 and (num_orders[parts] > 1 or parts <= counts.keys())
+        # Gleason 3+4 isn't 4+3.
+        if is_list and not any(part.isdecimal() for part in parts):
+            yield name, SEPARATOR.join(sorted(parts))

@@ -4,17 +4,32 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import combinations, product
 
 from quorum.folders.facts import Fact, joined
-from quorum.folders.file_table import FileRow, FileTable, FolderQuery
+from quorum.folders.file_table import (
+    CONFLICTING_CLASS,
+    FileRow,
+    FileTable,
+    FolderQuery,
+    may_be_dicom,
+)
 from quorum.folders.names import PART_NAME
 from quorum.folders.parsers.outlines import file_of
 from quorum.folders.parsers.spreadsheets import Spreadsheet, column_name
 from quorum.folders.settings import FolderSettings, OpenQuestionError
+from quorum.folders.sides import read_lateralities
+from quorum.folders.spellings import spelling_key
 from quorum.folders.tables import columns
 from quorum.folders.tables.cells import CONFLICT, is_missing, merge_cells, read_marks
 from quorum.folders.tables.columns import find_column, find_columns, standard_columns
 from quorum.folders.tables.identifiers import Cases
 from quorum.folders.tables.labels import assign_labels
-from quorum.folders.tables.table_join import Join, check_class_join, find_join, join_line
+from quorum.folders.tables.side_columns import mentions_sides
+from quorum.folders.tables.table_join import (
+    Join,
+    check_class_join,
+    check_side_join,
+    find_join,
+    join_line,
+)
 
 _FIELD_OF = {"patient": "patient", "class": "category", "part": "part", "site": "site"}
 _USEFUL_COLUMNS = (
@@ -46,12 +61,16 @@ def fill_from_tables(
     has_targets = table.with_role("mask") or any(row.category for row in cases.values())
     needs_cells = bool(settings.class_column or settings.findings or not has_targets)
     lacks_classes = not all(row.category for row in cases.values())
+    has_path_classes = not table.listed_in and any(row.category for row in cases.values())
     has_patients = any(row.patient for row in cases.values())
     files = [file for file in query.spreadsheets if file.name not in table.listed_in]
     files = [file for file in files if _is_useful(file, settings, needs_cells=needs_cells)]
     if query.trusts_patient_ids:
         # A public collection comes with its download's lists of files, which add nothing.
         files = [file for file in files if file.name in (settings.join_by or {})]
+    has_dicom = any(may_be_dicom(row.path) for row in cases.values())
+    if has_dicom and any(mentions_sides(file.name, file.read()) for file in files):
+        read_lateralities(cases.values(), query.root)
     own_cells = {name: dict(row.cells) for name, row in cases.items() if row.cells}
     joins = []
     for join in _join_each(cases, files, settings):
@@ -60,6 +79,10 @@ def fill_from_tables(
         others = [name for name in join.table if name in join.other_columns + join.labels]
         others = [name for name in others if name not in column_of.values()]
         kept = others if needs_cells else find_columns(others, columns.CLINICAL_COLUMNS)
+        if needs_cells and join.name not in table.join_by:
+            check_side_join(join)
+        if has_path_classes and not (settings.class_column or settings.findings):
+            _exclude_contradicted(join)
         if table.has_dicom:
             table.private_columns.update(kept)
         is_chosen = column_name(settings.patient_column or "") == column_of.get("patient")
@@ -151,6 +174,21 @@ def _add_patient_ids(join: Join, column: str) -> None:
                 join.cases[case].patient_ids[f"the column {column}"] = text
 
 
+def _exclude_contradicted(join: Join) -> None:
+    """Exclude the cases to which a table gives another of the paths' classes than their path."""
+    in_paths = {spelling_key(row.category) for row in join.cases.values()}
+    for column in find_columns(join.labels, columns.CLASS_COLUMNS):
+        written = {spelling_key(cell) for cell in set(join.table[column]) if not is_missing(cell)}
+        # Other words, or further grades, divide the cases in another way.
+        shared = written & in_paths if column == "class" or written <= in_paths else set()
+        for case, cells in join.cells.items():
+            row, cell = join.cases[case], cells[column]
+            is_comparable = row.category and not row.reason and spelling_key(cell) in shared
+            if is_comparable and merge_cells([row.category, cell]) == CONFLICT:
+                row.reason = CONFLICTING_CLASS
+                row.detail = f"its class is {row.category} in its path, but {cell} in {join.name}"
+
+
 def _label_facts(join: Join, used: Sequence[str]) -> Iterator[Fact]:
     labels = join.labels
     if unused := [column for column in labels if column not in used]:
@@ -164,12 +202,6 @@ def _label_facts(join: Join, used: Sequence[str]) -> Iterator[Fact]:
             "as `findings`"
         )
         yield Fact("warning" if has_classes else "unused labels", what, advice)
-    classes = (
-        [join.cases[case].category, row.get("class", "")] for case, row in join.cells.items()
-    )
-    if count := sum(all(pair) and merge_cells(pair) == CONFLICT for pair in classes):
-        what = f"{count} cases have a different class in {join.name} than in their path"
-        yield Fact("warning", what, "the class in the path is used; correct whichever is wrong")
     names = [case for case, cells in join.cells.items() if CONFLICT in map(cells.get, labels)]
     if names and not unused:
         what = f"{len(names)} cases have several rows in {join.name} with different labels"

@@ -15,6 +15,7 @@ from quorum.folders.facts import Fact
 from quorum.folders.names import published_part
 from quorum.folders.parsers.spreadsheets import column_name
 from quorum.folders.settings import FolderSettings, UnclearJoinError
+from quorum.folders.sides import sides_in
 from quorum.folders.spellings import plain_number
 from quorum.folders.tables import columns
 from quorum.folders.tables.cells import CONFLICT, is_missing, merge_cells
@@ -31,6 +32,7 @@ from quorum.folders.tables.identifiers import (
     names_in_path,
 )
 from quorum.folders.tables.labels import label_columns
+from quorum.folders.tables.side_columns import SIDE, side_doubt, side_keys, sides_of_cases
 
 _FOR_ALL = " for all images"
 _CHOICE = re.compile(f"(?P<keys>.*?)(?: in (?P<folders>[^=]+/))?(?P<all>{_FOR_ALL})?", re.DOTALL)
@@ -142,6 +144,18 @@ class Join:
                 doubts[column] = _UNCLEAR_ORDER.format(column)
         return doubts
 
+    @functools.cached_property
+    def side_doubts(self) -> dict[str, str]:
+        """By column, why a case's rows may be about its other side."""
+        # One image may have boxes on both sides.
+        if self.has_boxes and find_column([self.column], columns.IMAGE_COLUMNS):
+            return {}
+        keys = side_keys(self.cases, self.table.drop(columns=self.labels))
+        doubts = {
+            key.cells.source: side_doubt(key, self.table, self.lines, self.cases) for key in keys
+        }
+        return {column: doubt for column, doubt in doubts.items() if doubt}
+
     @property
     def extent(self) -> str:
         """How many cases get how many rows, with an example."""
@@ -174,7 +188,8 @@ def find_join(
     Raises:
         UnclearJoinError: If there is no such join, or a row may reach images that it isn't about.
     """
-    join = Join(cases, name, table, settings, has_boxes)
+    join = _on_its_side(Join(cases, name, table, settings, has_boxes))
+    cases = join.cases
     if choice := (settings.join_by or {}).get(name):
         join = _stated(join, choice)
     else:
@@ -189,7 +204,8 @@ def find_join(
             raise _question(join, why, _possible_joins(join, table))
         join = replace(join, keys=(key,))
     if doubt := _doubt(join, is_stated=bool(choice)):
-        others = _possible_joins(join, table[list(join.contradictions)])
+        rival_columns = [name for name in join.contradictions if name not in join.side_doubts]
+        others = _possible_joins(join, table[rival_columns])
         rivals = [other for other in others if _is_notable(other.lines, join.lines)]
         raise _question(join, doubt, [join, *rivals])
     return join
@@ -203,6 +219,16 @@ def check_class_join(join: Join) -> None:
     """
     if doubt := _class_doubt(join):
         raise _question(join, doubt, [join])
+
+
+def check_side_join(join: Join) -> None:
+    """Check the join of a table whose cells may be learned, or learned from.
+
+    Raises:
+        UnclearJoinError: If a row is about another side than an image that gets it.
+    """
+    if join.side_doubts and not join.is_for_all:
+        raise _question(join, next(iter(join.side_doubts.values())), [join])
 
 
 def spelled_out_keys(cases: Cases, table: pd.DataFrame) -> list[Key]:
@@ -243,6 +269,18 @@ def join_fact(table_name: str, key: str, extent: str) -> Fact:
     )
 
 
+def _on_its_side(join: Join) -> Join:
+    """Keep a table such as left_eyes.csv from the images of the other side."""
+    side = sides_in([join.name]).get(join.name)
+    if not side:
+        return join
+    side_of = sides_of_cases(join.cases)
+    cases = {case: row for case, row in join.cases.items() if side_of[case] in ("", side)}
+    if not cases:
+        raise _question(join, f"its name says {side}, but no image is of that side", [])
+    return replace(join, cases=cases)
+
+
 def _stated(join: Join, choice: str) -> Join:
     match = _CHOICE.fullmatch(choice)
     assert match, "every part is optional"
@@ -255,6 +293,11 @@ def _stated(join: Join, choice: str) -> Join:
         named = join.table[[name for name in join.table if header.endswith(name)]]
         matching = list(matching_keys(join.cases, named, tries_pieces=True))
         keys = [key for key in matching if str(key.cells) in (header, f"{DATE} of {header}")]
+        keys = keys or [
+            key
+            for key in side_keys(join.cases, named)
+            if str(key.cells) in (header, f"{SIDE} of {header}")
+        ]
         exact = [key for key in keys if str(key.names) == place]
         keys = exact or [key for key in keys if place in ("", key.names.source)]
         key = agreed_key([key for key in keys if key.is_spelled_out] or keys)
@@ -306,6 +349,8 @@ def _class_doubt(join: Join) -> str:
     """Return why a row's class may not be that of a case that gets it; empty if it must be."""
     if join.is_for_all:
         return ""
+    if join.side_doubts:
+        return next(iter(join.side_doubts.values()))
     if join.shared:
         first, second, *_ = (join.cases[case].path for case in join.shared[0])
         return f"{first} and {second} would get their class from the same row"
@@ -441,9 +486,9 @@ def _settled(join: Join) -> Iterator[Join]:
         yield join
         return
     further = find_columns(join.other_columns, columns.KEY_COLUMNS + columns.CATEGORY_COLUMNS)
-    further += [*join.date_doubts, *join.contradictions, *join.varying_columns]
+    further += [*join.side_doubts, *join.date_doubts, *join.contradictions, *join.varying_columns]
     yield from _narrowed(join, further)
-    if not (join.has_boxes and join.shared):
+    if not (join.side_doubts or (join.has_boxes and join.shared)):
         yield replace(join, is_for_all=True)
 
 
@@ -454,7 +499,10 @@ def _narrowed(join: Join, further: Iterable[str]) -> Iterator[Join]:
     values = [*join.labels, *find_columns(table, columns.CLINICAL_COLUMNS)]
     whole = (key for key in keys if key.is_spelled_out or key.cells.source not in values)
     by_name = [replace(join, keys=(*join.keys, key)) for key in whole if not key.cells.piece]
-    narrower = [replace(join, keys=(*join.keys, key)) for key in keys if key.is_date]
+    by_side = (key for key in side_keys(join.cases, table) if key.cells.source in join.side_doubts)
+    narrower = [replace(join, keys=(*join.keys, key)) for key in by_side]
+    narrower = [each for each in narrower if each.lines != join.lines]
+    narrower += (replace(join, keys=(*join.keys, key)) for key in keys if key.is_date)
     # A side that is coded as 1 or 2 also matches one of each patient's many slices.
     narrower += (
         each

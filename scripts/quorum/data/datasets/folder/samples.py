@@ -49,7 +49,9 @@ def list_folder(description: FolderDescription) -> list[ListedSample]:
         description.legend.findings,
         key=lambda name: sum(case.labels[name] == 1 for case in description.cases),
     )
-    cases = [with_acquisition(case, description.surveys[case.name]) for case in description.cases]
+    disputed = description.disputed_labels
+    cases = [case.without_labels() if case.name in disputed else case for case in description.cases]
+    cases = [with_acquisition(case, description.surveys[case.name]) for case in cases]
     return [
         replace(
             to_listed(case),

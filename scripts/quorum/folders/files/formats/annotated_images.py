@@ -24,8 +24,10 @@ from quorum.folders.parsers import boxes
 from quorum.folders.parsers.declarations import MALFORMED
 from quorum.folders.parsers.outlines import CocoFile, file_of, is_yolo
 from quorum.folders.parsers.spreadsheets import sniff_csv
+from quorum.folders.sides import read_lateralities
 from quorum.folders.tables.box_table import BoxTable
 from quorum.folders.tables.labels import label_columns
+from quorum.folders.tables.side_columns import mentions_sides
 from quorum.folders.tables.table_join import Join
 from quorum.images.suffixes import IMAGE_SUFFIXES
 
@@ -269,6 +271,8 @@ class AnnotatedImages:
         for path, table in self._tables.items():
             folder = path.removesuffix(table.file.path.name)
             near = {name: row for name, row in heads.items() if row.path.startswith(folder)}
+            if mentions_sides(path, table.cells):
+                read_lateralities((near or heads).values(), self._query.root)
             joins[path] = table.join(near or heads)
         return joins
 

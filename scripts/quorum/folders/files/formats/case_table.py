@@ -179,7 +179,7 @@ def _image_column(file: Spreadsheet, table: pd.DataFrame, query: FolderQuery) ->
         keys = spelled_out_keys(images, table)
         if key := agreed_key(keys):
             join = Join(images, file.name, table, query.settings, has_boxes=False, keys=(key,))
-            if not has_masks and join.contradictions:
+            if not has_masks and (join.contradictions or join.side_doubts):
                 return None
         elif keys and len(find_columns(table, KEY_COLUMNS)) > 1:
             return None
