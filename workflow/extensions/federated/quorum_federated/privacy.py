@@ -32,7 +32,7 @@ from quorum.learning.training.step_sequence import TrainingStep
 from quorum.learning.training.store import Store, Stores
 from quorum.learning.training.task import AnyTask
 from quorum_federated import secure_random
-from quorum_federated.strategies.private import PrivacyConfig
+from quorum_federated.settings import PrivacySettings
 
 # With 16 patients on average, one batch in 9 million is empty.
 MIN_BATCH_SIZE = 16
@@ -101,7 +101,7 @@ class PrivateTrainer(Trainer):
     ) -> None:
         """Build a `Trainer`, and make its optimizers clip each gradient and add noise."""
         privacy = task.settings.strategy
-        if not isinstance(privacy, PrivacyConfig) or privacy.epsilon is None:
+        if not isinstance(privacy, PrivacySettings) or privacy.epsilon is None:
             raise ValueError("the task's strategy has no privacy budget")
         super().__init__(
             task,

@@ -46,7 +46,7 @@ from quorum.learning.training.store import store_digest
 from quorum.learning.training.task import AnyTask
 from quorum.learning.training.trial_steps import compile_if_faster
 from quorum_federated.averaging import WeightVector, next_weights
-from quorum_federated.strategies.federated import FederatedConfig
+from quorum_federated.settings import FederatedSettings
 
 
 class SiteTrainer(Trainer):
@@ -91,7 +91,7 @@ class SiteTrainer(Trainer):
 
     def update(self, optimizer: Optimizer) -> None:
         """Add FedProx's pull towards the global weights to the gradients, then update as usual."""
-        if pull := FederatedConfig.of(self.settings).proximal:
+        if pull := FederatedSettings.of(self.settings).proximal:
             for weight, target in zip(self.network.parameters(), self._global_weights, strict=True):
                 if weight.grad is not None:
                     weight.grad.add_(weight.detach() - target, alpha=pull)
@@ -114,7 +114,7 @@ class SiteTrainer(Trainer):
         return [*self.network.state_dict().values(), *self.average.state_dict().values()]
 
     def _steps_before(self, round_number: int) -> int:
-        return self.settings.max_steps * round_number // FederatedConfig.of(self.settings).rounds
+        return self.settings.max_steps * round_number // FederatedSettings.of(self.settings).rounds
 
 
 def train_sites(
@@ -175,7 +175,7 @@ def site_task(task: AnyTask, site: str, counts: Mapping[str, int]) -> AnyTask:
     `counts` has the number of training samples of each site.
     """
     settings = task.settings
-    strategy = FederatedConfig.of(settings)
+    strategy = FederatedSettings.of(settings)
     total = sum(counts.values())
     # Each site's share of the steps is its share of the samples, but at least one step per round.
     steps = {
@@ -235,7 +235,7 @@ def _train_rounds(
     def train(number: int, sites: list[str], weights: WeightVector) -> dict[str, WeightVector]:
         return {site: trainers[site].train_round(number, weights) for site in sites}
 
-    strategy = FederatedConfig.of(settings)
+    strategy = FederatedSettings.of(settings)
     if state.global_weights is None:
         weights = next(iter(trainers.values())).weight_vector()
     else:
@@ -270,7 +270,7 @@ def _history_row(
     Its `step` and `epoch` count all sites together, at the end of the round (numbered from 0).
     """
     total = sum(counts.values())
-    step = settings.max_steps * (round_number + 1) // FederatedConfig.of(settings).rounds
+    step = settings.max_steps * (round_number + 1) // FederatedSettings.of(settings).rounds
     row: HistoryRow = {"step": step, "epoch": step * settings.batch_size // total}
     for column in ("loss", "learning_rate"):
         row[column] = sum(

@@ -2,12 +2,11 @@
 
 from typing import TYPE_CHECKING
 
-from pydantic import NonNegativeFloat, PositiveInt
-
 from quorum.config.strategy import STRATEGIES
 from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError
 from quorum.learning.training.strategy import Strategy
+from quorum_federated.settings import FederatedSettings
 
 if TYPE_CHECKING:
     from quorum.learning.training.fit import RunFolders, TrainingData, TrainingResult
@@ -16,39 +15,8 @@ if TYPE_CHECKING:
 
 
 @STRATEGIES.register
-class FederatedConfig(Strategy):
+class FederatedConfig(FederatedSettings, Strategy):
     """Train at each site of `split_patients.site` on its own samples, exchanging only weights."""
-
-    rounds: PositiveInt
-    """Number of times that the sites exchange weights.
-
-    Source: McMahan 2017, arXiv 1602.05629.
-    """
-    proximal: NonNegativeFloat = 0.0
-    """Weight of the pull towards the global model, for unlike sites; 0 for none.
-
-    Source: FedProx (Li 2020, arXiv 1812.06127).
-    """
-    in_turn: bool = False
-    """Whether each site continues from the weights of the one before, instead of averaging.
-
-    Source: Chang 2018, doi 10.1093/jamia/ocy017.
-    """
-
-    @classmethod
-    def of(cls, settings: TrainingConfig) -> "FederatedConfig":
-        """Return the strategy of an experiment.
-
-        Raises:
-            InputError: If it isn't this one.
-        """
-        if not isinstance(settings.strategy, cls):
-            raise InputError(
-                "the experiment isn't a federated training, but it was given to a script for one",
-                "a line such as `strategy: {name: federated, rounds: 10}` in its settings",
-                "add that line to the experiment's YAML file",
-            )
-        return settings.strategy
 
     def describe(self) -> str:
         """Return a phrase for reports."""

@@ -2,14 +2,13 @@
 
 from typing import TYPE_CHECKING
 
-from pydantic import Field, PositiveFloat
-
 from quorum.config.samples import SamplesConfig
 from quorum.config.strategy import STRATEGIES
 from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError
 from quorum.learning.tasks.segmentation import SegmentationConfig
 from quorum.learning.training.strategy import Strategy
+from quorum_federated.settings import PrivacySettings
 
 if TYPE_CHECKING:
     from quorum.learning.training.fit import RunFolders, TrainingData, TrainingResult
@@ -18,17 +17,10 @@ if TYPE_CHECKING:
 
 
 @STRATEGIES.register
-class PrivacyConfig(Strategy):
+class PrivacyConfig(PrivacySettings, Strategy):
     """Differential privacy by DP-SGD (Abadi 2016, arXiv 1607.00133)."""
 
     extension_packages = ("opacus",)
-
-    epsilon: PositiveFloat | None
-    """The privacy budget; lower is more private. Empty for an ordinary run to compare with."""
-    delta: float = Field(default=0.0001, gt=0, le=0.01)
-    """Probability that the budget doesn't hold; less than one over the number of patients."""
-    max_norm: PositiveFloat = 1.0
-    """Norm to which each sample's gradient is clipped."""
 
     def describe(self) -> str:
         """Return a phrase for reports."""
