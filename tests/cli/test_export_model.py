@@ -22,12 +22,13 @@ from quorum.core.errors import InputError
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.inference.point_postprocessing import probability_to_mask
 from quorum.learning.tasks.segmentation.calibration import NoduleCalibration
-from quorum.learning.tasks.segmentation.nodules import to_probability
 from quorum.learning.training.batches import fixed_spec
 from quorum.learning.training.crops import crop_batch
 from quorum.learning.training.model_files import TrainedModel, load_model
 from quorum.learning.training.records import load_record
 from quorum.learning.training.store import load_store
+from quorum.results.prediction.describing import describe_runs
+from quorum.results.prediction.networks import PointGraph
 
 pytestmark = pytest.mark.integration
 
@@ -41,9 +42,16 @@ def cohort(tmp_path_factory) -> Cohort:
 
 @pytest.fixture(scope="module")
 def results(cohort) -> Path:
-    """A results folder with a tiny network and a baseline."""
+    """A results folder with a tiny network that averages over flips, and a baseline."""
     folder = cohort.folder / "results"
     cohort.train(cohort.write_experiment("tiny"), folder / TINY_RUN)
+    trained = load_model(folder / TINY_RUN / "model.pt")
+    calibration = trained.calibration_as(NoduleCalibration)
+    flipped = calibration.plain.replace(is_flipped=True, threshold=0.75, validation_dice=1)
+    with_flips = dataclasses.replace(
+        trained, calibration=calibration.replace(flipped=flipped, temperature=1.5)
+    )
+    with_flips.save(folder / TINY_RUN / "model.pt")
     baseline = cohort.write_experiment("threshold", method="threshold")
     cohort.train(baseline, folder / "train_model/threshold/fold0_seed0")
     return folder
@@ -79,7 +87,7 @@ def run_bundle(bundle: Path, image: Path, point_lps_mm, out: Path) -> Path:
 
 
 def segment_first_cube(model: TrainedModel, cubes: SampleSet, click_vox):
-    """Return the mask (z, y, x) that Quorum predicts for the first cube, without flips.
+    """Return the mask (z, y, x) that Quorum predicts for the first cube.
 
     The network sees a crop that is centred on `click_vox` (z, y, x).
     """
@@ -89,7 +97,9 @@ def segment_first_cube(model: TrainedModel, cubes: SampleSet, click_vox):
     settings = model.settings
     spec = fixed_spec([0], [start.tolist()])
     inputs = crop_batch(load_store(cubes, [0]), spec, settings.crop_vox, settings).inputs
-    probabilities = to_probability(model.load_network()(inputs).detach(), calibration.temperature)
+    graph = PointGraph(model, describe_runs([model.run]))
+    hu = np.interp(inputs, (-1, 1), settings.intensity_window)
+    probabilities = graph(torch.tensor(hu, dtype=torch.float32)).detach()[:, 0]
     mask = probability_to_mask(
         probabilities[0].numpy(),
         inputs[0, 0].numpy(),

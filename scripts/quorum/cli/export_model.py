@@ -29,7 +29,7 @@ def export_model(
     The bundle holds the weights (models), the network's code (scripts), its
     configuration (configs), and docs/README.md, which says how to run it.
 
-    The bundle is one run without test-time flips. For the ensemble, use `quorum export onnx`.
+    The bundle is one run. For the ensemble, use `quorum export onnx`.
 
     Source: the MONAI bundle specification, https://docs.monai.io.
 

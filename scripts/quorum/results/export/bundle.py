@@ -17,6 +17,7 @@ from quorum.core.files import write_text
 from quorum.core.logs import LOG
 from quorum.core.paths import PROJECT
 from quorum.learning.tasks.segmentation.calibration import NoduleCalibration
+from quorum.learning.tasks.segmentation.nodules import flip_sets
 from quorum.learning.tasks.segmentation.targets import num_heads
 from quorum.learning.training.model_files import TrainedModel
 from quorum.results.export.screening_models import export_screening_model
@@ -68,6 +69,7 @@ def write_bundle(model: TrainedModel, folder: Path) -> None:
 def _write_texts(model: TrainedModel, calibration: NoduleCalibration, folder: Path) -> None:
     settings = model.settings
     operating_point = calibration.operating_point()
+    flip_axes = settings.flip_axes if operating_point.is_flipped else ()
     context = {
         "run": model.run,
         "label": label_of(model.run.data_kind),
@@ -75,6 +77,7 @@ def _write_texts(model: TrainedModel, calibration: NoduleCalibration, folder: Pa
         "plugin_module": type(settings.network).__module__,
         "num_outputs": num_heads(settings.target),
         "temperature": calibration.temperature,
+        "flips": [flip.nonzero().ravel().sub(3).tolist() for flip in flip_sets(flip_axes)],
         "threshold": operating_point.threshold,
         "postprocess": operating_point.postprocess,
         # Without a validation fold, this is the Dice on training samples.

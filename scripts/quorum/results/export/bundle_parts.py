@@ -38,6 +38,7 @@ class ProbabilityNetwork(nn.Module):
         plugin_module: The module that registers this network.
         num_outputs: The number of heads.
         temperature: What their logits are divided by.
+        flips: The axes of each flip of the image that is averaged over.
     """
 
     def __init__(
@@ -46,16 +47,19 @@ class ProbabilityNetwork(nn.Module):
         plugin_module: str,
         num_outputs: int,
         temperature: float,
+        flips: Sequence[list[int]],
     ) -> None:
         super().__init__()
         # A bundle has no folder of extensions in which the registry could look for it.
         importlib.import_module(plugin_module)
         self.network = NETWORKS.parse(network).build(1, num_outputs)
         self.temperature = temperature
+        self.flips = flips
 
     def forward(self, image: Tensor) -> Tensor:
         """Return the probability (batch, 1, z, y, x) of images (batch, 1, z, y, x) in -1 .. 1."""
-        return torch.sigmoid(self.network(image) / self.temperature).mean(1, keepdim=True)
+        logits = [self.network(image.flip(axes)).flip(axes) for axes in self.flips]
+        return torch.sigmoid(torch.cat(logits, 1) / self.temperature).mean(1, keepdim=True)
 
 
 class CheckDataKindd:
