@@ -288,6 +288,20 @@ def test_learned_images_are_excluded_and_namesakes_only_warn(tmp_path, caplog, s
     assert "can't check" not in caplog.text
 
 
+@pytest.mark.parametrize("has_samples", [True, False])
+def test_a_new_image_of_a_training_patient_is_not_scored(tmp_path, has_samples):
+    classes = {"class": ["benign", "malignant", "benign"]}
+    save_labelled(tmp_path / "data", classes | {"patient": ["A10", "A11", "A12"]}, image_2d)
+    results = save_study(tmp_path / "data", tmp_path / "results")
+    if not has_samples:
+        shutil.rmtree(results / "make_samples")
+    patients = {"patient": ["B7", "a-10", "B8"]}
+    save_labelled(tmp_path / "other", classes | patients, lambda number: image_2d(10 + number))
+    assert score(tmp_path / "other", results)[1] == {"c1": "patient seen in training"}
+    (tmp_path / "other/quorum.yaml").write_text("names_in_parts: different_patients")
+    assert score(tmp_path / "other", results)[1] == {}
+
+
 def test_a_learned_series_is_known_by_its_uid(tmp_path):
     for folder, numbers, first_seed in (("data", (1, 2, 3), 0), ("other", (1, 7, 8), 10)):
         rows = ["patient,name,diagnosis"]

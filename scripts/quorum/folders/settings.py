@@ -121,7 +121,8 @@ class FolderSettings(Settings):
     names_in_parts: Literal["same_patients", "different_patients"] | None = None
     """Who the patients are whose name occurs in several parts of the folder's own split.
 
-    The `same_patients` stay in the test set, and their other cases are left out.
+    The `same_patients` stay in the test set, and their other cases are left out. `quorum evaluate`
+    also takes it for the names that the folder shares with a model's training patients.
     """
     channels: _Channels | None = None
     """Each channel's name and unit: `HU`, `8-bit`, `relative`, or a physical unit such as `SUV`.

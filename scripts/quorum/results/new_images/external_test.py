@@ -54,7 +54,7 @@ _SEARCH_LIMITS = (
     "Quorum looked for training images among the test images, but it can miss a copy that was "
     "rotated obliquely, strongly filtered, or cropped and also resampled or compressed. It can "
     "also miss any altered image of at most 32 pixels a side, and it can't recognise a new scan "
-    "of a known patient"
+    "of a known patient under another ID"
 )
 
 
@@ -311,7 +311,7 @@ def _without_training_cases(
     if not ensembles:
         return cases, [_UNCHECKED]
     # Only an installation that can train reads a study's samples.
-    from quorum.results.new_images.training_overlap import find_overlap
+    from quorum.results.new_images.training_overlap import IF_OTHER_PATIENTS, find_overlap
 
     ensemble_of = {ensemble.name: ensemble for ensemble in ensembles}
     warnings = []
@@ -326,7 +326,7 @@ def _without_training_cases(
                 f"the model {model.name} has learned from all {len(overlap.duplicates)} usable "
                 f"images in {folder.root}, or from their patients, so none is left for a fair test",
                 "test images that the model has never seen",
-                "evaluate it on a folder with images of other patients",
+                f"evaluate it on a folder with images of other patients; or, {IF_OTHER_PATIENTS}",
             )
     return cases, list(dict.fromkeys(warnings))
 

@@ -22,13 +22,22 @@ from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.samples.source import SourceConfig
 from quorum.folders.cases import FolderCase
 from quorum.folders.description import FolderDescription
+from quorum.folders.files.patient_names import person_in_path
+from quorum.folders.settings import SETTINGS_FILE
+from quorum.folders.spellings import person_key
 from quorum.folders.voxels.duplicates import PerceptualHash, find_duplicates, image_hash
 from quorum.folders.voxels.survey import ImageSurveyor
 from quorum.inference.description import ModelDescription
 from quorum.inference.preparation import read_new_image
 from quorum.results.prediction.ensembles import Ensemble
 
+IF_OTHER_PATIENTS = (
+    "if these are other people who only have the same IDs, write `names_in_parts: "
+    f"different_patients` into {SETTINGS_FILE} in the test folder"
+)
+
 _REASON = "learned in training"
+_SAME_PATIENT = "patient seen in training"
 # No case's name has a space.
 _TRAINING = "the training image "
 
@@ -39,8 +48,8 @@ class TrainingOverlap(NamedTuple):
     """What a folder shares with a model's training.
 
     Attributes:
-        duplicates: By their names, the cases with a training image's content or DICOM UID, and the
-            other cases of their patients.
+        duplicates: By their names, the cases with a training image's content or DICOM UID, the
+            other cases of their patients, and the cases with a training patient's ID.
         warnings: What only may be shared, or couldn't be checked.
     """
 
@@ -67,7 +76,7 @@ def find_overlap(
     results = ensemble.results_folder
     patients = {digest for run in ensemble.models for digest in run.patients}
     shards = sorted(results.glob("make_samples/*.h5")) if results else []
-    if not (results and patients and shards):
+    if not (results and patients and (results / "list_samples" / "description.json").is_file()):
         unchecked = f"Quorum can't check whether {ensemble.name} learned from these images"
         return TrainingOverlap(
             {},
@@ -85,10 +94,14 @@ def find_overlap(
     is_listed = os.access(listing, os.R_OK)
     training = _training_cases(listing, source, patients) if is_listed else {}
     usable = [case for case in cases if not case.dropped]
-    with contextlib.closing(open_shards(shards)) as samples:
-        # A cube doesn't look like its scan.
-        known = _sample_hashes(samples, patients) if samples.is_whole else {}
-        num_elsewhere = len(patients - set(map(patient_digest, samples.patient_id)))
+    known: _Hashes = {}
+    listed_patients = [sample.patient_id for sample in read_listing(listing)] if is_listed else []
+    if shards:
+        with contextlib.closing(open_shards(shards)) as samples:
+            # A cube doesn't look like its scan.
+            known = _sample_hashes(samples, patients) if samples.is_whole else {}
+            listed_patients = list(samples.patient_id)
+    num_elsewhere = len(patients - set(map(patient_digest, listed_patients)))
     prepared = _prepared_hashes(usable, folder.root, model) if known else {}
     duplicates = _with_same_content(prepared, known)
     compared = "only their resampled copies were" if known else "they weren't"
@@ -98,6 +111,10 @@ def find_overlap(
     duplicates |= _with_same_content(new, known)
     duplicates |= _with_same_uid(cases, training.values())
     duplicates = _with_whole_patients(cases, duplicates)
+    if folder.settings.names_in_parts != "different_patients":
+        are_names_ids = folder.settings.names_in_parts == "same_patients"
+        of_patients = _with_same_patient_id(usable, training.values(), duplicates, are_names_ids)
+        duplicates = of_patients | duplicates
 
     warnings = []
     if not is_listed:
@@ -112,10 +129,13 @@ def find_overlap(
         )
     names = {name for case in training.values() for name in (case.name, case.patient)}
     scored = [case for case in usable if case.name not in duplicates]
-    if namesakes := [case.name for case in scored if names & {case.name, case.patient}]:
+    namesakes = [case.name for case in scored if names & {case.name, case.patient}]
+    if namesakes and folder.settings.names_in_parts != "different_patients":
         warnings.append(
             f"{len(namesakes)} cases or their patients have the same name as one in the training "
-            f"data, such as {namesakes[0]}; their images differ, so they are scored"
+            f"data, such as {namesakes[0]}; their images differ, so they are scored. If they "
+            f"are the same patients, write `names_in_parts: same_patients` into {SETTINGS_FILE} "
+            "in the test folder"
         )
     if num_elsewhere:
         warnings.append(
@@ -155,13 +175,35 @@ def _with_same_uid(
     }
 
 
+def _with_same_patient_id(
+    cases: Sequence[FolderCase],
+    training: Iterable[FolderCase],
+    duplicates: Collection[str],
+    are_names_ids: bool,
+) -> dict[str, DropReason]:
+    """Return why the cases of patients with a training patient's ID are excluded.
+
+    Any folder may have a `case1`. So a mere file name only counts if `are_names_ids`, or if a
+    training image has kept its name, which shows that both folders are from one collection.
+    """
+    known = {person_key(case.patient) for case in training}
+    namesakes = [case for case in cases if person_key(case.patient) in known]
+    are_names_ids |= any(case.name in duplicates for case in namesakes)
+    reason = DropReason(_SAME_PATIENT, f"a training patient has the same ID; {IF_OTHER_PATIENTS}")
+    return {
+        case.name: reason
+        for case in namesakes
+        if are_names_ids or case.patient != case.name or person_in_path(case.patient)
+    }
+
+
 def _with_whole_patients(
     cases: Sequence[FolderCase], duplicates: Mapping[str, DropReason]
 ) -> dict[str, DropReason]:
     """Return why each usable case of the duplicates' patients is excluded."""
     reason_of = {
         case.patient: DropReason(
-            "patient seen in training",
+            _SAME_PATIENT,
             f"the same patient has the image {case.name}, which the model was trained on",
         )
         for case in cases
