@@ -5,11 +5,10 @@ import pandas as pd
 import pydicom
 import pytest
 from dicom_factory import COLUMNS, ROWS, recode, write_series
+from drawn_text import burn, letters
 from failing_disk import assert_survives_failing_writes
 from hospital_exports import EXPORTS
 from image_folders import make_seg
-from needs import require
-from PIL import Image, ImageDraw, ImageFont
 from pydicom.datadict import DicomDictionary
 from pydicom.dataelem import RawDataElement
 from pydicom.tag import Tag
@@ -22,11 +21,10 @@ from pydicom.uid import (
 from pydicom.valuerep import BYTES_VR, STR_VR
 
 from quorum.chest.series.opening import open_series
-from quorum.cli.clean_dicom import clean_dicom, grey_frames
+from quorum.cli.clean_dicom import clean_dicom
 from quorum.core.pseudonyms import Pseudonyms
 from quorum.core.tables import read_table
 from quorum.images.local_files import read_index
-from quorum.results.export.identity import has_text
 
 PIXEL_LAYOUT = ("NumberOfFrames", "PlanarConfiguration", "SpecificCharacterSet")
 IDENTITY = {
@@ -54,9 +52,7 @@ def run_clean_dicom(folder, out) -> tuple[pd.DataFrame, pd.DataFrame]:
 
 def with_text(image, text: str, size: int = 16) -> np.ndarray:
     """Return an image (y, x) with white text in a corner."""
-    canvas = Image.fromarray(np.zeros(image.shape, np.uint8))
-    ImageDraw.Draw(canvas).text((10, 10), text, 255, font=ImageFont.load_default(size))
-    return np.where(np.array(canvas) > 100, image.max() + 1, image).astype(image.dtype)
+    return burn(image, letters(text, size, is_smooth=False), image.max() + 1)[0]
 
 
 def test_a_series_is_pseudonymised_and_the_changes_are_listed(tmp_path):
@@ -220,25 +216,51 @@ def test_images_with_text_and_unusable_files_are_held_back(tmp_path):
     assert len(list((tmp_path / "clean").rglob("*.dcm"))) == 1
 
 
-def test_text_is_found_in_colour_and_in_later_frames():
-    frames = np.random.default_rng(0).integers(0, 200, (2, 256, 256)).astype(np.uint8)
-    frames[1] = with_text(frames[1], "DOE, JANE 4711")
-    colour = np.repeat(frames[..., None], 3, axis=-1)
-    kinds = {"MONOCHROME2": frames, "MONOCHROME1": 255 - frames, "RGB": colour}
-    for kind, pixels in kinds.items():
-        dataset = pydicom.Dataset()
-        dataset.SamplesPerPixel = 3 if kind == "RGB" else 1
-        dataset.PhotometricInterpretation = kind
-        assert [has_text(image) for image in grey_frames(dataset, pixels)] == [False, True]
+def save_frames(folder, frames: np.ndarray, photometric: str) -> None:
+    """Write a file with these uint8 frames: (frame, y, x) or (frame, y, x, colour)."""
+    (path,) = write_series(folder, [0.0])
+    data = pydicom.dcmread(path)
+    data.set_pixel_data(frames, photometric, 8)
+    if photometric == "PALETTE COLOR":
+        for colour in ("Red", "Green", "Blue"):
+            data.add_new(f"{colour}PaletteColorLookupTableDescriptor", "US", [256, 0, 16])
+            table = np.where(np.isin(np.arange(256), [99, 100]), 65535, 0).astype("<u2")
+            data.add_new(f"{colour}PaletteColorLookupTableData", "OW", table.tobytes())
+    data.save_as(path)
 
 
-@pytest.mark.parametrize("size", [12, 16, 30])
-def test_text_is_found_in_real_slices_only_after_it_is_drawn_on_them(real_data, size):
-    paths = sorted((real_data / "lidc-dicom").glob("*1"))
-    require(bool(paths), "QUORUM_REAL_DATA has no DICOM series")
-    slices = [pydicom.dcmread(path).pixel_array for path in sorted(paths[0].rglob("*.dcm"))[::10]]
-    assert not any(has_text(image) for image in slices)
-    assert all(has_text(with_text(image, "DOE, JANE", size)) for image in slices)
+@pytest.mark.parametrize(
+    ("photometric", "ink"),
+    [("MONOCHROME2", 0), ("MONOCHROME1", 0), ("MONOCHROME2", 200), ("RGB", (110, 110, 0))],
+)
+def test_text_of_any_value_is_found_on_a_later_frame(tmp_path, photometric, ink):
+    frames = np.random.default_rng(0).normal(110, 5, (3, 128, 160, *np.shape(ink))).astype(np.uint8)
+    frames[:, -1, -1] = 255
+    save_frames(tmp_path / "in" / "clean", frames, photometric)
+    frames[2] = burn(frames[2], letters("DOE, JANE 4711", 14), np.array(ink))[0]
+    save_frames(tmp_path / "in" / "named", frames, photometric)
+    _, held_back = run_clean_dicom(tmp_path / "in", tmp_path)
+    assert [path.split("/")[0] for path in held_back["path"]] == ["named"]
+
+
+def test_text_is_found_that_only_a_palette_shows(tmp_path):
+    random = np.random.default_rng(0)
+    indices = random.choice(np.r_[:99, 101:256], (2, 128, 160)).astype(np.uint8)
+    _, is_text = burn(indices[1], letters("DOE, JANE", 14, is_smooth=False), 0)
+    indices[1, is_text] = random.integers(99, 101, is_text.sum())
+    save_frames(tmp_path / "in", indices, "PALETTE COLOR")
+    _, held_back = run_clean_dicom(tmp_path / "in", tmp_path)
+    assert held_back["reason"].tolist() == ["text in the image"]
+
+
+def test_a_series_with_text_on_most_slices_is_held_back_whole(tmp_path):
+    pixels = np.random.default_rng(0).normal(0, 30, (3, 128, 160)).astype(np.int16)
+    pixels[1:] = [with_text(plane, "DOE, JANE") for plane in pixels[1:]]
+    write_series(tmp_path / "in", range(3), pixels)
+    removed, held_back = run_clean_dicom(tmp_path / "in", tmp_path)
+    assert sorted(held_back["reason"]) == ["possibly text in the image"] + ["text in the image"] * 2
+    assert removed.empty
+    assert not list((tmp_path / "clean").glob("P*"))
 
 
 def test_after_failing_writes_a_repeated_command_gives_the_usual_result(tmp_path):

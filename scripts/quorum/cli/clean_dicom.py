@@ -1,12 +1,16 @@
 """The step of the command `quorum export dicom`."""
 
-from collections import Counter
+from collections import Counter, defaultdict
+from collections.abc import Iterator
 from pathlib import Path
 
+import numpy as np
 from pydicom.dataset import Dataset, FileDataset, FileMetaDataset
+from pydicom.pixels import apply_color_lut
 
 from quorum.core.arrays import Array
 from quorum.core.errors import InputError
+from quorum.core.files import remove
 from quorum.core.logs import log_counts, progress
 from quorum.core.output_folders import open_output
 from quorum.core.provenance import step
@@ -14,12 +18,15 @@ from quorum.core.pseudonyms import Pseudonyms, as_private_as
 from quorum.core.tables import Row, write_table
 from quorum.core.walking import UnusedFile, unreadable_among, walk, warn_of_unreadable
 from quorum.folders.file_table import warn_of_outside_files
+from quorum.images.burned_in_text import has_text
 from quorum.images.dicom.files import read_dicom
 from quorum.images.limits import PARSE_ERRORS, BadFile, check_bounds, unreadable
-from quorum.results.export.identity import deidentify, has_text
+from quorum.results.export.identity import deidentify
 
 # Without these, patients or series would be mixed up.
 _REQUIRED_KEYWORDS = ("PatientID", "SeriesInstanceUID", "SOPClassUID", "SOPInstanceUID")
+_TEXT = "text in the image"
+_POSSIBLY_TEXT = "possibly text in the image"
 # How the SOP classes start whose images are often screenshots.
 _CLASSES_OFTEN_WITH_TEXT = (
     "1.2.840.10008.5.1.4.1.1.3.1.",  # Ultrasound, multi-frame
@@ -44,8 +51,8 @@ def clean_dicom(
     Pixels are stored anew: uncompressed, and without unused bits, which can hold a hidden name.
 
     Files without an image, and images with text in their pixels, are held back: look at them
-    yourself. Only white, horizontal text is found, so ultrasound images and secondary captures are
-    also held back unless their header says that they have none.
+    yourself. Text can be missed. So if most files of a series have text, the others are held back
+    too, and so are ultrasound images and secondary captures, unless their header rules text out.
 
     Source: DICOM PS3.15, Annex E (confidentiality profiles).
 
@@ -96,24 +103,37 @@ def clean_dicom(
         )
 
     pseudonyms = Pseudonyms(key_file)
-    num_files: Counter[str] = Counter()
+    originals_by_series: dict[str, list[str]] = defaultdict(list)
+    num_with_text: Counter[str] = Counter()
     removed: list[Row] = []
     held_back = [entry for entry in entries if isinstance(entry, UnusedFile)]
     with open_output(out_folder) as output:
         output.check_replaceable(output.own_files)
         for path in progress(paths, "files"):
-            original_name = str(path.relative_to(images))
+            original_name = path.relative_to(images).as_posix()
             try:
-                dataset = _read_image_without_text(path)
+                dataset, shows_text = _read_image(path)
                 changes = _remove_identity(dataset, pseudonyms)
             except BadFile as error:
                 held_back.append(UnusedFile(original_name, error.reason, error.detail))
                 continue
             series = f"{dataset.PatientID}/{dataset.SeriesInstanceUID}"
-            num_files[series] += 1
-            name = f"{series}/{num_files[series]:05d}.dcm"
+            if shows_text:
+                num_with_text[series] += 1
+                held_back.append(UnusedFile(original_name, _TEXT, "found by its letters"))
+                continue
+            originals_by_series[series].append(original_name)
+            name = f"{series}/{len(originals_by_series[series]):05d}.dcm"
             removed += [{"path": original_name, "file": name, **change} for change in changes]
             _save_with_new_file_meta(dataset, output.staging / name)
+
+        for series, originals in originals_by_series.items():
+            if num_with_text[series] > len(originals):
+                _withdraw(output.staging / series)
+                detail = "most other files of its series have text"
+                held_back += [UnusedFile(name, _POSSIBLY_TEXT, detail) for name in originals]
+        exported = set(names) - {file.path for file in held_back}
+        removed = [row for row in removed if row["path"] in exported]
         # If the export is refused, the tables of the earlier one must stay too.
         output.check_staged()
         with as_private_as(key_file, out_removed, out_held_back):
@@ -122,21 +142,15 @@ def clean_dicom(
         output.commit()
 
     reasons = [file.reason for file in held_back]
-    log_counts("files", came_in=len(entries), dropped=reasons, went_out=num_files.total())
+    log_counts("files", came_in=len(entries), dropped=reasons, went_out=len(exported))
 
 
-def grey_frames(dataset: Dataset, pixels: Array) -> Array:
-    """Return a file's pixels as frames of one colour, (frame, y, x), in which white is highest."""
-    if dataset.get("PhotometricInterpretation") == "MONOCHROME1":
-        pixels = pixels.max() - pixels
-    if int(dataset.get("SamplesPerPixel", 1)) > 1:
-        # Only white is high in every channel.
-        pixels = pixels.min(axis=-1)
-    return pixels.reshape(-1, *pixels.shape[-2:])
+def _read_image(path: Path) -> tuple[FileDataset, bool]:
+    """Return a DICOM file, and whether its pixels show text.
 
-
-def _read_image_without_text(path: Path) -> FileDataset:
-    """Read a DICOM file; raise BadFile if it has no image, lacks an ID, or may show text."""
+    Raises:
+        BadFile: If it has no image, lacks an ID, or if its header tells that it may show text.
+    """
     with unreadable():
         dataset = read_dicom(path)
         if "PixelData" not in dataset:
@@ -145,18 +159,32 @@ def _read_image_without_text(path: Path) -> FileDataset:
             raise BadFile("incomplete", f"no {' and no '.join(missing)}")
         burned_in = dataset.get("BurnedInAnnotation")
         if burned_in == "YES":
-            raise BadFile("text in the image", "as its header says")
+            raise BadFile(_TEXT, "as its header says")
         # The prefixes end in a dot. With a dot added, a UID matches its own class and those below.
         if burned_in != "NO" and f"{dataset.SOPClassUID}.".startswith(_CLASSES_OFTEN_WITH_TEXT):
             raise BadFile(
-                "possibly text in the image",
+                _POSSIBLY_TEXT,
                 "images of this type often show text, and its header doesn't rule that out",
             )
         check_bounds(dataset)
-        pixels = dataset.pixel_array
-    if any(has_text(frame) for frame in grey_frames(dataset, pixels)):
-        raise BadFile("text in the image", "found by its letters")
-    return dataset
+        return dataset, any(map(has_text, _frames(dataset)))
+
+
+def _frames(dataset: Dataset) -> Iterator[Array]:
+    """Yield a file's frames as (channel, y, x). With a palette, colours follow their indices."""
+    shape = (-1, dataset.Rows, dataset.Columns, dataset.SamplesPerPixel)
+    for frame in dataset.pixel_array.reshape(shape):
+        channels = list(np.moveaxis(frame, -1, 0))
+        if dataset.PhotometricInterpretation == "PALETTE COLOR":
+            channels += list(np.moveaxis(apply_color_lut(channels[0], dataset), -1, 0))
+        yield np.stack(channels)
+
+
+def _withdraw(series_folder: Path) -> None:
+    """Delete the copies of a series, and their patient's folder if it has no other series."""
+    remove(series_folder)
+    if not any(series_folder.parent.iterdir()):
+        series_folder.parent.rmdir()
 
 
 def _remove_identity(dataset: Dataset, pseudonyms: Pseudonyms) -> list[Row]:

@@ -1,4 +1,4 @@
-"""Remove what identifies a patient from DICOM objects, and find text in their pixels.
+"""Remove what identifies a patient from DICOM objects.
 
 A name can be in any element and in any spelling, so none is searched for. Only what is known to be
 safe is kept; safe_elements.yaml lists it.
@@ -21,7 +21,6 @@ from pydicom.sr.codedict import codes
 from pydicom.sr.coding import Code
 from pydicom.tag import BaseTag
 from pydicom.uid import UID
-from scipy import ndimage
 
 from quorum.core.arrays import Array
 from quorum.core.pseudonyms import Pseudonyms
@@ -37,15 +36,6 @@ _RULE_BY_KEYWORD = {keyword: rule for rule, text in _SAFE.items() for keyword in
 _WORD_SEPARATORS = re.compile(r"[ _,=-]+")
 # Several small numbers could be a date or an ID.
 _MAX_NUMBERS_IN_TEXT = 1
-
-# ASSUME: letters are 6 to 60 pixels high, and a word that matters has at least 4 of them (choice).
-_MIN_LETTER_HEIGHT_PX = 6
-_MAX_LETTER_HEIGHT_PX = 60
-_MIN_LETTERS = 4
-# These are in units of a letter's height.
-_MAX_LETTER_WIDTH = 1.5
-_MAX_BASELINE_DIFFERENCE = 0.3
-_MAX_HEIGHT_DIFFERENCE = 0.4
 
 
 class ElementChange(NamedTuple):
@@ -85,32 +75,6 @@ def deidentify(dataset: Dataset, pseudonyms: Pseudonyms) -> list[ElementChange]:
         ElementChange(str(location.tag), keyword_for_tag(location.tag) or "private", action)
         for location, action in sorted(actions.items())
     ]
-
-
-def has_text(pixels: Array) -> bool:
-    """Return whether an image (y, x) seems to have burned-in text.
-
-    Only the pixels with the image's highest value are examined. Text is several connected
-    components of a letter's size, similar in height and side by side on one baseline.
-    """
-    components, _ = ndimage.label(pixels == pixels.max(), np.ones((3, 3)))
-    boxes = [(y.start, y.stop, x.start, x.stop) for y, x in ndimage.find_objects(components)]
-    tops, bottoms, lefts, rights = np.array(boxes).reshape(-1, 4).T
-    heights = bottoms - tops
-    is_letter = (heights >= _MIN_LETTER_HEIGHT_PX) & (heights <= _MAX_LETTER_HEIGHT_PX)
-    is_letter &= rights - lefts <= _MAX_LETTER_WIDTH * heights
-
-    letters = np.column_stack([heights, bottoms, lefts, rights])[is_letter]
-    letter_heights, letter_bottoms, letter_lefts, _ = letters.T
-    # Each letter is compared with all letters, and so counts itself.
-    for height, bottom, _, right in letters:
-        is_on_line = abs(letter_bottoms - bottom) <= _MAX_BASELINE_DIFFERENCE * height
-        is_as_high = abs(letter_heights - height) <= _MAX_HEIGHT_DIFFERENCE * height
-        word_width_px = _MIN_LETTERS * _MAX_LETTER_WIDTH * height
-        is_near = abs(letter_lefts - right) <= word_width_px
-        if np.count_nonzero(is_on_line & is_as_high & is_near) >= _MIN_LETTERS:
-            return True
-    return False
 
 
 def _actions_between(

@@ -1,0 +1,80 @@
+"""Names in an image's pixels are found and covered, and anatomy is left alone."""
+
+import numpy as np
+import pydicom
+import pytest
+from drawn_text import after_jpeg, burn, letters
+from needs import require
+
+from quorum.images.burned_in_text import cover_text, cover_text_in_volume, has_text
+
+NAME = "SMITH JOHN"
+
+
+def tissue(*shape: int) -> np.ndarray:
+    return np.random.default_rng(0).normal(120, 6, shape).astype(np.uint8)
+
+
+@pytest.mark.parametrize("value", [0, 60, 180, 255])
+@pytest.mark.parametrize("size_px", [10, 18, 60])
+@pytest.mark.parametrize("num_turns", [0, 1])
+def test_a_smoothed_and_compressed_name_is_covered_whole(value, size_px, num_turns):
+    image, is_text = burn(tissue(400, 400), np.rot90(letters(NAME, size_px), num_turns), value)
+    image = after_jpeg(image, quality=75)
+    covered = cover_text(image[None, None])[0, 0]
+    assert not covered[is_text].any()
+    assert np.array_equal(covered[200:, 200:], image[200:, 200:])
+
+
+def test_a_grey_name_is_found_across_bright_and_dark_stripes():
+    stripes = tissue(100, 200) + np.int16(100) * np.sign(np.sin(np.arange(200) / 3)).astype(int)
+    assert not has_text(stripes[None])
+    assert has_text(burn(stripes, letters(NAME, 18, is_smooth=False), 120)[0][None])
+
+
+def test_a_name_in_one_channel_is_covered_in_all():
+    image = tissue(3, 1, 100, 200)
+    image[2, 0], is_text = burn(image[2, 0], letters(NAME, 14), 255)
+    assert (np.ptp(cover_text(image)[:, 0, is_text], axis=1) == 0).all()
+
+
+def test_a_name_that_a_small_picture_shows_is_covered():
+    image, is_text = burn(tissue(1400, 1400), letters(NAME, 24), 255)
+    assert np.ptp(cover_text(image[None, None], shown_px=320)[0, 0, is_text]) == 0
+
+
+@pytest.mark.parametrize("normal", [0, 1, 2])
+def test_a_name_on_a_series_of_any_direction_is_covered(normal):
+    named, is_text = zip(
+        *(burn(one, letters(NAME, 12), 255) for one in tissue(8, 60, 100)), strict=True
+    )
+    volume, mask = np.moveaxis([named, is_text], 1, 1 + normal)
+    assert cover_text_in_volume(volume[None])[0, mask > 0].max() < 120
+
+
+def test_images_without_text_are_returned_themselves():
+    random = np.random.default_rng(0)
+    ruler = tissue(200, 200)
+    ruler[20:30, ::6] = 0
+    noise = [random.normal(size=(200, 200)), random.integers(0, 80, (200, 200))]
+    for plane in (*noise, ruler, np.zeros((30, 30)), np.full((30, 30), np.nan), tissue(1, 50)):
+        image = plane[None, None]
+        assert cover_text(image) is image
+
+
+def test_real_slices_have_text_only_after_it_is_drawn(real_data):
+    paths = sorted((real_data / "lidc-dicom").glob("*1/**/*.dcm"))
+    require(bool(paths), "QUORUM_REAL_DATA has no DICOM series")
+    for path in paths[::20]:
+        plane = pydicom.dcmread(path).pixel_array
+        assert not has_text(plane[None])
+        assert has_text(burn(plane, letters(NAME, 12), 1000)[0][None])
+
+
+def test_a_name_that_fills_a_tiny_noisy_image_is_covered():
+    for seed in range(10):
+        random = np.random.default_rng(seed)
+        ball = np.linalg.norm(np.indices((64, 64)) - random.uniform(28, 46, (2, 1, 1)), axis=0) < 9
+        plain = np.uint8(100 * ball + random.integers(0, 80, ball.shape))
+        image, is_text = burn(plain, letters("ZWICKY", 10), 255, corner=(4, 3))
+        assert np.ptp(cover_text(image[None, None])[0, 0, is_text]) == 0
