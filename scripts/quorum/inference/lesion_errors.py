@@ -12,6 +12,7 @@ from quorum.agreement.lesion_scores.scoring import CENTER_COLUMNS, FALSE_POSITIV
 from quorum.core.arrays import Array, FloatArray
 from quorum.folders.cases import FolderCase
 from quorum.folders.preview.planes import Outline, draw_planes
+from quorum.images.burned_in_text import cover_text
 from quorum.images.display import choose_display
 from quorum.images.geometry import Geometry
 from quorum.images.legend import Channel, Legend, ObjectKind
@@ -85,7 +86,7 @@ class ScoredImage:
         ranges = list(zip(starts.tolist(), stops.tolist(), strict=True))
         box = tuple(slice(*ends) for ends in ranges)
 
-        image = self.read(box)
+        image = self._read_without_text(box, normal)
         outlines = self._outlines_in(box, lesion["outcome"], center_vox)
         # The display is chosen by the first slice along z, so this slice has to be that one.
         display = choose_display(
@@ -95,6 +96,13 @@ class ScoredImage:
             is_slice=1 not in shape,
         )
         return draw_planes(self._case, image, geometry.part(ranges), outlines, display)[0]
+
+    def _read_without_text(self, box: tuple[slice, ...], normal: int) -> Array:
+        """Return a part of one slice. Text is sought in all of it, since the box may cut a name."""
+        whole = [slice(0, length) for length in self.geometry.shape]
+        whole[normal] = box[normal]
+        part = [slice(None) if axis == normal else side for axis, side in enumerate(box)]
+        return cover_text(self.read(tuple(whole)), normal)[:, *part]
 
     @property
     def _case(self) -> FolderCase:

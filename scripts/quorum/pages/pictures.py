@@ -25,6 +25,8 @@ GAP_GREY = 110
 UNCOVERED_GREY = 38
 NUM_READER_COLORS = 8
 """The number of reader colours in contours.css."""
+MAX_SIDE_PX = 320
+"""The side of a 2D image's picture. A larger one is scaled down."""
 
 # Bright enough for any grey, and the most distinct first. The first is `tone0` of contours.css.
 _STRUCTURE_COLORS = (
@@ -38,7 +40,6 @@ _PLANES = ("axial", "coronal", "sagittal")
 _MIN_SIDE_PX = 36
 _RIM_PX = 16  # around the masks, both sides together
 _GAP_PX = 1  # between two planes
-_MAX_SIDE_PX = 320  # of a 2D image; a larger one is scaled down
 _LETTERS_PER_WIDTH = 36
 _LINES_PER_HEIGHT = 22
 _MIN_FONT_PX = 3
@@ -140,7 +141,7 @@ class Picture:
         image = Image.fromarray(self.pixels.squeeze())
         if self.view and self.view.is_2d:
             # This shrinks a larger image in place.
-            image.thumbnail((_MAX_SIDE_PX, _MAX_SIDE_PX))
+            image.thumbnail((MAX_SIDE_PX, MAX_SIDE_PX))
         is_exact = self.pixels.shape[-1] == 1 and not self.is_resized
         return data_url(image, "png" if is_exact else "jpeg")
 

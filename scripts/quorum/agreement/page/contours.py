@@ -17,6 +17,7 @@ from quorum.agreement.structure import StructureMasks
 from quorum.core.arrays import Array, BoolArray, IntArray, paste
 from quorum.folders.cases import FolderCase
 from quorum.folders.preview.planes import Outline, draw_planes
+from quorum.images.burned_in_text import cover_text
 from quorum.images.geometry import Geometry, flip_array, tight_box
 from quorum.images.lesions import find_lesions, largest_missed, number_masks
 from quorum.images.mask import Mask
@@ -190,6 +191,7 @@ class _Scene:
         masks = structure.readers | structure.models
         self.masks = {name: reorient(mask.mask) for name, mask in masks.items()}
         self.image = None if image is None else reorient(image)
+        self._slices: dict[tuple[int, int], Array] = {}
         self.vote_counts = reorient(structure.votes)
         self.num_readers = len(structure.readers)
 
@@ -233,7 +235,8 @@ class _Scene:
         }
         if self.image is None:
             return self._panel(title, window, "", paths)
-        channels = np.stack([window.cut(channel) for channel in self.image[:3]])
+        plane, start = self._slice_without_text(self.image[:3], window)
+        channels = np.stack([window.cut(channel, start) for channel in plane])
         is_covered = window.cut(np.broadcast_to(True, tuple(self.shape)))
         # The grey levels follow what the window shows of the image.
         levels = display_levels(channels[:, is_covered])
@@ -247,6 +250,16 @@ class _Scene:
         palette = matplotlib.colors.ListedColormap(["black", *vote_colors(self.num_readers)])
         pixels = palette(window.cut(self.vote_counts, self.start), bytes=True)
         return self._panel("readers’ votes", window, _encode(pixels[..., :3], "png"), {})
+
+    def _slice_without_text(self, image: Array, window: _Window) -> tuple[Array, IntArray]:
+        """Return the whole slice of a window, with burned-in text covered, and where it starts."""
+        start = np.zeros(3, int)
+        start[window.normal] = window.start[window.normal]
+        key = (window.normal, start[window.normal])
+        if key not in self._slices:
+            plane = image.take([start[window.normal]], axis=1 + window.normal)
+            self._slices[key] = cover_text(plane, window.normal)
+        return self._slices[key], start
 
     def _window(self, normal: int, center: IntArray, side_mm: float) -> _Window:
         in_plane_mm = np.delete(self.spacing_mm, normal)

@@ -11,6 +11,7 @@ from PIL import Image
 from quorum.core.arrays import Array
 from quorum.folders.cases import FolderCase
 from quorum.folders.voxels.reading import CaseMasks, open_scans, read_channels, read_masks
+from quorum.images.burned_in_text import cover_text
 from quorum.images.display import Display, best_slices, choose_display
 from quorum.images.geometry import Geometry
 from quorum.images.instances import Instance
@@ -169,6 +170,8 @@ class _Plane:
         if around:
             ranges = _surroundings(around, geometry, axis)
         ranges[axis] = (index, index + 1)
+        self._axis = axis
+        self._is_whole = around is None
         self.box = [slice(start, stop) for start, stop in ranges]
         part = geometry.part(ranges)
         self._orientation = upright_orientation(part)
@@ -181,8 +184,16 @@ class _Plane:
         )
 
     def pixels(self, image: Array, display: Display) -> Array:
-        """Return the picture (rows, columns, colours) of an image (channel, z, y, x)."""
-        levels = display.levels(np.nan_to_num(image[:, *self.box]))
+        """Return the picture (rows, columns, colours) of an image (channel, z, y, x).
+
+        Burned-in text is covered. It is sought in the whole slice, since a close-up may cut it.
+        """
+        whole = [side if axis == self._axis else slice(None) for axis, side in enumerate(self.box)]
+        part = [slice(None) if axis == self._axis else side for axis, side in enumerate(self.box)]
+        covered = cover_text(
+            image[:, *whole], self._axis, self._side_px if self._is_whole else None
+        )
+        levels = display.levels(np.nan_to_num(covered[:, *part]))
         return np.dstack([self.fit(colour) for colour in np.moveaxis(levels, -1, 0)])
 
     def fit(self, values: Array) -> Array:

@@ -12,6 +12,7 @@ from quorum.agreement.voting import reader_indices
 from quorum.core.arrays import Array, BoolArray, ReaderBits
 from quorum.data.samples.shards import CONSENSUS_VALUES, SampleSet
 from quorum.folders.preview.planes import Outline
+from quorum.images.burned_in_text import cover_text, cover_text_in_volume
 from quorum.images.display import LUNG, Display, best_slices, choose_display
 from quorum.images.instances import majority_instances
 from quorum.images.label_map import LabelMap
@@ -20,6 +21,7 @@ from quorum.images.mask import Mask
 from quorum.images.orientation import plane_name
 from quorum.inference.lesion_errors import match_outlines
 from quorum.pages.pictures import (
+    MAX_SIDE_PX,
     NUM_READER_COLORS,
     ContourPath,
     Picture,
@@ -113,6 +115,27 @@ def sample_display(samples: SampleSet, image: Array, references: Sequence[Mask])
     if _are_lung_nodules(samples):
         return LUNG
     return choose_display(image, references, samples.channels, is_slice=1 not in samples.shape_vox)
+
+
+def shown_volume(samples: SampleSet, index: int) -> Array:
+    """Return a sample's whole image (channel, z, y, x), with its burned-in text covered."""
+    image = samples.image(index)
+    return image if _are_lung_nodules(samples) else cover_text_in_volume(image)
+
+
+def shown_slices(samples: SampleSet, index: int, view: PictureView) -> list[Array]:
+    """Return a view's slices of a sample, each (channel, 1, rows, columns), with text covered."""
+
+    def read_channels_last(box: tuple[slice, ...]) -> Array:
+        return np.moveaxis(samples.array("image", index, box), 0, -1)
+
+    slices = [np.moveaxis(image, -1, 0)[:, None] for image in view.read_slices(read_channels_last)]
+    if _are_lung_nodules(samples):
+        return slices
+    # The window may show only a part of a slice, which is then shrunk less.
+    longer_side = max(slices[0].shape)
+    shown_px = MAX_SIDE_PX * max(longer_side, view.side_px) // view.side_px if view.is_2d else None
+    return [cover_text(image, shown_px=shown_px) for image in slices]
 
 
 def _are_lung_nodules(samples: SampleSet) -> bool:
@@ -303,13 +326,7 @@ def _displayed_slices(
     samples: SampleSet, index: int, consensus: _LabelSlices, view: PictureView
 ) -> tuple[Display, list[Array]]:
     """Return the display that suits a view's first slice, and all its slices in that display."""
-
-    def read_channels_last(box: tuple[slice, ...]) -> Array:
-        return np.moveaxis(samples.array("image", index, box), 0, -1)
-
-    slices = view.read_slices(read_channels_last)
-    # A display takes volumes, so each slice becomes one: (channel, 1, rows, columns).
-    volumes = [np.moveaxis(image, -1, 0)[:, None] for image in slices]
+    volumes = shown_slices(samples, index, view)
     first_consensus = LabelMap(consensus.values[0][None], consensus.table)
     display = sample_display(samples, volumes[0], first_consensus.masks())
     return display, [display.levels(volume)[0] for volume in volumes]

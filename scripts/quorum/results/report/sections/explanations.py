@@ -14,7 +14,7 @@ from quorum.pages.formatting import Record, python_value
 from quorum.results.prediction.explanations.files import METHOD_LABELS, TEST_SIGNS, Explanations
 from quorum.results.report import SECTIONS
 from quorum.results.report.labels import IS_BETTER, Terms
-from quorum.results.report.sample_pictures import sample_display, sample_view
+from quorum.results.report.sample_pictures import sample_display, sample_view, shown_volume
 from quorum.results.report.section import Content, File, Section
 
 # From transparent to bright: share of the maximum, red, green, blue, opacity.
@@ -99,7 +99,7 @@ class HeatMaps(Section):
         )
         if samples.legend.object_kind:
             contour = contour._replace(path="")  # the shard has painted objects, not the readers'
-        image = samples.image(index)
+        image = shown_volume(samples, index)
         levels = sample_display(samples, image, [reference]).levels(image)
         stem = f"explanations/{run.experiment}_fold{run.fold}_seed{run.seed}_{sample_id}"
         model = self.terms.title_of(run.experiment)

@@ -13,7 +13,7 @@ from quorum.learning.tasks.detection.measures import COORDINATES_MM, of_first_ru
 from quorum.pages import pictures
 from quorum.pages.formatting import Record, format_number, python_rows
 from quorum.results.report import SECTIONS
-from quorum.results.report.sample_pictures import sample_classes
+from quorum.results.report.sample_pictures import sample_classes, shown_slices
 from quorum.results.report.section import Content, Section
 from quorum.results.report.tables import ReportTable
 
@@ -157,7 +157,7 @@ class FailureGalleries(Section):
             nearest_voxel.tolist(), _SURROUNDINGS_VOX, geometry.spacing_mm
         )
         display = LUNG if samples.is_hu else Display()
-        grey_values = display.levels(samples.image(index))
+        grey_values = [display.levels(image)[0] for image in shown_slices(samples, index, view)]
         pixels = pictures.join_planes(grey_values, samples.coverage(index), view)
         return pictures.Picture(self.inputs.picture_title(title), pixels, view=view).inline()
 

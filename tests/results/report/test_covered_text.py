@@ -1,0 +1,87 @@
+"""No picture shows a name that is burned into its image, not even in a close-up."""
+
+import base64
+import io
+import re
+
+import numpy as np
+import pytest
+from drawn_text import burn, letters
+from labelled_folders import save
+from PIL import Image
+from report_inputs import settings_for
+from sample_steps import CHECKED_TABLES, make_data_set
+
+from quorum.cli import main
+from quorum.folders.cases import FolderCase
+from quorum.folders.preview.planes import Outline, draw_close_ups
+from quorum.images.geometry import Geometry
+from quorum.images.legend import Legend, Structure
+from quorum.images.mask import Mask
+from quorum.inference.lesion_errors import CENTER_COLUMNS, MISSED, ScoredImage, mask_outlines
+from scripts.report.write_report import write_report
+
+LESION = np.zeros((96, 128), bool)
+# Below the name's end, so that a close-up shows only its last two letters.
+LESION[28:36, 100:108] = True
+RED = np.array([255, 0, 0])
+
+
+def named_photo(seed: int = 0) -> np.ndarray:
+    """Return a grey photo with a name in red, the only colour in it."""
+    grey = np.random.default_rng(seed).integers(60, 90, LESION.shape) + 60 * LESION
+    return burn(np.uint8(np.dstack([grey] * 3)), letters("SMITH JOHN", 16), RED)[0]
+
+
+def assert_nothing_is_red(pages: list[str]) -> None:
+    found = re.findall(r"data:image/jpeg;base64,([\w+/=]+)", "".join(pages))
+    assert found
+    for content in found:
+        pixels = np.array(Image.open(io.BytesIO(base64.b64decode(content))).convert("RGB"), int)
+        assert (pixels[..., 0] - pixels[..., 1]).max() < 20
+
+
+def read_pictures(folder) -> list[str]:
+    return [path.read_text(encoding="utf-8") for path in folder.rglob("*.svg")]
+
+
+def test_the_pictures_of_a_report(tmp_path):
+    for number in range(3):
+        save(tmp_path / f"data/images/{number}.png", named_photo(number))
+        save(tmp_path / f"data/masks/{number}.png", np.uint8(255) * LESION)
+    make_data_set(tmp_path, kind="folder", root=tmp_path / "data")
+    write_report(
+        **settings_for("folder"),
+        tables=[tmp_path / f"{name}.csv" for name in CHECKED_TABLES],
+        shards=[tmp_path / "shard00.h5"],
+        out_report=tmp_path / "report",
+    )
+    assert_nothing_is_red(read_pictures(tmp_path / "report"))
+
+
+def test_the_pictures_of_compare(tmp_path):
+    for number in range(3):
+        photo = np.pad(named_photo(number), [(0, 300), (0, 300), (0, 0)], constant_values=70)
+        save(tmp_path / f"data/images/{number}.png", photo)
+        for shift, reader in enumerate(("reader1", "reader2")):
+            mask = np.pad(np.roll(LESION, 2 * shift, axis=0), (0, 300))
+            save(tmp_path / f"data/{reader}/{number}.png", np.uint8(255) * mask)
+    main(["compare", str(tmp_path / "data"), "--out-folder", str(tmp_path / "out")])
+    assert_nothing_is_red(read_pictures(tmp_path / "out"))
+
+
+@pytest.mark.parametrize("page", ["evaluate", "predict"])
+def test_close_ups(page):
+    image = np.moveaxis(named_photo(), -1, 0)[:, None]
+    geometry = Geometry.regular(image.shape[1:], (1, 1, 1))
+    lesion = Mask.of(LESION[None])
+    if page == "predict":
+        case = FolderCase("a", "a", legend=Legend(structures=(Structure("spot"),)))
+        pictures = draw_close_ups(case, image, geometry, [Outline("spot", "spot", lesion)])
+    else:
+        outlines = mask_outlines(reference=lesion, prediction=Mask.of(np.zeros_like(LESION[None])))
+        scored = ScoredImage("a", lambda box: image[:, *box], (), geometry, outlines)
+        center = dict(zip(CENTER_COLUMNS, geometry.index_to_lps(lesion.center_vox), strict=True))
+        error = {"outcome": MISSED, "confidence": None, "diameter_mm": 8, **center}
+        pictures = [scored.close_up(error, "px")[0], *scored.draw_whole()]
+    assert_nothing_is_red(pictures)
