@@ -54,6 +54,7 @@ nav:
           - guides/export-samples.md
           - guides/external-test.md
           - guides/export.md
+          - guides/share-results.md
           - guides/deidentify.md
       - Train:
           - guides/own-images.md

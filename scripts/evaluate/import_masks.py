@@ -28,6 +28,7 @@ from quorum.data.datasets.folder.splits_file import SPLITS_FILE, case_names
 from quorum.data.samples.description import read_description
 from quorum.data.samples.listing import read_listing
 from quorum.data.samples.mask_files import ExternalMasks, MaskFile, mask_sources
+from quorum.data.samples.pseudonyms import read_names
 from quorum.data.samples.sample import ListedSample
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.samples.source import SourceConfig
@@ -62,8 +63,9 @@ def import_masks(
     """Store an external model's masks of a held-out fold, or of the test set, as predictions.
 
     They are placed by their world coordinates, and aren't post-processed. A mask is named after its
-    sample, its case or its image's file. So a whole scan's mask serves all its cubes. Labels, names
-    and probabilities are read as in `quorum compare`, with `structures_of` and `scale_of`.
+    sample, its pseudonym, its case or its image's file. So a whole scan's mask serves all its
+    cubes. Labels, names and probabilities are read as in `quorum compare`, with `structures_of` and
+    `scale_of`.
 
     Args:
         masks: The folder, named after its part of the split: `fold0` and so on, or `test`.
@@ -107,7 +109,8 @@ def import_masks(
     patient_of = {case_of[sample_id]: sample.patient_id for sample_id, sample in listing.items()}
     patient_of.update(zip(samples.sample_id, samples.patient_id, strict=True))
     part_of = pd.Series(patient_of).map(split_table.set_index("patient_id")["part"])
-    files = _list_masks(masks, part, part_of.to_dict(), case_of_stem)
+    aliases = case_of_stem | _exported_names(listed.with_name("names.csv"), samples)
+    files = _list_masks(masks, part, part_of.to_dict(), aliases)
     sample_ids = samples.sample_id[scored].tolist()
     if not scored:
         fix = (
@@ -156,6 +159,12 @@ def import_masks(
     log_counts("masks", came_in=len(files), dropped=unused, went_out=len(set(names)))
 
 
+def _exported_names(table: Path, samples: SampleSet) -> dict[str, str]:
+    """Return the samples' IDs by their pseudonyms in `quorum export samples`."""
+    names = read_names(table if table.is_file() else None)
+    return {names.of(sample_id): sample_id for sample_id in samples.index_of}
+
+
 def _open_model(
     name: str, files: Mapping[int, MaskFile], samples: SampleSet, source: SourceConfig, masks: Path
 ) -> ExternalMasks:
@@ -183,10 +192,10 @@ def _mask_file(sources: list[MaskSource], name: str, sample: ListedSample | None
 
 
 def _list_masks(
-    folder: Path, part: str, part_of: Mapping[str, str], case_of_stem: Mapping[str, str]
+    folder: Path, part: str, part_of: Mapping[str, str], other_names: Mapping[str, str]
 ) -> dict[str, list[MaskSource]]:
     """Return each case's files. Refuse those that `part_of` puts into another part."""
-    aliases = with_written_names({**case_of_stem, **{name: name for name in part_of}})
+    aliases = with_written_names({**other_names, **{name: name for name in part_of}})
     path_of: dict[tuple[str, str], Path] = {}
     files: dict[str, list[MaskSource]] = {}
     for path, (name, word) in _match_names(folder, aliases).items():

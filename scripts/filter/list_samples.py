@@ -34,7 +34,7 @@ from quorum.data.samples.expected_size import DataSetSize
 from quorum.data.samples.listing import write_listing
 from quorum.data.samples.measuring import measure_listed
 from quorum.data.samples.project_key import PROJECT_KEY_FILE, project_pseudonyms
-from quorum.data.samples.pseudonyms import dropped_row, pseudonymize
+from quorum.data.samples.pseudonyms import dropped_row, pseudonymize, write_names
 from quorum.data.samples.sample import ImageSize, ListedSample
 from quorum.data.samples.source import DATASETS, INDEX_TABLE, SourceConfig
 from quorum.folders.parsers.findings import split_findings
@@ -66,8 +66,9 @@ def list_samples(
     the images' headers and some of their masks; see `quorum.learning.planning.resolution`.
     Likewise, the size of a folder's cubes is chosen from its lesions.
 
-    The patients of your own DICOM files have pseudonyms from here on. Each sample gets a digest
-    of its files, so that a corrected mask changes the list, and its shard is made again.
+    The patients of your own DICOM files have pseudonyms from here on, and those of your other files
+    in the report. Each sample gets a digest of its files, so that a corrected mask changes the
+    list, and its shard is made again.
 
     Args:
         tables: The data set's `listing_tables` in their order, then a public collection's index.
@@ -128,7 +129,10 @@ def list_samples(
     usable = _with_files_digests(usable, source, threads)
     with as_private_as(PROJECT_KEY_FILE, out_samples, out_names) if name_rows else nullcontext():
         write_listing(usable, out_samples)
-        write_table(name_rows, out_names, "names")
+        if name_rows or not source.has_private_names:
+            write_table(name_rows, out_names, "names")
+        else:
+            write_names({sample.sample_id: sample.patient_id for sample in listed}, out_names)
     write_table(dropped_rows, out_dropped, "dropped_samples")
     write_description(description, out_description)
     if out_data_size:

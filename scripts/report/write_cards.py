@@ -19,10 +19,12 @@ from quorum.core.files import write_text
 from quorum.core.provenance import step
 from quorum.core.tables import write_table
 from quorum.data.download.catalog import read_catalog
+from quorum.data.samples.pseudonyms import read_names
 from quorum.data.samples.shards import open_shards
 from quorum.results.report.cards import make_cards
 from quorum.results.report.facts import StudyFacts
 from quorum.results.report.inputs import ReportInputs, StudyFlag, read_study_tables
+from quorum.results.report.pseudonyms import with_pseudonyms
 
 
 @step
@@ -32,6 +34,7 @@ def write_cards(
     tables: list[Path],
     shards: list[Path],
     records: Sequence[Path] = (),
+    names: Path | None = None,
     datasets: Path,
     out_files: list[Path],
 ) -> None:
@@ -48,6 +51,7 @@ def write_cards(
         tables: As for write_report.
         shards: The samples.
         records: The record.json of every scored run.
+        names: As for write_report.
         datasets: config/datasets.yaml.
         out_files: The files to write, named as in `report.CARD_FILES`. checklists.csv is the
             table `checklists`, with one row per item and a link into the report.
@@ -61,7 +65,7 @@ def write_cards(
         samples=open_shards(shards),
         catalog=read_catalog(datasets),
     )
-    cards = make_cards(StudyFacts(inputs, records))
+    cards = make_cards(StudyFacts(with_pseudonyms(inputs, read_names(names)), records))
     paths = {path.name: path for path in out_files}
     write_table(cards.checklist_rows, paths["checklists.csv"], "checklists")
     for name, text in cards.files.items():

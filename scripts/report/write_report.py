@@ -6,6 +6,7 @@ Example:
         --tables results/check_samples/*.csv \
         --shards results/make_samples/*.h5 \
         --consensus-files results/build_consensus/*.h5 \
+        --names results/list_samples/names.csv \
         --out-report out/report
 """
 
@@ -16,16 +17,20 @@ from pathlib import Path
 from quorum.config.evaluation import ReportConfig
 from quorum.core.command_line import run_step
 from quorum.core.errors import InputError
+from quorum.core.files import write_text
 from quorum.core.logs import LOG
 from quorum.core.output_folders import atomic_folder
 from quorum.core.provenance import step
+from quorum.core.pseudonyms import as_private_as
 from quorum.data.download.catalog import read_catalog
+from quorum.data.samples.pseudonyms import read_names
 from quorum.data.samples.shards import open_shards
 from quorum.results.prediction.explanations.files import Explanations
 from quorum.results.prediction.prediction_files import Predictions
 from quorum.results.report.inputs import Link, ReportInputs, StudyFlag, read_study_tables
 from quorum.results.report.labels import LABELS
 from quorum.results.report.page import report_files
+from quorum.results.report.pseudonyms import with_pseudonyms
 
 
 @step
@@ -38,10 +43,12 @@ def write_report(
     predictions: Sequence[Path] = (),
     explanations: Sequence[Path] = (),
     documents: Sequence[Path] = (),
+    names: Path | None = None,
     datasets: Path | None = None,
     benchmarks: Path | None = None,
     viewer: Path | None = None,
     out_report: Path,
+    out_names: Path | None = None,
     config: ReportConfig,
 ) -> None:
     """Write the report: HTML pages that work offline.
@@ -57,17 +64,21 @@ def write_report(
         predictions: The predictions of every run.
         explanations: The heat maps of every run.
         documents: The cards, to link to.
+        names: Table `names` of list_samples. The report has its pseudonyms in place of the names.
         datasets: config/datasets.yaml, for citations.
         benchmarks: The folder of Snakemake's benchmarks.
         viewer: The script of NiiVue. Without it, the report has no 3D viewer.
         out_report: The folder to write: index.html, the other pages, and in assets/ every table as
             CSV and every figure and sample as SVG.
+        out_names: A private script to write, outside that folder. The pages load it, if it is
+            there, to show the real names.
         config: Settings of the report.
 
     Raises:
         InputError: If the inputs are of different studies, or a document is missing.
     """
     study_tables = read_study_tables(tables)
+    private_names = read_names(names)
     inputs = ReportInputs(
         study=study,
         tables=study_tables.tables,
@@ -77,11 +88,15 @@ def write_report(
         explanations=[Explanations(path) for path in explanations],
         catalog=read_catalog(datasets) if datasets else {},
         links=_links_to(documents, out_report),
+        names_url=_url_of(out_names, out_report)
+        if out_names and private_names.pseudonyms
+        else None,
         benchmarks=benchmarks,
         niivue=viewer,
         max_viewer_samples=config.max_viewer_nodules,
     )
     inputs.check()
+    inputs = with_pseudonyms(inputs, private_names)
 
     num_files = 0
     with atomic_folder(out_report) as folder:
@@ -90,6 +105,9 @@ def write_report(
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_bytes(content if isinstance(content, bytes) else content.encode())
             num_files += 1
+    if names and out_names:
+        with as_private_as(names, out_names):
+            write_text(out_names, private_names.script())
     LOG.info("%d files written", num_files)
 
 
@@ -102,12 +120,16 @@ def _links_to(documents: Sequence[Path], report: Path) -> list[Link]:
                 "a document that the script write_cards.py has written, such as the model card",
                 "run that script first, or remove the path from --documents",
             )
-    paths = {path.name: path.resolve() for path in documents}
+    paths = {path.name: path for path in documents}
     return [
-        Link(label, os.path.relpath(paths[name], report.resolve()))
+        Link(label, _url_of(paths[name], report))
         for name, label in LABELS.documents.items()
         if name in paths
     ]
+
+
+def _url_of(path: Path, report: Path) -> str:
+    return os.path.relpath(path.resolve(), report.resolve())
 
 
 if __name__ == "__main__":

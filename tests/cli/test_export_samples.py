@@ -1,5 +1,6 @@
 """quorum export samples: what another framework gets, and the way back for its masks."""
 
+import gzip
 import json
 import re
 import shutil
@@ -28,6 +29,7 @@ from quorum.cli import main
 from quorum.cli.export_samples import export_samples
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
+from quorum.data.samples.pseudonyms import read_names
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.learning.baselines.nnunet_data import DATASET_NAME
 from quorum.results.prediction.prediction_files import Predictions
@@ -49,9 +51,14 @@ def write_split(results) -> SampleSet:
 
 def study_of_folder(results, spacing_mm=None) -> SampleSet:
     """Make the samples and the split of the folder `data`."""
-    make_single_shard(results, spacing_mm, kind="folder", root=results / "data")
-    shutil.copy(results / "shard00.h5", made(results / "make_samples/shard00.h5"))
+    listing = results / "list_samples"
+    make_single_shard(listing, spacing_mm, kind="folder", root=results / "data")
+    shutil.copy(listing / "shard00.h5", made(results / "make_samples/shard00.h5"))
     return write_split(results)
+
+
+def pseudonyms(results, *names) -> list[str]:
+    return list(map(read_names(results / "list_samples/names.csv").of, names))
 
 
 def exported(results):
@@ -70,7 +77,7 @@ def voxels(path) -> np.ndarray:
     return sitk.GetArrayFromImage(sitk.ReadImage(path))
 
 
-def import_labels(results, listed) -> Predictions:
+def import_labels(results) -> Predictions:
     """Import the masks of a perfect model of fold 0, which are the exported labels."""
     dataset = results / "raw" / DATASET_NAME
     ignore = json.loads((dataset / "dataset.json").read_text())["labels"]["ignore"]
@@ -79,7 +86,7 @@ def import_labels(results, listed) -> Predictions:
         sitk.WriteImage(labels * (labels != ignore), made(results / f"fold0/{name}.nii.gz"))
     import_masks(
         masks=results / "fold0",
-        listed=listed,
+        listed=results / "list_samples/listed.parquet",
         splits=results / "split_patients/splits.csv",
         shards=[results / "make_samples/shard00.h5"],
         out_predictions=results / "predictions.h5",
@@ -125,8 +132,8 @@ def test_masks_of_exported_cubes_come_back_unchanged(cubes, tmp_path):
     exported(tmp_path)
     # The import also needs a list of samples, but takes nothing from it for these.
     save_pairs(tmp_path / "data", [LABELS] * 2)
-    make_single_shard(tmp_path, kind="folder", root=tmp_path / "data")
-    run = import_labels(tmp_path, tmp_path / "listed.parquet")
+    make_single_shard(tmp_path / "list_samples", kind="folder", root=tmp_path / "data")
+    run = import_labels(tmp_path)
     assert list(run.sample_id) == list(cubes.sample_id[:2])
     for index, name in enumerate(run.sample_id):
         assert np.array_equal(run.masks(name, 0), cubes.consensus(index, "majority")[0])
@@ -138,11 +145,12 @@ def test_whole_images_keep_their_own_sizes_and_their_masks_come_back(tmp_path):
     save(tmp_path / "data/masks/c0.nii.gz", LABELS[:, :30])
     samples = study_of_folder(tmp_path)
     dataset = exported(tmp_path)
-    assert names_by_folder(dataset)["readersTr"] == {"c0_1", "c0_2", "c1_1", "c1_2"}
-    assert np.array_equal(voxels(dataset / "readersTr/c1_2.nii.gz"), LESION)
-    assert np.array_equal(voxels(dataset / "labelsTr/c0.nii.gz"), LABELS[:, :30])
-    assert np.array_equal(voxels(dataset / "imagesTs/c2_0000.nii.gz"), ct(2))
-    run = import_labels(tmp_path, tmp_path / "listed.parquet")
+    c0, c1, c2 = pseudonyms(tmp_path, "c0", "c1", "c2")
+    assert names_by_folder(dataset)["readersTr"] == {f"{c0}_1", f"{c0}_2", f"{c1}_1", f"{c1}_2"}
+    assert np.array_equal(voxels(dataset / f"readersTr/{c1}_2.nii.gz"), LESION)
+    assert np.array_equal(voxels(dataset / f"labelsTr/{c0}.nii.gz"), LABELS[:, :30])
+    assert np.array_equal(voxels(dataset / f"imagesTs/{c2}_0000.nii.gz"), ct(2))
+    run = import_labels(tmp_path)
     assert np.array_equal(run.masks("c0"), samples.readers(0))
 
 
@@ -151,8 +159,9 @@ def test_masks_of_resampled_images_come_back_on_the_files_grid(tmp_path):
     organ[1:6, 4:20, 4:16] = True
     save_pairs(tmp_path / "data", [organ] * 3)
     study_of_folder(tmp_path, spacing_mm=(1, 2, 2))
-    assert voxels(exported(tmp_path) / "labelsTr/c0.nii.gz").shape == (8, 18, 20)
-    (mask,) = import_labels(tmp_path, tmp_path / "listed.parquet").masks("c0")
+    (c0,) = pseudonyms(tmp_path, "c0")
+    assert voxels(exported(tmp_path) / f"labelsTr/{c0}.nii.gz").shape == (8, 18, 20)
+    (mask,) = import_labels(tmp_path).masks("c0")
     # Interpolation may round the box's four corners in each of its five slices.
     assert np.count_nonzero(mask != organ) <= 4 * 5
 
@@ -163,8 +172,9 @@ def test_colour_images_have_a_file_per_channel_and_their_masks_come_back(tmp_pat
 
     save_pairs(tmp_path / "data", [np.uint8(255) * ORGAN[SLICE]] * 3, colour, ".png")
     samples = study_of_folder(tmp_path)
-    assert names_by_folder(exported(tmp_path))["imagesTs"] == {"c2_0000", "c2_0001", "c2_0002"}
-    run = import_labels(tmp_path, tmp_path / "listed.parquet")
+    (c2,) = pseudonyms(tmp_path, "c2")
+    assert names_by_folder(exported(tmp_path))["imagesTs"] == {f"{c2}_000{k}" for k in range(3)}
+    run = import_labels(tmp_path)
     assert np.array_equal(run.masks("c0"), samples.readers(0))
 
 
@@ -185,10 +195,10 @@ def test_renumbered_structures_are_asked_about_and_come_back_as_themselves(
     samples = study_of_folder(tmp_path)
     exported(tmp_path)
     with pytest.raises(InputError, match="which structure") as question:
-        import_labels(tmp_path, tmp_path / "listed.parquet")
+        import_labels(tmp_path)
     answer = re.search("`(structures_of.*?)`", str(question.value))[1]
     (tmp_path / "data/quorum.yaml").write_text(f"{settings}\n{answer}")
-    run = import_labels(tmp_path, tmp_path / "listed.parquet")
+    run = import_labels(tmp_path)
     assert np.array_equal(run.masks("c0"), samples.readers(0))
 
 
@@ -202,8 +212,25 @@ def test_an_image_with_an_unlabelled_structure_is_not_trained_on(tmp_path):
     (tmp_path / "data/quorum.yaml").write_text(patterns)
     study_of_folder(tmp_path)
     names = names_by_folder(exported(tmp_path))
-    assert (names["labelsTr"], names["imagesUnlabelled"]) == ({"c0", "c1"}, {"c3_0000"})
-    assert "c3" not in (tmp_path / "raw/splits_final.json").read_text()
+    c0, c1, c3 = pseudonyms(tmp_path, "c0", "c1", "c3")
+    assert (names["labelsTr"], names["imagesUnlabelled"]) == ({c0, c1}, {f"{c3}_0000"})
+    assert c3 not in (tmp_path / "raw/splits_final.json").read_text()
+
+
+@pytest.mark.parametrize("has_pseudonyms", [True, False], ids=["new study", "study of 3.1"])
+def test_no_exported_file_names_a_patient(tmp_path, has_pseudonyms):
+    for number, name in enumerate(("ZwickyAnna", "ZwickyBen", "ZwickyCleo")):
+        save(tmp_path / f"data/images/{name}.nii.gz", ct(number))
+        save(tmp_path / f"data/masks/{name}.nii.gz", LABELS)
+    samples = study_of_folder(tmp_path)
+    if not has_pseudonyms:
+        write_table([], tmp_path / "list_samples/names.csv", "names")
+        (tmp_path / "list_samples/names.key").unlink()
+    exported(tmp_path)
+    for path in (tmp_path / "raw").rglob("*.*"):
+        content = gzip.decompress(path.read_bytes()) if path.suffix == ".gz" else path.read_bytes()
+        assert b"Zwicky" not in path.name.encode() + content, path
+    assert np.array_equal(import_labels(tmp_path).masks("ZwickyAnna"), samples.readers(0))
 
 
 def test_a_study_without_masks_is_refused(tmp_path):

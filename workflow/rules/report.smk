@@ -101,6 +101,7 @@ rule write_cards:
         tables=REPORT_TABLES,
         shards=SHARD_FILES,
         records=RUNS.all_runs("<results>/train_model/{run}/record.json", RUNS.scored),
+        names=rules.list_samples.output.names,
         datasets=config_file("config/datasets.yaml"),
     output:
         files=expand("<results>/write_cards/{file}", file=CARD_FILES),
@@ -137,6 +138,7 @@ rule write_report:
         ],
         explanations=RUNS.explanations("h5"),
         documents=REPORT_DOCUMENTS,
+        names=rules.list_samples.output.names,
         datasets=config_file("config/datasets.yaml"),
     output:
         report=report(
@@ -146,6 +148,8 @@ rule write_report:
             category="Figures",
             labels={"figure": "{figure}"},
         ),
+        # The real names lie outside the report's folder, so that no copy of it has them.
+        names="<results>/list_samples/names.js",
     log:
         "<logs>/write_report/write_report.log",
     benchmark:

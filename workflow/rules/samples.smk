@@ -71,6 +71,12 @@ rule build_consensus:
         " > {log:q} 2>&1"
 
 
+CHECKS = "<results>/check_samples/checks.csv"
+# The table names cases, and Snakemake's report is shared.
+if not SOURCE.has_private_names:
+    CHECKS = report(CHECKS, caption="../report/captions/checks.rst", category="Data")
+
+
 rule check_samples:
     """Run the data checks on all shards, and collect their tables."""
     input:
@@ -85,11 +91,7 @@ rule check_samples:
         ),
         dropped=DATA.all_shards("<results>/make_samples/{shard}.dropped.csv"),
     output:
-        checks=report(
-            "<results>/check_samples/checks.csv",
-            caption="../report/captions/checks.rst",
-            category="Data",
-        ),
+        checks=CHECKS,
         volumes="<results>/check_samples/volumes.csv",
         samples="<results>/check_samples/samples.csv",
         structure_agreement="<results>/check_samples/structure_agreement.csv",

@@ -8,19 +8,24 @@ import pandas as pd
 from typing_extensions import override
 
 from quorum.config.types import Consensus
+from quorum.core.data_kinds import label_of
 from quorum.core.errors import InputError
 from quorum.core.files import write_text
-from quorum.core.logs import log_counts, progress
+from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.output_folders import fill_folder
 from quorum.core.provenance import step
+from quorum.core.pseudonyms import key_id
 from quorum.core.tables import read_table, write_table
 from quorum.data.datasets.folder.splits_file import SPLITS_FILE
+from quorum.data.samples.description import read_description
+from quorum.data.samples.pseudonyms import read_names, write_names
 from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import TEST_PART, TRAINING_PART, fold_name, samples_of
 from quorum.images.geometry import Range
 from quorum.images.image_files import write_volume
 from quorum.learning.baselines.nnunet_data import DATASET_NAME, write_channels, write_dataset
 from quorum.learning.baselines.nnunet_inputs import SampleInputs
+from quorum.pages.private_names import PrivateNames
 from quorum.results.export.results_folder import ResultsFolder
 
 
@@ -37,6 +42,9 @@ def export_samples(
 
     Two folders have no masks: `imagesTs` has the test set, and `imagesUnlabelled` the other samples
     in which a structure is unlabelled, since nnU-Net would take it for absent.
+
+    Your own samples are named by their pseudonyms, as in the report. `list_samples/names.csv` in
+    the results says who is who, and `external_models` takes masks under either name.
 
     Args:
         out_folder: The folder to write. It can serve as `nnUNet_raw`. Its samples.csv is the table
@@ -77,6 +85,10 @@ def export_samples(
             "results folder as --results",
         )
 
+    names = _pseudonyms(samples, results / "list_samples")
+    samples.rename(names.of)
+    splits["patient_id"] = splits["patient_id"].map(names.of)
+
     inputs = _WholeSamples(samples, consensus or samples.stored_rule)
     exported = samples.table().iloc[[*labelled, *unlabelled, *test]]
     exported = exported[["sample_id", "patient_id", "data_kind"]]
@@ -91,6 +103,21 @@ def export_samples(
 
     dropped = {"only for training, but of a test patient": len(samples) - len(exported)}
     log_counts("samples", came_in=len(samples), dropped=dropped, went_out=len(exported))
+
+
+def _pseudonyms(samples: SampleSet, listing: Path) -> PrivateNames:
+    """Return the pseudonyms of the report. A study that has none yet gets them now."""
+    is_pseudonymous = all(map(key_id, samples.patient_id))
+    if is_pseudonymous or label_of(samples.data_kind).is_simulated:
+        return PrivateNames({})
+    description = listing / "description.json"
+    if description.is_file() and not read_description(description).source.has_private_names:
+        return PrivateNames({})
+    table = listing / "names.csv"
+    if not (table.is_file() and read_names(table).pseudonyms.keys() >= samples.index_of.keys()):
+        write_names(dict(zip(samples.sample_id, samples.patient_id, strict=True)), table)
+    LOG.info("the exported samples have pseudonyms; keep their real names private: %s", table)
+    return read_names(table)
 
 
 class _WholeSamples(SampleInputs):

@@ -5,6 +5,7 @@ import contextlib
 import hmac
 import re
 import secrets
+import stat
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -82,6 +83,14 @@ def as_private_as(secret: Path, *tables: Path) -> Iterator[None]:
         # A CSV file has its metadata beside it.
         for path in (table, table.with_name(f"{table.name}-metadata.json")):
             copy_permissions(secret, path)
+
+
+def share_in_group_folder(path: Path) -> None:
+    """Open a private file to its group, if that group may write to the file's folder."""
+    # A colleague's file can't be changed, and some file systems have no permissions.
+    with contextlib.suppress(OSError):
+        if path.parent.stat().st_mode & stat.S_IWGRP:
+            path.chmod(0o660)
 
 
 def key_id(patient_id: str) -> str:

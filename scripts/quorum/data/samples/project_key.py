@@ -54,7 +54,11 @@ def _used_key_id(results: Path) -> str:
     if not os.path.isdir(results / "list_samples"):
         return ""
     # The first table may be private, or have been deleted by an interrupted job.
-    for table in ("list_samples/names.csv", "split_patients/splits.csv"):
+    tables = ["list_samples/names.csv", "split_patients/splits.csv"]
+    if os.path.exists(results / "list_samples/names.key"):
+        # These pseudonyms are the study's own, and no split or model depends on them.
+        del tables[0]
+    for table in tables:
         with contextlib.suppress(OSError):
             return first_key_id((results / table).read_text(encoding="utf-8", errors="replace"))
     return ""

@@ -1,15 +1,22 @@
-"""Keep a hospital's patient IDs, file names and UIDs out of the results."""
+"""Keep a hospital's patient IDs, file names and UIDs out of what is shared.
+
+Samples from DICOM files get pseudonyms as they are listed, so no result has their real IDs. Other
+samples keep their names in the study's folder, where users' tables and masks are joined by them.
+They get pseudonyms in the report and in exports. For both, the table `names` says who is who.
+"""
 
 import re
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
+from pathlib import Path
 
 from quorum.core.errors import Dropped
-from quorum.core.pseudonyms import Pseudonyms
-from quorum.core.tables import Row
+from quorum.core.pseudonyms import Pseudonyms, as_private_as, key_id, share_in_group_folder
+from quorum.core.tables import Row, read_table, write_table
 from quorum.data.samples.sample import ListedSample
 from quorum.data.samples.source import SourceConfig
+from quorum.pages.private_names import PrivateNames
 
 # The words around a slash or a file's extension, up to the next punctuation.
 _PHRASE_WITH_PATH = r"[^:;,(]*(?:/|\.[A-Za-z]\w{1,4}(?=$|[:;,)]))[^:;,)]*"
@@ -55,6 +62,47 @@ def pseudonymize(
             }
         )
     return renamed_samples, name_rows
+
+
+def write_names(patient_ids: Mapping[str, str], path: Path) -> None:
+    """Write the table `names` for samples that keep their names in the study's folder.
+
+    The key of their pseudonyms lies beside the table, and is created with the first one. So it
+    moves with the study, whose pseudonyms stay the same when cases are added.
+
+    Args:
+        patient_ids: Each sample's patient, by the sample's ID.
+        path: The table to write.
+    """
+    key_file = path.with_suffix(".key")
+    is_new = not key_file.exists()
+    pseudonyms = Pseudonyms(key_file)
+    if is_new:
+        share_in_group_folder(key_file)
+    rows: list[Row] = [
+        {
+            "sample_id": pseudonyms.of(sample_id),
+            "patient_id": pseudonyms.of(patient_id),
+            "original_sample_id": sample_id,
+            "original_patient_id": patient_id,
+        }
+        for sample_id, patient_id in patient_ids.items()
+    ]
+    with as_private_as(key_file, path):
+        write_table(rows, path, "names")
+
+
+def read_names(path: Path | None) -> PrivateNames:
+    """Return the pseudonyms in a table `names`; none without a table."""
+    if path is None:
+        return PrivateNames({})
+    table = read_table(path, "names")
+    # A DICOM sample's pseudonym is its patient's with a number, which says more than its UID.
+    samples = table[table["sample_id"].map(key_id).astype(bool)]
+    return PrivateNames(
+        dict(zip(samples["original_sample_id"], samples["sample_id"], strict=True))
+        | dict(zip(table["original_patient_id"], table["patient_id"], strict=True))
+    )
 
 
 def dropped_row(listed: ListedSample, dropped: Dropped, source: SourceConfig) -> Row:

@@ -11,7 +11,7 @@ import hashlib
 import itertools
 import math
 import os
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -181,6 +181,7 @@ class SampleSet:
             for name in filled[0].columns
         }
         self.index_of = {str(name): index for index, name in enumerate(self.sample_id)}
+        self._ids_in_files = self.sample_id
 
         # Each sample's shard, and its row in that.
         counts = [header.num_samples for header in headers]
@@ -325,6 +326,12 @@ class SampleSet:
             )
         return self.spacing_zyx_mm[0]
 
+    def rename(self, new_name: Callable[[str], str]) -> None:
+        """Call the samples and patients by other names. The files don't change."""
+        for column in _ID_COLUMNS:
+            self.columns[column] = np.array(list(map(new_name, self.columns[column])), object)
+        self.index_of = {name: index for index, name in enumerate(self.sample_id)}
+
     def stable_id(self, index: int) -> str:
         """Return what to order or seed a sample by: its ID or, under a pseudonym, its digest.
 
@@ -402,7 +409,7 @@ class SampleSet:
                 read_cube = functools.partial(self.array, "label_map", index)
                 self._stored_tables[index] = self._consensus_files.read_table(
                     self._shard_numbers[index],
-                    self.sample_id[index],
+                    self._ids_in_files[index],
                     votes.shape,
                     None if self.is_whole else read_cube,
                 )
@@ -571,7 +578,7 @@ class SampleSet:
         if self._consensus_files and self.num_readers[index] > 1:
             table, own_digest = self.stored_table(index, self.stored_rule)
             if own_digest:
-                shard, sample_id = self._shard_numbers[index], self.sample_id[index]
+                shard, sample_id = self._shard_numbers[index], self._ids_in_files[index]
                 return self._consensus_files.read_own_map(shard, sample_id, window, len(table))
         return self._read_file("label_map", index, window)
 

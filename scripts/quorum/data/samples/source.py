@@ -79,6 +79,8 @@ class SourceConfig(Settings):
     """The packages of envs/requirements-extensions.txt that it needs."""
     is_tiny: ClassVar[bool] = False
     """Whether the images are so small that a second thread has nothing to do."""
+    is_public: ClassVar[bool] = False
+    """Whether it is public or simulated, though it names no collection or `download`."""
     is_lidc_nodules: ClassVar[bool] = False
     """Whether the samples are LIDC-IDRI's nodules, each cut out of its series."""
     typical_extent_mm: ClassVar[tuple[float, float, float]] = (300, 360, 360)
@@ -180,6 +182,12 @@ class SourceConfig(Settings):
     def is_streamed(self) -> bool:
         """Whether a shard's downloads are deleted once its samples are made, to save disk space."""
         return self.series_rule == "download_images" and not self.keep_dicom
+
+    @property
+    def has_private_names(self) -> bool:
+        """Whether its samples' names may identify patients. The report then has pseudonyms."""
+        is_published = self.public_collection or self.manual_collection or self.download
+        return not (self.is_public or self.is_lidc_nodules or is_published)
 
     @property
     def refuses_losses(self) -> bool:

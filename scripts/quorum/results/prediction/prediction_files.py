@@ -31,7 +31,7 @@ An ensemble's file is `ensemble.h5`. Its part is `test`, and its fold and seed a
 
 import json
 import math
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Any, NamedTuple, NotRequired, Self, TypeAlias, TypedDict
@@ -303,6 +303,11 @@ class Predictions:
     def has_probabilities(self) -> bool:
         """Whether the file has them beside the masks."""
         return "probability" in self.arrays
+
+    def rename(self, new_name: Callable[[str], str]) -> None:
+        """Call the samples by other names. The file doesn't change."""
+        self.sample_id = list(map(new_name, self.sample_id))
+        self.row_of = {name: row for row, name in enumerate(self.sample_id)}
 
     def read(self, name: str, sample_id: str, which: MaskIndex = _ALL_MASKS) -> Array:
         """Return a sample's part of a dataset, as it is stored."""

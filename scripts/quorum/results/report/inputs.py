@@ -32,6 +32,7 @@ from quorum.images.resampling import resample_all
 from quorum.learning.networks.dinov2_probe import Dinov2ProbeConfig
 from quorum.metrics.overlap import dice_of_counts
 from quorum.pages.formatting import Record, python_rows
+from quorum.pages.private_names import PrivateNames
 from quorum.results.evaluation.object_scores import object_summary_rows
 from quorum.results.prediction.explanations.files import Explanations
 from quorum.results.prediction.prediction_files import ENSEMBLE, Predictions
@@ -94,6 +95,8 @@ class ReportInputs:
         explanations: The heat maps, one file per run.
         catalog: The public collections of config/datasets.yaml.
         links: To the cards.
+        names: The pseudonyms that the results have, from `pseudonyms.with_pseudonyms`.
+        names_url: The private script that shows the real names, relative to the report.
         benchmarks: The folder of Snakemake's benchmarks.
         niivue: The script of the 3D viewer.
         max_viewer_samples: Maximum number of samples in the viewer; 0 for as many as fit.
@@ -108,6 +111,8 @@ class ReportInputs:
     explanations: Sequence[Explanations] = ()
     catalog: Mapping[str, Collection] = field(default_factory=dict)
     links: Sequence[Link] = ()
+    names: PrivateNames = field(default_factory=lambda: PrivateNames({}))
+    names_url: str | None = None
     benchmarks: Path | None = None
     niivue: Path | None = None
     max_viewer_samples: int = 0

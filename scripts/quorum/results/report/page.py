@@ -154,6 +154,7 @@ def _study_variables(inputs: ReportInputs) -> dict[str, object]:
         "has_imported_masks": bool(inputs.study.imported_models),
         "leakage": {run.experiment: run.attributes.get("leakage") for run in inputs.predictions},
         "links": inputs.links,
+        "names_url": inputs.names_url,
         "layers": legend_layers(inputs),
         "color_key": describe_colors(kind) if kind and inputs.predictions else "",
         "has_samples": bool(samples),

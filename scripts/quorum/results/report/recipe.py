@@ -12,7 +12,7 @@ from quorum.images.legend import HU, RELATIVE, Channel
 from quorum.learning.networks.blocks.settings import DINOV2_PATCH_PX
 from quorum.learning.networks.dinov2_probe import Dinov2ProbeConfig
 from quorum.learning.tasks.classification import ClassificationConfig
-from quorum.pages.formatting import format_number
+from quorum.pages.formatting import format_count, format_number
 
 
 def describe_training(settings: TrainingConfig) -> str:
@@ -188,5 +188,9 @@ def _describe_subset(settings: TrainingConfig) -> str:
         conditions.append(f"{amount} patients")
     for column, wanted in settings.training_samples.items():
         values = wanted if isinstance(wanted, tuple) else (wanted,)
-        conditions.append(f"{column} {', '.join(map(str, values))}")
+        if column in ("sample_id", "patient_id"):
+            # The cards are shared, so they name nobody.
+            conditions.append(format_count(len(values), f"chosen {column.removesuffix('_id')}"))
+        else:
+            conditions.append(f"{column} {', '.join(map(str, values))}")
     return f" of the training folds, only {' and '.join(conditions)}" if conditions else ""

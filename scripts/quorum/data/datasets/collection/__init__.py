@@ -29,6 +29,7 @@ class CollectionSource(CaseSource):
 
     title = "a collection of the Imaging Data Commons"
     citation = "a public collection of the Imaging Data Commons; see config/datasets.yaml"
+    is_public = True
 
     collection: str | None = None
     """The collection's entry in config/datasets.yaml."""

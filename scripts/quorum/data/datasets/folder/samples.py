@@ -5,6 +5,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
+import pandas as pd
 
 from quorum.core.arrays import MAX_NAMED_READERS, Array, BoolArray, reader_dtype
 from quorum.core.errors import Dropped, InputError
@@ -14,6 +15,7 @@ from quorum.data.samples.sample import ListedSample, Sample
 from quorum.folders.cases import FolderCase
 from quorum.folders.description import FolderDescription
 from quorum.folders.issues.shortcuts import with_acquisition
+from quorum.folders.tables.personal_columns import identifying_columns
 from quorum.folders.voxels.reading import (
     CaseImage,
     CaseMasks,
@@ -52,11 +54,16 @@ def list_folder(description: FolderDescription) -> list[ListedSample]:
     disputed = description.disputed_labels
     cases = [case.without_labels() if case.name in disputed else case for case in description.cases]
     cases = [with_acquisition(case, description.surveys[case.name]) for case in cases]
+    # A subgroup of one patient would be named after them.
+    personal = identifying_columns(
+        pd.DataFrame([case.labels for case in cases]), pd.Series([case.patient for case in cases])
+    )
     return [
         replace(
             to_listed(case),
             strata=next((name for name in rarest_first if case.labels[name] == 1), None),
             duplicate_group=description.duplicate_groups.get(case.name),
+            covariates={name: value for name, value in case.labels.items() if name not in personal},
             is_private=description.is_private,
             is_sparse=case.name in description.sparse_cases,
             dropped=description.left_out.get(case.name, case.dropped),

@@ -26,6 +26,7 @@ class PhantomLungsConfig(LungScansConfig):
     title = "simulated lungs"
     citation: ClassVar[str] = "simulated by Quorum's phantom scanner, no patients"
     owner_noun: ClassVar[str] = "phantom"
+    is_public = True
 
     num_scans: PositiveInt = 100
     """Number of phantoms."""

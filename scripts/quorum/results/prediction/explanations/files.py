@@ -10,7 +10,7 @@ The file's attributes are `schema` (quorum-explanations), `schema_version` and t
 """
 
 import json
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import TypedDict
 
@@ -86,6 +86,10 @@ class Explanations:
             self.data_kind = str(file.attrs["data_kind"])
             self.methods: list[str] = json.loads(file.attrs["methods"])
             self.sample_id: list[str] = file["sample_id"].asstr()[()].tolist()
+
+    def rename(self, new_name: Callable[[str], str]) -> None:
+        """Call the samples by other names. The file doesn't change."""
+        self.sample_id = list(map(new_name, self.sample_id))
 
     def of_sample(
         self, sample_id: str, size_vox: Iterable[int | None] = (None, None, None), title: str = ""

@@ -42,7 +42,9 @@ class Reproducibility(Section):
         ]
         settings = self.inputs.study.to_dict()
         del settings["pathvars"]  # the report may be shared
-        config = yaml.safe_dump(settings, sort_keys=False, allow_unicode=True)
+        config = yaml.safe_dump(
+            self.inputs.names.in_settings(settings), sort_keys=False, allow_unicode=True
+        )
         return Content(
             tables=[
                 self.table("assumptions", _all_assumptions()),

@@ -29,6 +29,7 @@ class LowDoseConfig(SourceConfig):
     citation: ClassVar[str] = (
         "simulated by Quorum's phantom scanner, no patients; or LIDC-IDRI, CC BY 3.0"
     )
+    is_public = True
     extension_packages = ("scikit-image",)
     sample_noun: ClassVar[str] = "scan"
 

@@ -26,6 +26,7 @@ class DigitsSource(SourceConfig):
     sample_noun = "digit"
     owner_noun = "digit"
     is_tiny = True
+    is_public = True
 
     num_samples: PositiveInt | None = None
     """Use only the first so many digits, of each part of MNIST; empty for all."""

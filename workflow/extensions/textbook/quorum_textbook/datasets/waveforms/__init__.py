@@ -25,6 +25,7 @@ class WaveformsSource(SourceConfig):
     extension_packages = ("PyWavelets",)
     sample_noun = "recording"
     owner_noun = "recording"
+    is_public = True
 
     window_s: PositiveFloat = 1.0
     """Duration of a sample [s]."""
