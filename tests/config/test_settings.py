@@ -63,7 +63,7 @@ def test_each_bundled_experiment_is_valid():
         ({"source": {"kind": "phantm"}}, ["'phantm' is unknown", "'phantom', the closest"]),
         ({"consensus": "majorty"}, ["'majorty' is unknown", "'majority', the closest"]),
         ({"consensus": "reader0"}, ["'reader0' is unknown"]),
-        ({"train_model": {"target": "staple"}}, ["`target: consensus`", "`consensus: staple`"]),
+        ({"train_model": {"target": "staple"}}, ["target", "consensus"]),
         ({"consensus": 0}, ["0 at consensus"]),
         ({"seeds": "[0..4]"}, ["'[0..4]' at seeds", "list"]),
         ({"seeds": [1, 1]}, ["at seeds", "only once"]),

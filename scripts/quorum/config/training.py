@@ -15,7 +15,6 @@ from pydantic import (
     PositiveFloat,
     PositiveInt,
     SerializeAsAny,
-    field_validator,
     model_validator,
 )
 
@@ -33,7 +32,6 @@ from quorum.core.errors import InputError, errors_of, raise_together
 from quorum.core.settings import Settings, unique
 from quorum.core.user_code import UserCode, read_user_code
 from quorum.core.yaml_files import Block, flatten, merge
-from quorum.migrations.experiments import FORMER_TARGETS
 
 Method: TypeAlias = Literal[
     "network", "threshold", "ball", "ball_oracle", "coverage_ellipsoid", "coverage_threshold"
@@ -684,19 +682,6 @@ class TrainingConfig(AugmentationSettings):
                 block.pop(name, None)
                 content["auto"] = [*content.get("auto", ()), key]
         return content
-
-    @field_validator("target", mode="before")
-    @classmethod
-    def _refuse_former_targets(cls, target: object) -> object:
-        if target in FORMER_TARGETS:
-            raise InputError(
-                f"the training setting `target: {target}` no longer exists",
-                "one of consensus, soft, random_reader or per_reader as the target (the label "
-                "that the network learns)",
-                f"write `target: consensus` instead, and add the line `consensus: {target}` at "
-                "the top level of your config file",
-            )
-        return target
 
     @model_validator(mode="after")
     def _refuse_unsuited_augmentations(self) -> Self:

@@ -5,7 +5,7 @@ from typing import Any
 
 from quorum.core.formats import EXPERIMENT_FORMAT, VERSION_KEY
 
-FORMER_TARGETS = ("majority", "staple", "reader1")
+_FORMER_TARGETS = ("majority", "staple", "reader1")
 """Release 3.0 had these as values of `target`. They are values of `consensus`."""
 
 # Release 3.1 gave these names to other code. The former code is in `networks` and `tasks` here.
@@ -42,7 +42,7 @@ def _from_version_1(experiment: dict[str, Any]) -> dict[str, Any]:
             if isinstance(block, Mapping) and block.get("name") in names:
                 settings[key] = {**block, "name": f"{block['name']}_3_0"}
 
-    if (target := settings.get("target")) in FORMER_TARGETS:
+    if (target := settings.get("target")) in _FORMER_TARGETS:
         settings["target"] = "consensus"
         if target != (consensus := experiment.get("consensus")):
             note = f"learned the target `{target}`, but was scored against the consensus"
