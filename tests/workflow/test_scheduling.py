@@ -82,7 +82,6 @@ def test_an_edited_command_or_script_repeats_its_rule_but_no_download(project):
 
     rules = project / "workflow" / "rules"
     edit(rules / "train.smk", '" --out-assignments ', '" --edited --out-assignments ')
-    # The commands of these rules are frozen; see test_frozen_rules.py.
     for script in ("download/download_images", "download/check_images", "samples/make_samples"):
         edit(project / f"scripts/{script}.py", "0.03", "0.02")
     succeed(snakemake(project, *flags), project)

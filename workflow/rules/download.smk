@@ -1,7 +1,6 @@
 # Download or simulate the images, one shard at a time, and check them.
 
 
-# Frozen: another command, param or input would download deleted scans again. See CONTRIBUTING.md.
 rule download_images:
     """Download and verify one shard of series."""
     input:
@@ -108,7 +107,6 @@ rule simulate_images:
         " > {log:q} 2>&1"
 
 
-# Frozen: another command, param or input would download deleted scans again. See CONTRIBUTING.md.
 rule check_images:
     """Check the geometry and completeness of one shard's series: accept, repair or exclude them."""
     input:

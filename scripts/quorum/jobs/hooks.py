@@ -47,7 +47,7 @@ from quorum.jobs.precedence import (
     without_foreign_results,
 )
 from quorum.jobs.profiles import ClusterSite
-from quorum.jobs.repeats import outdated_shard_warnings
+from quorum.jobs.repeats import folders_kept_after_edits, outdated_shard_warnings
 from quorum.jobs.results_folder import (
     claim_results,
     is_claimed,
@@ -68,6 +68,7 @@ from quorum.jobs.snakemake_internals import (
     due_outputs,
     forced_outputs,
     has_own_config,
+    ignore_rule_edits,
     ignores_params,
     in_module_folders,
     is_dry_run,
@@ -114,6 +115,7 @@ def load_study(workflow: "WorkflowExecutorInterface", config: Block) -> Study:
         if workflow.is_main_process:
             require_key_of(study.config.results)
             before_dag(workflow, lambda: _check_reruns_are_noticed(workflow, study))
+            ignore_rule_edits(workflow, folders_kept_after_edits(study))
             before_replacing(workflow, lambda outputs: keep_edits(study.config.results, outputs))
     use_folders(workflow, study)
     return study

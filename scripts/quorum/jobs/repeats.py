@@ -11,6 +11,14 @@ from quorum.jobs.study import Study
 _MAX_NAMED = 8
 
 
+def folders_kept_after_edits(study: Study) -> list[Path]:
+    """Return the folders of the rules that would download scans again if an edit repeated them."""
+    rules = ["download_images"]
+    if study.config.source.is_streamed:
+        rules += ["check_images", "make_samples"]
+    return [study.config.results / rule for rule in rules]
+
+
 def outdated_shard_warnings(study: Study) -> list[str]:
     """Return a warning that names the shards from older code, if their images are deleted."""
     source = study.config.source

@@ -11,7 +11,7 @@ import importlib.metadata
 import subprocess
 import sys
 import tempfile
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -248,12 +248,31 @@ def before_replacing(workflow: Any, action: Callable[[dict[Path, float | None]],
             act(path for path in outputs if path.is_temp or not only_temp)
         return original(only_temp=only_temp, dryrun=dryrun)
 
-    def wrap_methods() -> None:
+    def wrap_methods(build_dag: Callable[[], None]) -> None:
         dag = workflow.dag
         dag.register_running = functools.partial(register_running, dag.register_running)
         dag.clean = functools.partial(clean, dag.clean)
+        build_dag()
 
-    before_dag(workflow, wrap_methods)
+    _around_dag(workflow, wrap_methods)
+
+
+def ignore_rule_edits(workflow: Any, folders: Collection[Path]) -> None:
+    """Keep the outputs in some folders if their rule's command, inputs or environment are edited.
+
+    Their jobs still rerun for other params, a newer input or a missing output.
+    """
+
+    def has_changed(original: Callable[..., bool], job: Any, file: Any) -> bool:
+        return Path(file).parent not in folders and original(job, file=file)
+
+    def wrap_methods(build_dag: Callable[[], None]) -> None:
+        for name in ("_code_changed", "_input_changed", "_software_stack_changed"):
+            original = getattr(workflow.persistence, name)
+            setattr(workflow.persistence, name, functools.partial(has_changed, original))
+        build_dag()
+
+    _around_dag(workflow, wrap_methods)
 
 
 def ignores_params(workflow: Any) -> bool:

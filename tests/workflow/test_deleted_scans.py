@@ -1,7 +1,9 @@
-"""Rules whose rerun would download deleted scans keep the commands, params and files of 3.0.
+"""A study of an earlier release, whose scans are deleted, goes on without a download.
 
-If this fails, undo the change to the rule or to its settings: with it, users would download up to
-hundreds of GB again. Edit frozen_rules.yaml only if a study is meant to get other samples.
+If this fails, users would download up to hundreds of GB again.
+
+study_of_3_1.tar.gz has `results` and `.snakemake` as release 3.1.0 left them, with
+`substitute_steps`, after `snakemake` with the flags `LIDC`.
 """
 
 import json
@@ -9,7 +11,8 @@ from pathlib import Path
 
 import pyarrow.parquet
 import pytest
-from workflow_copy import ROOT, snakemake
+from substitute_steps import rules_run, substitute_steps
+from workflow_copy import ROOT, call, failed_logs, snakemake
 
 from quorum.config.samples import ShardsConfig
 from quorum.core.yaml_files import load_yaml
@@ -17,8 +20,10 @@ from quorum.data.samples.listing import read_listing, write_listing
 from quorum.data.samples.sample import ListedSample
 from scripts.filter.plan_shards import plan_shards
 
-FROZEN = load_yaml(Path(__file__).with_name("frozen_rules.yaml"))
-# Loads the rules of each study, and writes what Snakemake would compare with its records.
+RECORDED = load_yaml(Path(__file__).with_name("recorded_params.yaml"))
+LIDC = ["samples", "--cores", "1", "--configfile", "config/studies/lidc.yaml"]
+LIDC += ["--config", "plan_shards={num_shards: 1}"]
+# Loads the rules of each study, and writes the params that Snakemake compares with its records.
 SNAKEFILE = """
 import inspect, json
 from quorum.jobs.call import SnakemakeCall
@@ -30,12 +35,9 @@ def describe(rule):
             params.append(repr(param))
         elif list(inspect.signature(param).parameters) == ["wildcards"]:
             params.append(repr(param(None)))
-    paths = [path for path in rule.input if not callable(path)]
-    inputs = [f"ancient({path})" if path.is_ancient else path for path in paths]
-    outputs = " ".join(sorted(Path(path).name for path in rule.output))
-    return {"params": sorted(params), "inputs": sorted(inputs), "outputs": outputs}
+    return sorted(params)
 
-described = {"commands": {}, "studies": {}}
+described = {}
 for study, rule_names in config["rules"].items():
     call = SnakemakeCall.build([], study=study)
     prefix = f"{study}_"
@@ -48,15 +50,13 @@ for study, rule_names in config["rules"].items():
     use rule * from prefix as prefix*
 
     for name in rule_names:
-        frozen_rule = workflow.get_rule(prefix + name)
-        described["commands"][name] = frozen_rule.shellcmd
-        described["studies"].setdefault(study, {})[name] = describe(frozen_rule)
+        described.setdefault(study, {})[name] = describe(workflow.get_rule(prefix + name))
 Path("described.json").write_text(json.dumps(described))
 """
 
 
 def describe_rules(project: Path, rules_by_study: dict[str, list[str]], folder: Path) -> dict:
-    """Return the commands, tracked params and files of some of a project's rules."""
+    """Return the tracked params of some of a project's rules."""
     config = {"rules": rules_by_study, "module": str(project / "Snakefile")}
     (folder / "Snakefile").write_text(SNAKEFILE)
     (folder / "config.json").write_text(json.dumps(config))
@@ -67,12 +67,30 @@ def describe_rules(project: Path, rules_by_study: dict[str, list[str]], folder: 
 
 
 @pytest.mark.slow
-def test_the_rules_of_streamed_studies_are_unchanged(tmp_path):
-    rules_by_study = {study: list(rules) for study, rules in FROZEN["studies"].items()}
-    described = describe_rules(ROOT, rules_by_study, tmp_path)
-    assert described["commands"] == FROZEN["commands"]
-    for study, rules in FROZEN["studies"].items():
-        assert described["studies"][study] == rules, study
+def test_a_study_of_3_1_goes_on_even_if_commands_and_inputs_change(project):
+    substitute_steps(project)
+    assert not call(project, "tar", "xzf", Path(__file__).with_name("study_of_3_1.tar.gz")).stdout
+    for name in ("download.smk", "samples.smk"):
+        path = project / "workflow/rules" / name
+        rules = path.read_text().replace(" {params.files}", " --edited {params.files}")
+        listed = "DATA.wait_for_shard_lists,"
+        path.write_text(rules.replace(listed, f"{listed} ancient('Snakefile'),"))
+
+    def run(*settings):
+        result = snakemake(project, *LIDC, *settings)
+        assert result.returncode == 0, result.stdout[-3000:] + failed_logs(project)
+        return set(rules_run(project))
+
+    repeated = run()
+    assert "build_consensus" in repeated
+    assert repeated.isdisjoint({"download_images", "check_images", "make_samples"})
+    assert {"download_images", "make_samples"} <= run("make_samples={spacing_mm: [2, 2, 2]}")
+
+
+@pytest.mark.slow
+def test_the_bundled_studies_have_the_settings_that_were_recorded_with_their_samples(tmp_path):
+    rules_by_study = {study: list(rules) for study, rules in RECORDED.items()}
+    assert describe_rules(ROOT, rules_by_study, tmp_path) == RECORDED
 
 
 def test_a_shards_list_keeps_its_bytes_unless_its_samples_change(tmp_path):
