@@ -416,7 +416,11 @@ class SampleSet:
             return self._stored_tables[index]
         readers = self.label_map(index)
         consensus = self._compute_consensus(index, rule, readers)
-        if self.has_own_consensus_maps or consensus.values is not readers.values:
+        has_own_map = consensus.values is not readers.values
+        if rule == MAJORITY and self._averages_on_demand:
+            digest = hashlib.sha256(consensus.values.tobytes()).digest() if has_own_map else b""
+            return StoredTable(consensus.table.astype(np.uint8), digest)
+        if self.has_own_consensus_maps or has_own_map:
             raise InputError(
                 f"the readers' masks must be combined by the consensus method {rule}, but the "
                 "preprocessed images (shards) were opened without the files that hold these "
@@ -563,8 +567,16 @@ class SampleSet:
         self._open_shards = {}
         self._opened_by_pid = None
 
+    @functools.cached_property
+    def _averages_on_demand(self) -> bool:
+        """Whether two readers' default consensus is needed, and no file has it."""
+        return not self._consensus_files and bool((np.bitwise_count(self.drawn_by) == 2).any())
+
     @property
     def _max_own_values(self) -> int:
+        if self._averages_on_demand:
+            # At most, each combination of structures has a value.
+            return 1 << len(self.structures)
         return self._consensus_files.max_own_values if self._consensus_files else 0
 
     def _compute_consensus(self, index: int, rule: Consensus, readers: LabelMap) -> LabelMap:
@@ -575,6 +587,9 @@ class SampleSet:
         return self._consensus_files is not None and str(rule) == self._consensus_files.rule
 
     def _read_consensus_values(self, index: int, window: Sequence[slice]) -> Array:
+        if self._averages_on_demand:
+            values: Array = self.consensus_map(index, MAJORITY).values[*window]
+            return values
         if self._consensus_files and self.num_readers[index] > 1:
             table, own_digest = self.stored_table(index, self.stored_rule)
             if own_digest:

@@ -188,7 +188,8 @@ class ReportInputs:
     @property
     def consensus_method(self) -> ConsensusMethod:
         """What the study's setting `consensus` chooses."""
-        return consensus_method(self.study.consensus)
+        max_readers = 0 if self.samples is None else int(self.samples.num_readers.max())
+        return consensus_method(self.study.consensus).for_readers(max_readers)
 
     def consensus_masks(self, index: int) -> LabelMap:
         """Return a sample's reference by the study's consensus."""
