@@ -11,9 +11,9 @@ from typing import TypeAlias
 from quorum.core.errors import DropReason, InputError
 from quorum.folders.cases import CaseLabel, FolderCase, MaskSource
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
+from quorum.folders.files.channel_order import in_declared_order
 from quorum.folders.files.series_channels import UNCLEAR_CHANNELS, why_not_overlaid
 from quorum.folders.names import (
-    natural_order,
     published_part,
     stems_or_paths,
     unique_plain_names,
@@ -361,5 +361,4 @@ def _rows_by_channel(rows: Iterable[FileRow], declared: Sequence[str]) -> dict[s
     for row in rows:
         if row.role == "image":
             channels[row.channel].append(row)
-    order = declared if set(declared) == set(channels) else sorted(channels, key=natural_order)
-    return {name: channels[name] for name in order}
+    return {name: channels[name] for name in in_declared_order(channels, declared)}
