@@ -25,6 +25,7 @@ from sample_steps import make_data_set
 
 import quorum
 from quorum.cli import main
+from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.folders.description import describe_folder
 from quorum.folders.summary import summarize
@@ -170,7 +171,26 @@ def test_a_failed_check_stops_a_guess_and_is_a_warning_with_patterns(tmp_path, m
     files = {f"masks_{name}/{{}}.nii": mask for name, mask in masks.items()}
     save_cases(tmp_path, {"images/{}.nii": None, **files})
     assert offers_for(tmp_path, warning)
-    assert any(warning in line for line in summarize(describe(tmp_path, **PAIRS)))
+    description = describe(tmp_path, **PAIRS, trusts_masks=True)
+    assert any(warning in line for line in summarize(description))
+
+
+@pytest.mark.parametrize(
+    "bobs", [LABELS * 0, np.uint8([0, 2, 1])[LABELS]], ids=["empty", "swapped"]
+)
+def test_a_reader_who_would_spoil_the_consensus_is_asked_about_even_with_patterns(tmp_path, bobs):
+    save_cases(
+        tmp_path, {"images/{}.nii": None, "masks_ann/{}.nii": LABELS, "masks_bob/{}.nii": bobs}
+    )
+    with pytest.raises(InputError, match="trusts_masks: true"):
+        describe(tmp_path, **PAIRS, missing="absent")
+
+
+def test_organs_that_are_never_labelled_together_are_asked_about(tmp_path):
+    save_pairs(tmp_path, [np.uint8(ORGAN) * label for label in (1, 2)] * 3)
+    with pytest.raises(InputError, match="missing: not_drawn"):
+        describe(tmp_path, structures={"liver": 1, "spleen": 2})
+    assert describe(tmp_path, structures={"cyst": 1, "tumour": 2}).cases
 
 
 def test_readers_who_agree_raise_no_warning(tmp_path):

@@ -249,9 +249,11 @@ def test_points_are_refused(tmp_path):
         describe_folder(tmp_path)
 
 
-def test_a_binary_mask_of_several_objects_gets_a_warning(tmp_path):
+def test_a_binary_mask_of_several_objects_is_asked_about(tmp_path):
     save_pairs(tmp_path, [squares([255] * 3)], photo, ".png")
-    assert "separate parts" in describe(tmp_path, instances=True).warnings[0]
+    with pytest.raises(InputError, match="separate parts"):
+        describe(tmp_path, instances=True)
+    assert describe(tmp_path, instances=True, trusts_masks=True).cases
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ import nibabel
 import numpy as np
 import pytest
 import SimpleITK as sitk
-from labelled_folders import ORGAN, SHAPE, ct, describe, made, samples_in
+from labelled_folders import ORGAN, SHAPE, ct, describe, follow_advice, made, samples_in
 from scipy.spatial.transform import Rotation
 
 from quorum.chest.series.ct_volumes import read_ct_header
@@ -91,10 +91,27 @@ def test_a_mask_that_kept_only_one_of_its_images_forms_stays_on_it(tmp_path, sfo
         mask = sitk.ReadImage(path) > 40
         mask = mask[2:20, 3:25, 1:7] if tool.startswith("cropped") else mask
         sitk.WriteImage(mask, made(tmp_path / f"masks/c.{tool.partition('.')[2]}"))
+    if sform == "mirrored":
+        follow_advice(tmp_path, "left and right may be wrong")
     (warning,) = describe(tmp_path).warnings
     assert "qform and sform disagree" in warning
     (sample,) = samples_in(tmp_path)
     assert np.array_equal(sample.readers[0], sample.image[0] > 40)
+
+
+@pytest.mark.parametrize(
+    ("sform", "expected"),
+    [
+        (FORMS["mirrored"], True),
+        (AXIAL @ np.diag([1.1, 1.1, 1.1, 1]), True),
+        (FORMS["oblique"], False),
+        (FORMS["shifted"], False),
+        (FORMS["identity"], False),
+    ],
+    ids=["mirrored", "scaled", "oblique", "shifted", "identity"],
+)
+def test_only_forms_with_other_sides_or_sizes_are_in_doubt(tmp_path, sform, expected):
+    assert read_volume_header(save(tmp_path / "ct.nii", AXIAL, sform)).is_in_doubt == expected
 
 
 @pytest.mark.parametrize("value", [0, np.nan])

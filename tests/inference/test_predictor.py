@@ -506,6 +506,20 @@ def test_after_failing_writes_an_external_test_gives_the_usual_result(exported, 
     assert_survives_failing_writes(lambda: evaluate(**flags), tmp_path / "out")
 
 
+def test_an_image_whose_forms_give_other_sizes_is_left_out_until_one_is_trusted(run, tmp_path):
+    affine = nibabel.load(tmp_path / "in/a.nii").affine
+    image = nibabel.Nifti1Image(HU.T, None)
+    image.header.set_qform(affine @ np.diag([2, 2, 2, 1]), 1)
+    image.header.set_sform(affine, 2)
+    nibabel.save(image, tmp_path / "in/forms.nii")
+    run()
+    assert "trusts_sform: true" in (tmp_path / "out/cases.csv").read_text()
+    assert not (tmp_path / "out/masks/forms.nii.gz").exists()
+    (tmp_path / "in/quorum.yaml").write_text("trusts_sform: true")
+    run()
+    assert (tmp_path / "out/masks/forms.nii.gz").exists()
+
+
 def test_disagreeing_forms_get_a_warning_and_the_outputs_keep_both(
     run, predictor, expected, tmp_path
 ):

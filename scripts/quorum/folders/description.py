@@ -32,7 +32,7 @@ from quorum.folders.issues.shortcuts import find_shortcuts, with_acquisition
 from quorum.folders.issues.unlabelled_slices import find_skipping_cases, with_skipped_slices
 from quorum.folders.masks import boxes, channels, numbered_lesions, readers, segments, structures
 from quorum.folders.masks.lesion_structures import find_lesion_structures
-from quorum.folders.masks.mask_facts import conflict_warnings
+from quorum.folders.masks.mask_facts import conflict_warnings, refuse_doubtful_headers
 from quorum.folders.names import natural_order
 from quorum.folders.parsers.declarations import Declaration, read_declaration
 from quorum.folders.parsers.findings import class_warnings
@@ -337,6 +337,8 @@ def _describe(query: FolderQuery, images: ImageSurveyor, threads: int) -> Folder
     draft.decide(threads, seeks_skipped_slices=seeks_skipped_slices)
     draft.decide_lesions()
     table = draft.table
+    if not query.settings.trusts_sform:
+        refuse_doubtful_headers(draft.surveys.values())
     cases = draft.described_cases()
     read = checks.cached_reader(cases, draft.read_masks)
     if table.has_boxes:
@@ -355,6 +357,8 @@ def _describe(query: FolderQuery, images: ImageSurveyor, threads: int) -> Folder
             f"wrong: {warnings[0]}",
             table.patterns,
         )
+    if draft.needs_images and not query.settings.trusts_masks:
+        checks.refuse_contradictions(cases, draft.read_masks, read)
     if seeks_skipped_slices:
         draft.decide_skipped_slices()
         cases = draft.described_cases()
@@ -366,7 +370,8 @@ def _describe(query: FolderQuery, images: ImageSurveyor, threads: int) -> Folder
             warnings += checks.check_partial_labels(cases, draft.surveys)
         if query.settings.instances is None:
             warnings += checks.check_outlines(cases, read)
-        warnings += checks.check_strokes(cases, read)
+        if not query.settings.background:
+            checks.refuse_strokes(cases, read)
     warnings += _header_warnings(draft)
     warnings += class_warnings({case.category for case in draft.cases if case.category})
     return draft.finish(warnings)

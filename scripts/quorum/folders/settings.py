@@ -219,6 +219,10 @@ class FolderSettings(Settings):
     """
     skips_unusable: bool | None = None
     """Whether to go on if over a fifth of the annotations are unreadable or outside the images."""
+    trusts_masks: bool | None = None
+    """Whether to train on masks that seem wrong, as when two readers' labels look swapped."""
+    trusts_sform: bool | None = None
+    """Whether to use a NIfTI file's sform if its qform gives other voxel sizes, or other sides."""
     joins_copies: bool | None = None
     """Whether cases with the same image stay in one part of the split; by default they do."""
 

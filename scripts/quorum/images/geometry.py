@@ -277,6 +277,11 @@ class Geometry:
         """How its file's header contradicts itself, if it does; see `NiftiForms.conflict`."""
         return self.nifti.conflict if self.nifti else None
 
+    @property
+    def is_in_doubt(self) -> bool:
+        """Whether that `conflict` changes a result; see `NiftiForms.is_in_doubt`."""
+        return self.nifti is not None and self.nifti.is_in_doubt
+
     def with_nifti(self, forms: "NiftiForms | None") -> "Geometry":
         """Return a copy with this `nifti`. It isn't an argument, so that `replace` drops it."""
         copy = replace(self)

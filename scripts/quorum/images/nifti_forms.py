@@ -31,6 +31,11 @@ SHEARED = (
     "its slices aren't perpendicular to their stack, as after a gantry tilt; "
     "resample it, or use its DICOM files"
 )
+IN_DOUBT = (
+    "the header's sform disagrees with its qform or voxel size, so volumes or left and right may "
+    "be wrong"
+)
+REPAIR_ADVICE = "if the qform is right, `fslorient -copyqform2sform FILE` repairs a file"
 
 _SCANNER_CODE = 1
 # By the three lowest bits of xyzt_units. Without a unit, it is mm.
@@ -44,6 +49,8 @@ _FLOAT32_ROUNDING = 1e-6
 _MAX_STEP_ERROR = 0.01
 _MAX_SHIFT_VOX = 0.1
 _MAX_SHEARED_STEP_ERROR = 0.6
+# Up to 45 degrees, an axis points to the same side of the patient.
+_MIN_SAME_COSINE = 0.5**0.5
 
 
 @dataclass(frozen=True, eq=False)
@@ -122,6 +129,23 @@ class NiftiForms:
             if not agrees[: self.header["dim"][0]].all():
                 return "sform and voxel size disagree, and the sform was used"
         return None
+
+    @property
+    def is_in_doubt(self) -> bool:
+        """Whether the `conflict` changes a result: the size of a voxel, or which side is which.
+
+        A shift or a slight rotation, as after a rigid registration, changes neither.
+        """
+        if self.sform is None or not self.conflict:
+            return False
+        if self.qform is None:
+            return not np.allclose(np.abs(self.pixdim_mm), 1)
+        if not self.is_ambiguous:
+            return False
+        sizes_mm = _lengths(self.sform), _lengths(self.qform)
+        cosines = (direction_of(self.sform) * direction_of(self.qform)).sum(axis=0)
+        has_same_sides = bool(cosines.min() >= _MIN_SAME_COSINE)
+        return not (has_same_sides and np.allclose(*sizes_mm, rtol=_MAX_STEP_ERROR))
 
     @property
     def is_ambiguous(self) -> bool:

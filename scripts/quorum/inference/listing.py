@@ -9,7 +9,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from quorum.core.errors import DropReason, InputError, reading
+from quorum.core.errors import Dropped, DropReason, InputError, reading
 from quorum.core.logs import LOG
 from quorum.core.walking import warn_of_unreadable
 from quorum.folders.cases import FolderCase
@@ -38,13 +38,16 @@ from quorum.folders.names import (
 )
 from quorum.folders.parsers.declarations import read_declaration
 from quorum.folders.parsers.patterns import WITHHELD_REGEX, PatternEntry, reusable_patterns
-from quorum.folders.settings import FolderSettings, read_settings
+from quorum.folders.settings import SETTINGS_FILE, FolderSettings, read_settings
 from quorum.folders.voxels.label_files import looks_like_mask
 from quorum.folders.voxels.reading import segmented_series
 from quorum.images.dicom.files import STACK_MODALITIES, read_identity
 from quorum.images.legend import COLOURS
 from quorum.images.limits import BadFile
+from quorum.images.nifti_forms import IN_DOUBT, REPAIR_ADVICE
 from quorum.images.suffixes import IMAGE_SUFFIXES
+from quorum.images.usable_files import read_usable_geometry
+from quorum.images.volume_files import is_nifti
 from quorum.inference.channel_order import with_known_order
 from quorum.inference.description import ModelDescription
 
@@ -125,7 +128,7 @@ def list_images(
         ]
     if not cases:
         raise InputError(f"there are no images in {location}", _EXPECTED, _FIX)
-    return cases
+    return cases if settings.trusts_sform else list(map(_without_doubtful_header, cases))
 
 
 def fit_to_model(folder: FolderDescription, model: ModelDescription) -> list[FolderCase]:
@@ -233,6 +236,20 @@ def _list_folder(query: FolderQuery, model: ModelDescription) -> list[FolderCase
     suspects = set(query.image_paths) if dicom.list_files(query) else set()
     rows = _without_masks([FileRow(path, "image") for path in paths], query.root, suspects)
     return _to_cases(unlabelled.list_files(query, rows), query, model)
+
+
+def _without_doubtful_header(case: FolderCase) -> FolderCase:
+    """Return a case as dropped if a NIfTI header leaves its voxel size or its sides in doubt."""
+    paths = () if case.dropped else filter(is_nifti, map(Path, case.images))
+    # A header that can't be read fails again with its image, which gives the reason.
+    with contextlib.suppress(Dropped):
+        if any(read_usable_geometry(path).is_in_doubt for path in paths):
+            detail = (
+                f"{IN_DOUBT}; {REPAIR_ADVICE}; if the sform is, add `trusts_sform: true` to the "
+                f"file {SETTINGS_FILE} in the images' folder"
+            )
+            return replace(case, dropped=DropReason("unclear geometry", detail))
+    return case
 
 
 def _warn_of_outside_files(cases: Sequence[FolderCase], root: Path) -> None:

@@ -9,7 +9,7 @@ import quorum
 from quorum.core.errors import InputError
 from quorum.data.datasets.folder import FolderSource
 from quorum.folders.description import describe_folder
-from quorum.folders.settings import FolderSettings
+from quorum.folders.settings import FolderSettings, OpenQuestionError
 from quorum.images.mask import Mask
 from quorum.images.skipped_slices import skipped_slices
 from quorum.images.sparse_masks import (
@@ -143,12 +143,14 @@ def test_an_undeclared_label_on_whole_slices_is_offered_the_line_that_ignores_it
     assert describe_folder(tmp_path).sparse_cases == {"c0"}
 
 
-def test_strokes_on_an_unpainted_zero_are_warned_of_until_it_is_ignored(tmp_path):
+def test_strokes_on_an_unpainted_zero_are_asked_about(tmp_path):
     strokes = [(X == Y) & (RADIUS < 8), np.abs(RADIUS - 11) < 0.5]
     painted = np.select(strokes, [1, 2]).astype(np.uint8)
     save_pairs(tmp_path, [painted] * 2, noisy_ball)
-    (warning,) = describe_folder(tmp_path).warnings
-    assert "`ignore: 0` and `background: N`" in warning
+    with pytest.raises(OpenQuestionError, match="scribbles") as question:
+        describe_folder(tmp_path)
+    assert question.value.answers == ("ignore: 0\nbackground: 2", "background: 0")
+    assert not describe_folder(tmp_path, FolderSettings(background=0)).sparse_cases
     description = describe_folder(tmp_path, FolderSettings(ignore=0, background=2))
     assert description.sparse_cases == {"c0", "c1"}
     assert not description.warnings

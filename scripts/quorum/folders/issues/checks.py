@@ -5,10 +5,10 @@ import functools
 import math
 import re
 import statistics
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from itertools import combinations, filterfalse, islice, permutations
+from itertools import chain, combinations, filterfalse, islice, permutations
 from pathlib import Path
 from typing import TypeAlias
 
@@ -24,8 +24,10 @@ from quorum.folders.files.listing import NO_ROLE
 from quorum.folders.masks.numbered_lesions import are_connected
 from quorum.folders.masks.structures import MANY_OBJECTS
 from quorum.folders.parsers.outlines import has_outlines, read_outlines, shape_kinds
+from quorum.folders.settings import OpenQuestionError
 from quorum.folders.voxels.reading import CaseMasks
 from quorum.folders.voxels.survey import CaseSurvey
+from quorum.images.legend import Legend
 from quorum.images.lesions import split_components
 from quorum.images.mask import Mask
 from quorum.images.sparse_masks import are_strokes
@@ -58,6 +60,8 @@ _MAX_OBJECTS_RATIO = 5
 _MAX_READ_OBJECTS = 50
 # ASSUME: a separately labelled collection has at least a seventh of all cases (choice).
 _MIN_COLLECTION_SHARE = 1 / 7
+# ASSUME: among more structures, as in an atlas, two small ones show a sign by chance (choice).
+_MAX_STRUCTURES_TO_ASK = 20
 _ANNOTATION_FILE = re.compile(r"annot[^/]*(?:/[^/]*)?\.(?:json|xml)$", re.I)
 
 _MasksByReader: TypeAlias = Mapping[str, Mapping[str, Mask]]
@@ -103,17 +107,52 @@ def check_readers(cases: Sequence[FolderCase], read: ReadByReader) -> list[str]:
     return [*_disagreeing_readers(compared), *_swapped_between_readers(compared)]
 
 
-def check_strokes(cases: Sequence[FolderCase], read: ReadByReader) -> Iterator[str]:
-    """Yield a sentence if masks look like scribbles on an unlabelled 0. Only a few are read."""
+def refuse_contradictions(
+    cases: Sequence[FolderCase], read_masks: ReadMasks, read: ReadByReader
+) -> None:
+    """Ask before a model learns from masks whose labels contradict each other or their settings.
+
+    Only a few cases are read for this.
+
+    Raises:
+        InputError: If there is such a sign.
+    """
+    has_instances = any(case.legend.object_kind == "instances" for case in cases[:1])
+    signs = chain(
+        empty_readers(cases, read) if len(_cases_by_reader(cases)) > 1 else (),
+        _swapped_between_readers([read(case) for case in _cases_to_compare(cases)]),
+        _swapped_between_sites(cases, read),
+        _masks_out_of_view(cases, read_masks),
+        check_instances(cases, read_masks) if has_instances else (),
+    )
+    if sign := next(signs, ""):
+        expected = "corrected masks, or to be told that they are right as they are"
+        raise OpenQuestionError(sign, expected, "trusts_masks: true")
+
+
+def refuse_strokes(cases: Sequence[FolderCase], read: ReadByReader) -> None:
+    """Ask if masks look like scribbles on an unlabelled 0. Only a few are read.
+
+    Raises:
+        InputError: If they do.
+    """
     labelled = [case for case in cases if case.masks and len(case.legend.structures) > 1]
     sampled = sample_evenly([case for case in labelled if not case.legend.ignored])
-    if holds_for_most(sampled, lambda case: _has_only_strokes(read(case))):
-        yield (
-            "the masks look like scribbles, but everything around the strokes counts as "
-            "background; if 0 means unlabelled, add the lines `ignore: 0` and `background: N` to "
-            "the file quorum.yaml in your data folder, where N is the label of your strokes on "
-            "the background"
-        )
+    if not holds_for_most(sampled, lambda case: _has_only_strokes(read(case))):
+        return
+    # The strokes on the background surround the others.
+    box_sizes: Counter[str] = Counter()
+    for masks in (masks for case in sampled for masks in read(case).values()):
+        box_sizes.update({name: mask.inside.size for name, mask in masks.items()})
+    outermost = max(sampled[0].legend.structures, key=lambda each: box_sizes[each.name])
+    raise OpenQuestionError(
+        "the masks look like scribbles, so a model would learn everything around the strokes as "
+        "background",
+        "to be told whether 0 means unlabelled, with another label for your strokes on the "
+        "background, or really is the background",
+        *(f"ignore: 0\nbackground: {label}" for label in outermost.values[:1]),
+        "background: 0",
+    )
 
 
 def check_partial_labels(
@@ -123,13 +162,17 @@ def check_partial_labels(
 
     The signs are two common structures that meet less than half as often as by chance, and two
     that many cases lack together. A lesion that only some patients have is neither.
+
+    Raises:
+        InputError: If two organs of a few never meet, or are always missing together.
     """
     names, has = _labelled_structures(cases, surveys)
     together = has.T @ has
     counts = together.diagonal()
     min_cases = max(_MIN_SYSTEMATIC_CASES, _MIN_COLLECTION_SHARE * len(has))
     common = np.flatnonzero((counts >= min_cases) & (len(has) - counts >= min_cases))
-    apart, paired = [], []
+    legend = cases[0].legend if cases else Legend()
+    apart, paired, of_organs = [], [], []
     for first, second in combinations(common, 2):
         num_both = together[first, second]
         if 2 * num_both * len(has) < counts[first] * counts[second]:
@@ -140,6 +183,19 @@ def check_partial_labels(
         elif num_both == counts[first] == counts[second]:
             num_neither = len(has) - num_both
             paired.append(f"{num_neither} cases have neither {names[first]} nor {names[second]}")
+        else:
+            continue
+        are_organs = {names[first], names[second]}.isdisjoint(legend.lesions)
+        if are_organs and num_both in (0, max(counts[first], counts[second])):
+            of_organs.append(paired[-1] if num_both else apart[-1])
+    if of_organs and len(names) <= _MAX_STRUCTURES_TO_ASK:
+        raise OpenQuestionError(
+            f"{of_organs[0]}, as if the cases were only partly labelled",
+            "to be told whether a missing structure wasn't labelled (not_drawn), or really isn't "
+            "in the image (absent)",
+            "missing: not_drawn",
+            "missing: absent",
+        )
     advice = (
         "a missing structure is learned and scored as absent, so if the cases are only partly "
         "labelled, add the line `missing: not_drawn` to the file quorum.yaml in your data folder, "

@@ -6,7 +6,9 @@ from pathlib import Path
 
 from quorum.folders.cases import FolderCase
 from quorum.folders.facts import Fact, counted
-from quorum.folders.voxels.survey import MaskValues
+from quorum.folders.settings import OpenQuestionError
+from quorum.folders.voxels.survey import CaseSurvey, MaskValues, mask_values
+from quorum.images.nifti_forms import IN_DOUBT, REPAIR_ADVICE
 
 
 def preprocessing_facts(
@@ -43,3 +45,19 @@ def conflict_warnings(images: Mapping[str, str], masks: Mapping[str, MaskValues]
         f"such as {Path(examples[conflict]).name}"
         for conflict, count in sorted(Counter(conflicts.values()).items())
     ]
+
+
+def refuse_doubtful_headers(surveys: Collection[CaseSurvey]) -> None:
+    """Ask if a NIfTI header contradicts itself on the voxels' size, or on the patient's sides.
+
+    Raises:
+        InputError: If one does.
+    """
+    images = (path for survey in surveys for path in survey.images_in_doubt)
+    masks = (path for path, file in mask_values(surveys).items() if file.is_in_doubt)
+    if paths := sorted([*images, *masks]):
+        raise OpenQuestionError(
+            f"in {len(paths)} of the files, {IN_DOUBT}, such as {Path(paths[0]).name}",
+            f"headers that agree ({REPAIR_ADVICE}), or to be told that the sform is right",
+            "trusts_sform: true",
+        )

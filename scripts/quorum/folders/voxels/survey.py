@@ -169,6 +169,8 @@ class MaskValues:
     """Whether a label skips slices, or all are on key slices; false unless that was sought."""
     conflict: str | None
     """See `Geometry.conflict`."""
+    is_in_doubt: bool
+    """See `Geometry.is_in_doubt`."""
 
     @classmethod
     def of(
@@ -187,6 +189,7 @@ class MaskValues:
             num_frames=len(file.layers) if _are_frames(file.layers, path) else 0,
             skips_slices=skips_slices,
             conflict=file.geometry.conflict,
+            is_in_doubt=file.geometry.is_in_doubt,
         )
 
 
@@ -209,6 +212,8 @@ class CaseSurvey:
     """The manufacturer and the model, if the image is DICOM."""
     conflicts: dict[str, str] = field(default_factory=dict)
     """The `Geometry.conflict` of each image file that has one, by path."""
+    images_in_doubt: tuple[str, ...] = ()
+    """Those of these files whose geometry `is_in_doubt`."""
 
     @property
     def geometry(self) -> Geometry:
@@ -526,6 +531,7 @@ def _case_survey(case: FolderCase, image: SurveyedImage, grid: CaseGrid) -> Case
         conflicts={
             path: header.conflict for path, header in image.headers.items() if header.conflict
         },
+        images_in_doubt=tuple(path for path, header in image.headers.items() if header.is_in_doubt),
     )
 
 
