@@ -87,6 +87,12 @@ class StudyConfig(Settings):
     `auto` keeps it after an upgrade, but not after you edit Quorum. A model that a release declares
     wrong is never kept. Its record still names the code that trained it. One run is enough.
     """
+    has_new_patients: bool = False
+    """Whether you know that the weights of `start_from` learned from no held-out patient.
+
+    Quorum asks for this if they come from another project's DICOM files, whose pseudonyms it can't
+    compare. A patient whom it does recognise is still refused.
+    """
     source: Annotated[SerializeAsAny[SourceConfig], BeforeValidator(DATASETS.parse)] = Field(
         default_factory=lambda: DATASETS.parse({"kind": "phantom"})
     )

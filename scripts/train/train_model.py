@@ -89,6 +89,7 @@ def train_model(
     num_folds: int,
     seed: int,
     states_absence: bool = False,
+    has_new_patients: bool = False,
     checkpoints: Path | None = None,
     resume: Path | None = None,
     saved_models: Path | None = None,
@@ -128,6 +129,7 @@ def train_model(
         seed: Seed of the weights and batches.
         states_absence: Whether the data set says that a structure without a label is absent. If
             not, fine-tuning asks about a structure that the earlier study's cases lack.
+        has_new_patients: Whether you know that the starting weights saw no held-out patient.
         checkpoints: Folder for the checkpoints, which are deleted once the run succeeds.
         resume: A folder of this run's checkpoints that is elsewhere.
         saved_models: Folder that keeps a copy of each network and probe. If one has this run's
@@ -164,6 +166,7 @@ def train_model(
             slices=slices,
             starts_from_same_fold=planned.settings.start_from.experiment is not None,
             states_absence=states_absence,
+            has_new_patients=has_new_patients,
         )
         if find_batch_size:
             largest_batch_size(task, data, hardware)

@@ -103,6 +103,7 @@ rule train_model:
         plugins=RUNS.plugins_code,
         expected_digests=untracked(RUNS.expected_digests_flag),
         absence=untracked(RUNS.absence_flag),
+        patients=untracked_flags(has_new_patients=CONFIG.has_new_patients),
         python=python,
         hardware=hardware_flags,
         checkpoints=resolve("<results>/.checkpoints/{experiment}/fold{fold}_seed{seed}"),
@@ -113,7 +114,7 @@ rule train_model:
         "trap '' TERM; {params.python} {params.scripts:q}/train/train_model.py {params.files}"
         " --checkpoints {params.checkpoints:q} {params.saving} {params.expected_digests}"
         " --fold {wildcards.fold} --seed {wildcards.seed} --threads {threads} {params.hardware}"
-        " {params.absence} {params.settings} 2>&1 | tee {log:q}"
+        " {params.absence} {params.patients} {params.settings} 2>&1 | tee {log:q}"
 
 
 # Baselines need no GPU. With rules of their own, they don't get what a profile sets for networks.

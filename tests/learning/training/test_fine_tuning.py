@@ -14,6 +14,7 @@ from sample_steps import make_data_set
 
 from quorum.config.experiment import Experiment
 from quorum.core.errors import InputError
+from quorum.core.pseudonyms import Pseudonyms, patient_digest
 from quorum.core.tables import read_table
 from quorum.folders.masks.channels import inherit_scaling
 from quorum.folders.settings import OpenQuestionError
@@ -129,6 +130,18 @@ def test_held_out_patients_are_checked_against_the_earlier_models_own(first, cap
     assert not caplog.text
     with pytest.raises(InputError, match="1 of 2 held-out patients, such as c0"):
         check_unseen(["c0", "c7"], seen)
+
+
+def test_weights_from_another_projects_pseudonyms_get_a_question(tmp_path, caplog):
+    here, there = (Pseudonyms(tmp_path / name).of for name in ("here.key", "there.key"))
+    seen = [patient_digest(there("4711"))]
+    check_unseen([there("4712")], seen)
+    with pytest.raises(InputError, match="has_new_patients=true"):
+        check_unseen([here("4711")], seen)
+    check_unseen([here("4712")], seen, has_new_patients=True)
+    assert not caplog.text
+    with pytest.raises(InputError, match="1 of 1 held-out patients"):
+        check_unseen([there("4711")], seen, has_new_patients=True)
 
 
 def test_the_patients_are_those_of_the_run_whose_weights_are_chosen(first, tmp_path):

@@ -28,3 +28,9 @@ def find_seen(patient_ids: Iterable[str], digests: Collection[str]) -> SeenPatie
             "can't be compared",
         )
     return SeenPatients(seen, None)
+
+
+def has_foreign_key(patient_ids: Iterable[str], digests: Collection[str]) -> bool:
+    """Return whether a model's patients have pseudonyms of a key that these patients' don't."""
+    keys = {digest.rpartition(":")[0] for digest in digests}
+    return bool(keys - {"", *map(key_id, patient_ids)})

@@ -49,6 +49,7 @@ def prepare_run(
     slices: Path | None = None,
     starts_from_same_fold: bool = False,
     states_absence: bool = False,
+    has_new_patients: bool = False,
 ) -> tuple[AnyTask, TrainingData]:
     """Return the task of one run of an experiment, and its samples.
 
@@ -62,6 +63,7 @@ def prepare_run(
         slices: Table `slices`; only needed if the position is an input.
         starts_from_same_fold: Whether `start_from.weights` held out the same patients.
         states_absence: Whether the user has said that a structure without a label is absent.
+        has_new_patients: Whether the user has said that the starting weights saw none of them.
 
     Raises:
         InputError: If a part of the split has no usable samples, or the pretrained weights have
@@ -102,7 +104,8 @@ def prepare_run(
     )
     if start.patients or (start.may_have_seen_patients and not starts_from_same_fold):
         is_held_out = splits["part"].isin([fold_name(fold), TEST_PART])
-        check_unseen(splits.loc[is_held_out, "patient_id"], start.patients)
+        held_out = splits.loc[is_held_out, "patient_id"]
+        check_unseen(held_out, start.patients, has_new_patients=has_new_patients)
     if settings.start_from.study and run.structures and not states_absence:
         _check_new_structures(samples, parts.train, start.patients)
 

@@ -21,12 +21,13 @@ from torch import Tensor, nn
 
 from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
+from quorum.core import advice
 from quorum.core.errors import InputError, reading
 from quorum.core.files import sha256_file
 from quorum.core.formats import MODEL_FORMAT
 from quorum.core.logs import LOG
 from quorum.data.download.weights import check_weights_file, is_safetensors
-from quorum.data.splits.seen_patients import find_seen
+from quorum.data.splits.seen_patients import find_seen, has_foreign_key
 from quorum.images.legend import COLOURS
 from quorum.learning.networks import FeatureSourceConfig
 from quorum.learning.networks.blocks.added_inputs import CLINICAL_PREFIX, ENCODER_PREFIX
@@ -117,17 +118,34 @@ def inspect_start(settings: TrainingConfig) -> StartingPoint:
     return StartingPoint(None if shares_backbone else source, model.patients)
 
 
-def check_unseen(patient_ids: Iterable[str], seen_digests: Collection[str]) -> None:
+def check_unseen(
+    patient_ids: Iterable[str], seen_digests: Collection[str], *, has_new_patients: bool = False
+) -> None:
     """Check that pretrained weights haven't learned from patients that a run will be scored on.
 
     If that can't be known, a warning says why.
 
+    Args:
+        patient_ids: The held-out patients.
+        seen_digests: The `patient_digest` of those that the weights have learned from.
+        has_new_patients: Whether the user has said that these are other patients.
+
     Raises:
-        InputError: If the `patient_digest` of one of the ids is among `seen_digests`.
+        InputError: If a held-out patient has been seen. Also if another project's pseudonyms would
+            hide that, unless `has_new_patients`.
     """
     held_out = {str(patient_id) for patient_id in patient_ids}
     leaked, doubt = find_seen(held_out, seen_digests)
-    if doubt and held_out:
+    if held_out and not has_new_patients and has_foreign_key(held_out, seen_digests):
+        raise InputError(
+            "the starting weights learned from patients whose pseudonyms were made with another "
+            "project's key, so Quorum can't tell whether it would score the model on those "
+            "patients",
+            "to know that the held-out patients are new to the weights",
+            f"if they are, add {advice.flags('--config has_new_patients=true')}. Otherwise, train "
+            "in the working directory of the earlier model, whose key recognises them",
+        )
+    if doubt and held_out and not has_new_patients:
         LOG.warning(
             "warning: the pretrained weights in start_from.weights may have seen held-out "
             "patients, which would make the scores too good: %s",
