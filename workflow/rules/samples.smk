@@ -1,7 +1,6 @@
 # Resample the images and the readers' masks, write and check HDF5 shards, and build the consensus.
 
 
-# Frozen: another command, param or input would download deleted scans again. See CONTRIBUTING.md.
 rule make_samples:
     """Resample one shard's images and masks, cut any cubes, and write them as HDF5."""
     input:
