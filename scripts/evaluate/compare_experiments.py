@@ -118,7 +118,7 @@ def compare_experiments(
         return
 
     plan = AnalysisPlan.read(analysis_plan)
-    bootstrap = Bootstrap(config.bootstrap_resamples, is_studentised=True)
+    bootstrap = Bootstrap(config.bootstrap_resamples)
     all_scores = separate_absent_structures(read_runs(scores, "scores"))
     all_distributions = read_runs(distributions, "distributions")
     all_calibrations = read_runs(calibrations, "calibration")

@@ -99,7 +99,7 @@ def judge_fifth_reader(
         InputError: If scores are of another part of the split, or of another cohort.
     """
     frozen = read_frozen_plan(frozen_plan)
-    bootstrap = Bootstrap(config.bootstrap_resamples, is_studentised=True)
+    bootstrap = Bootstrap(config.bootstrap_resamples)
     accesses = read_test_set_accesses(access_log)
     write_table(accesses, out_test_set_accesses, "test_set_accesses")
     if scores and read_table(scores[0], "scores").empty:

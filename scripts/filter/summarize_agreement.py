@@ -67,7 +67,7 @@ def summarize_agreement(
     summary = agreement_table(
         add_reader_values(cohort, overlaps, read_table(annotations, "annotations"), series_table),
         read_table(all_nodules, "nodules"),
-        Bootstrap(num_resamples, is_studentised=True),
+        Bootstrap(num_resamples),
     )
     extremes = extreme_contours(cohort, overlaps, read_table(contours, "contours"), series_table)
     LOG.info("\n%s", summary[summary["stratum"] == "all"].to_string())

@@ -87,7 +87,7 @@ def describe_splits(
     cohort = characterize_nodules(
         listed, read_table(splits, "splits"), checked_series, demographics
     )
-    bootstrap = Bootstrap(config.bootstrap_resamples, is_studentised=True)
+    bootstrap = Bootstrap(config.bootstrap_resamples)
     performance = performance_rows(all_scores, cohort, bootstrap)
     write_table([row | kind for row in describe_parts(cohort)], out_table1, "table_one")
     write_table([row | kind for row in performance], out_performance, "performance")

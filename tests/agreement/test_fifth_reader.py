@@ -9,6 +9,7 @@ import pandas as pd
 import pytest
 from panels import ELSEWHERE, EMPTY, SIDE, SMALL_LESIONS, Panel, as_votes, write_folders
 from plain_dice import dice
+from rare_failures import treat_as_many_patients
 from scipy import ndimage, stats
 
 import quorum
@@ -31,10 +32,16 @@ from quorum.metrics.bootstrap import Bootstrap
 from quorum.metrics.masks import GridMask, MaskPair
 from quorum.pages.formatting import python_rows
 
-CRITERIA = Criteria(0.03, 0.04, 0.05, Bootstrap(500, is_studentised=True), margin_boundary=0.25)
+CRITERIA = Criteria(0.03, 0.04, 0.05, Bootstrap(500), margin_boundary=0.25)
 # The scatter of the edge: a reader has 1.2.
 GOOD = 0.5
 POOR = 4
+
+
+@pytest.fixture(autouse=True)
+def many_patients(monkeypatch):
+    """Let small cohorts pass, so that it is the safeguards that stop the bad models."""
+    treat_as_many_patients(monkeypatch)
 
 
 @pytest.fixture
@@ -120,6 +127,12 @@ def test_a_lesion_is_found_by_a_tenth_of_it_however_it_is_split():
 )
 def test_good_models_with_enough_patients_pass(make, num_cases):
     assert outcome(make, num_cases=num_cases)[0] == "not_inferior"
+
+
+@pytest.mark.parametrize(("num_cases", "verdict"), [(30, "inconclusive"), (150, "not_inferior")])
+def test_a_pass_needs_enough_patients_to_show_rare_failures(num_cases, verdict, monkeypatch):
+    monkeypatch.undo()
+    assert outcome(lambda p, _: (p.readers(2), p.blob(GOOD)), num_cases=num_cases)[0] == verdict
 
 
 def test_missed_and_false_positive_lesions_are_a_question_of_their_own():
@@ -529,24 +542,30 @@ def test_any_number_of_sites_are_subgroups_and_a_column_of_names_is_said_to_be_n
     assert "file has 60 values" in caplog.text
 
 
-@pytest.mark.parametrize("num_readers", [2, 3, 4])
-def test_a_pilot_predicts_how_often_one_more_reader_passes(num_readers, monkeypatch):
-    sizes = [size for size in STUDY_SIZES if size in (10, 20, 50, 800)]
+@pytest.mark.parametrize(("num_readers", "factor"), [(2, 0.5), (3, 0.5), (4, 1)])
+def test_a_pilot_predicts_how_often_one_more_reader_passes(num_readers, factor, monkeypatch):
+    """With half the margins, 150 patients don't always pass.
+
+    Beside four readers, the prediction is then too low by almost 0.3, as the documents say.
+    """
+    monkeypatch.undo()
+    sizes = [size for size in STUDY_SIZES if size in (20, 150, 800)]
     monkeypatch.setattr("quorum.agreement.fifth_reader.power.STUDY_SIZES", sizes)
     panel = Panel()
     cases = [(panel.readers(num_readers, noise=2), panel.blob(2)) for _ in range(200)]
     votes = as_votes(cases)
-    criteria = for_structure(replace(CRITERIA, lesions=["none"]), votes)
+    margins = {"margin_dice": 0.03 * factor, "margin_volume": 0.04 * factor}
+    criteria = for_structure(replace(CRITERIA, **margins, lesions=["none"]), votes)
     predicted = {row["num_patients"]: row["chance"] for row in estimate_power(votes, criteria)}
     scored = ScoredCases.of(votes)
     # Such a model has no advantage in the population, whatever it has in these cases.
     scored.terms[..., 0] += (scored.terms[..., 1] - scored.terms[..., 0]).mean(axis=0)
     outcomes = []
-    for sampled in panel.random.integers(200, size=(100, 20)):
-        study = ScoredCases(pd.RangeIndex(20), pd.RangeIndex(20), scored.terms[sampled])
+    for sampled in panel.random.integers(200, size=(100, 150)):
+        study = ScoredCases(pd.RangeIndex(150), pd.RangeIndex(150), scored.terms[sampled])
         outcomes.append(all(result.answer == "not_inferior" for result in study.estimate(criteria)))
-    assert predicted[20] == pytest.approx(np.mean(outcomes), abs=0.2)
-    assert predicted[10] < predicted[50] < predicted[800]
+    assert predicted[150] == pytest.approx(np.mean(outcomes), abs=0.2)
+    assert 0 == predicted[20] < predicted[150] <= predicted[800]
 
 
 def test_a_column_of_the_cases_gives_subgroups(tmp_path):

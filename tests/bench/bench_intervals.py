@@ -1,4 +1,4 @@
-"""Measure how often the 95 % intervals of a classifier and of a Dice contain the truth.
+"""Measure how often the 95 % intervals of a classifier contain the truth.
 
     python tests/bench/bench_intervals.py --trials 400
 
@@ -94,15 +94,6 @@ def coverage(scenario, num_trials):
     return 100 * rows["truth"].between(rows["low"], rows["high"]).groupby(keys).mean()
 
 
-def dice_coverage(num_patients, failure_rate, num_trials):
-    """Return the coverage of a mean Dice, in percent. It is about 0.85, and 0 for a failure."""
-    generator = np.random.default_rng(0)
-    shape = (num_trials, num_patients)
-    trials = generator.beta(8.5, 1.5, shape) * (generator.random(shape) >= failure_rate)
-    means = [Bootstrap(is_studentised=True).mean(dice, range(num_patients)) for dice in trials]
-    return 100 * np.mean([mean.low <= 0.85 * (1 - failure_rate) <= mean.high for mean in means])
-
-
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--trials", type=int, default=400)
@@ -112,10 +103,6 @@ def main():
         print(number, scenario, flush=True)
         columns[number] = coverage(scenario, num_trials)
     print(pd.DataFrame(columns).to_string(na_rep="-", float_format="{:.1f}".format))
-    for failure_rate in (0, 0.1):
-        for num_patients in (10, 20, 50):
-            covered = dice_coverage(num_patients, failure_rate, num_trials)
-            print(f"Dice of {num_patients} patients, {failure_rate:.0%} failures: {covered:.1f}")
 
 
 if __name__ == "__main__":

@@ -16,6 +16,7 @@ from sklearn.metrics import roc_auc_score
 
 from quorum.agreement.fifth_reader.wording import format_advantage, format_value
 from quorum.config.network import NETWORKS
+from quorum.metrics.bootstrap import MIN_PATIENTS, Bootstrap
 from quorum.pages.formatting import python_rows
 from quorum.results.papers.paper import find_paper
 
@@ -25,7 +26,6 @@ RECIPES = PUBLISHED / "recipes"
 FIFTH_READER = PUBLISHED / "fifth_reader"
 SETS = yaml.safe_load(Path(__file__).with_name("sets.yaml").read_text(encoding="utf-8"))
 NUM_RESAMPLES = 1000
-MIN_PATIENTS = 10
 RECALLS = np.linspace(0, 1, 101)
 RECIPE_TITLES = {
     "unet": "today's default",
@@ -299,6 +299,10 @@ def _interval(by_seed: Sequence[pd.DataFrame], name: str) -> list[float]:
     num_patients = by_seed[0]["patient"].nunique()
     if num_patients < MIN_PATIENTS:
         return []
+    if name in ("Dice", "AJI"):
+        by_case = pd.concat(by_seed).groupby(["patient", "case"], as_index=False)["value"].mean()
+        mean = Bootstrap().mean(by_case["value"], by_case["patient"])
+        return [mean.low, mean.high]
     draws = np.random.default_rng(0).choice(num_patients, (NUM_RESAMPLES, num_patients))
     values = np.mean([_measure_resamples(scores, name, draws) for scores in by_seed], axis=0)
     return list(np.nanpercentile(values, (2.5, 97.5)))

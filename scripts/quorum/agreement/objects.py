@@ -96,6 +96,6 @@ def estimate_agreement(pairs: pd.DataFrame, bootstrap: Bootstrap) -> dict[str, E
     with np.errstate(invalid="ignore"):
         return {
             "f1": bounded_estimate(f1, groups),
-            "mean_iou": Estimate.from_resamples(summed_iou / num_matched),
+            "mean_iou": bounded_estimate(summed_iou / num_matched, groups),
             "panoptic_quality": bounded_estimate(quality, groups),
         }

@@ -10,6 +10,7 @@ from typing import Literal, NamedTuple, TypeAlias
 
 import pandas as pd
 
+from quorum.agreement.bounds import bounds_of
 from quorum.agreement.measures import MEASURES
 from quorum.agreement.presence import PRESENCE_MEASURES, SPECIFICITY, presence_outcomes
 from quorum.agreement.scoring import CONSENSUS, LATENT, MODEL
@@ -17,7 +18,7 @@ from quorum.core.tables import Row
 from quorum.metrics.bootstrap import Bootstrap, CohortEstimate
 from quorum.metrics.intervals import proportion
 
-BOOTSTRAP = Bootstrap(is_studentised=True)
+BOOTSTRAP = Bootstrap()
 
 # A table has those of these columns that apply to it.
 _CASE = ["sample_id", "case", "patient_id", "is_truncated"]
@@ -62,8 +63,11 @@ def summarize_cases(
         cases = average_seeds(means)
         side, measure = split_measure(key.measure)
         resampling = planned if side == "difference" else bootstrap
-        estimate = proportion if measure in (*_RATES, *PRESENCE_MEASURES) else resampling.mean
-        row = key._asdict() | estimate(cases["value"], cases["patient_id"]).as_row()
+        if measure in (*_RATES, *PRESENCE_MEASURES):
+            estimate = proportion(cases["value"], cases["patient_id"])
+        else:
+            estimate = resampling.mean(cases["value"], cases["patient_id"], bounds_of(key.measure))
+        row = key._asdict() | estimate.as_row()
         if measure in MEASURES and MEASURES[measure].is_distance:
             row["num_penalized"] = _count_cases(against(penalized, key.reference), side)
         row["standard_deviation"] = cases["value"].std()
@@ -77,7 +81,10 @@ def estimate_means(
     """Return the mean over the cases of each of any table's columns, with its interval."""
     columns = list(columns)
     cases = average_seeds(run_means(rows, columns), columns)
-    return {column: bootstrap.mean(cases[column], cases["patient_id"]) for column in columns}
+    return {
+        column: bootstrap.mean(cases[column], cases["patient_id"], bounds_of(column))
+        for column in columns
+    }
 
 
 def estimate_mean(

@@ -1,8 +1,8 @@
 """Confidence intervals and p values by the bootstrap (Efron and Tibshirani 1993).
 
 Whole patients are resampled, because the samples of one patient are not independent. Intervals are
-percentile intervals; those of means can also be studentised. For proportions, AUROCs and other
-bounded measures, use `quorum.metrics.intervals`.
+percentile intervals; those of means are studentised, and allow for an unseen failure. For
+proportions, AUROCs and other bounded measures, use `quorum.metrics.intervals`.
 
 A resample is a row of weights: how often each sample counts. So any statistic that can be weighted
 gets an interval in two steps:
@@ -24,6 +24,7 @@ from numpy.typing import ArrayLike
 from quorum.core.arrays import Array, FloatArray, IntArray
 from quorum.core.pseudonyms import key_id
 from quorum.core.tables import Row
+from quorum.metrics.unseen_patient import DIFFERENCE, SCORE, UNBOUNDED, Bounds, with_unseen_patient
 
 INTERVAL = (2.5, 97.5)
 """The percentiles at the ends of a 95 % confidence interval."""
@@ -36,6 +37,8 @@ MIN_PATIENTS = 10
 
 # Keeps a resample of equal values from dividing by 0.
 _MIN_VARIANCE = 1e-24
+# Likewise for patients without values, such as those without lesions.
+_MIN_COUNT = 1e-9
 
 # ASSUME: a studentised 95 % interval ends within the percentile interval that has tails this many
 # times rarer, that of 99 % (choice; tests/bench/bench_fifth_reader.py measures the coverage).
@@ -101,6 +104,26 @@ class Difference(Estimate):
         estimate = Estimate.from_resamples(values)
         return Difference(estimate.value, estimate.low, estimate.high, two_sided_p(values))
 
+    def allowing_for_failures(
+        self, values: FloatArray, num_patients: int, bounds: Bounds = DIFFERENCE
+    ) -> "Difference":
+        """Return it with an interval and a p value at least as large as with an unseen patient.
+
+        Args:
+            values: (1 + resamples,): the difference for each row of `Bootstrap.weights`.
+            num_patients: How many patients were resampled.
+            bounds: The lowest and the highest possible difference.
+        """
+        resampled = values[1:][np.isfinite(values[1:])]
+        if not len(resampled) or bounds == UNBOUNDED:
+            return self
+        plausible = with_unseen_patient(resampled, resampled, num_patients, bounds)
+        low, high = map(float, np.percentile(plausible, INTERVAL))
+        p_value = min(1, 2 * np.mean(plausible <= 0), 2 * np.mean(plausible >= 0))
+        return Difference(
+            self.value, min(self.low, low), max(self.high, high), max(self.p_value, float(p_value))
+        )
+
 
 @dataclass(frozen=True)
 class Bootstrap:
@@ -112,13 +135,14 @@ class Bootstrap:
         resamples: How many there are.
         seed: The seed of the resampling.
         is_studentised: Whether means get the bootstrap-t interval (Efron and Tibshirani 1993,
-            chapter 12), widened to at least Student's with half the degrees of freedom. With few
-            patients or skewed values, the percentile interval is too narrow.
+            chapter 12), widened to at least Student's with half the degrees of freedom, and to
+            that `with_unseen_patient`. With few patients or skewed values, the plain percentile
+            interval is too narrow.
     """
 
     resamples: int = 2000
     seed: int = 0
-    is_studentised: bool = False
+    is_studentised: bool = True
 
     def resample(
         self,
@@ -199,8 +223,13 @@ class Bootstrap:
         low, high = np.percentile(values, INTERVAL)
         return float(low), float(high)
 
-    def mean(self, values: ArrayLike, patients: ArrayLike) -> CohortEstimate:
-        """Return the mean over samples, with its interval. It leaves out nan and infinity."""
+    def mean(
+        self, values: ArrayLike, patients: ArrayLike, bounds: Bounds = SCORE
+    ) -> CohortEstimate:
+        """Return the mean over samples, with its interval. It leaves out nan and infinity.
+
+        Pass the `bounds` of any values that aren't scores from 0 to 1.
+        """
         is_known = np.isfinite(np.asarray(values, float))
         known_values = np.asarray(values, float)[is_known]
         known_patients = np.asarray(patients)[is_known]
@@ -208,7 +237,7 @@ class Bootstrap:
         sums, counts = sum_by_patient(terms, known_patients).T
         low = high = np.nan
         if len(sums) >= MIN_PATIENTS:
-            low, high = np.percentile(self.plausible_means(sums, counts), INTERVAL)
+            low, high = np.percentile(self.plausible_means(sums, counts, bounds), INTERVAL)
         return CohortEstimate(
             value=float(known_values.mean()) if len(known_values) else np.nan,
             low=float(low),
@@ -217,20 +246,21 @@ class Bootstrap:
             num_patients=len(sums),
         )
 
-    def plausible_means(self, sums: FloatArray, counts: FloatArray) -> FloatArray:
+    def plausible_means(self, sums: FloatArray, counts: FloatArray, bounds: Bounds) -> FloatArray:
         """Return a value of the true mean per resample. Their percentiles are its interval.
 
         Args:
             sums: Each patient's sum of values, (patients,); or (patients, means) for many at once.
-            counts: How many values each sum has, at least one; of the same shape.
+            counts: How many values each sum has; of the same shape.
+            bounds: The lowest and the highest possible value.
 
         Returns:
             (resamples,) or (resamples, means).
         """
-        total = counts.sum(axis=0)
+        total = np.maximum(counts.sum(axis=0), _MIN_COUNT)
         mean = sums.sum(axis=0) / total
         residuals = sums - mean * counts
-        resampled_counts = self.sums(counts)
+        resampled_counts = np.maximum(self.sums(counts), _MIN_COUNT)
         shifts: FloatArray = self.sums(residuals) / resampled_counts
         if not self.is_studentised:
             means: FloatArray = mean + shifts
@@ -246,17 +276,28 @@ class Bootstrap:
         t_values = _at_least_student(t_values, len(sums))
         standard_error = np.sqrt(squared_residuals.sum(axis=0)) / total
         deviations = np.clip(-t_values * standard_error, *_reach(shifts, len(sums)))
-        # No interval extends beyond the values seen.
-        patient_means = sums / counts
+        # Only the unseen patient takes an interval beyond the values seen.
+        patient_means = sums / np.maximum(counts, _MIN_COUNT)
         lowest, highest = patient_means.min(axis=0), patient_means.max(axis=0)
-        clipped: FloatArray = np.clip(mean + deviations, lowest, highest)
-        return clipped
+        studentised = np.clip(mean + deviations, lowest, highest)
+        return with_unseen_patient(studentised, mean + shifts, len(sums), bounds)
+
+    def resample_mean(self, values: ArrayLike, patients: ArrayLike) -> FloatArray:
+        """Return the mean of (samples,) for each row of `weights`; see `resample`."""
+        numbers = np.asarray(values, float)
+        return self.resample(lambda weights: weights @ numbers / weights.sum(1), patients)
 
     def mean_difference(self, differences: ArrayLike, patients: ArrayLike) -> Difference:
-        """Return the mean of paired differences, one per sample, with its interval and p value."""
+        """Return the mean paired difference of scores from 0 to 1, with its interval and p value.
+
+        There is one difference per sample.
+        """
         values = np.asarray(differences, float)
-        means = self.resample(lambda weights: weights @ values / weights.sum(1), patients)
-        return Difference.from_resamples(means)
+        sums, counts = sum_by_patient(np.stack([values, np.ones_like(values)], 1), patients).T
+        plausible = (
+            self.plausible_means(sums, counts, DIFFERENCE) if len(sums) >= MIN_PATIENTS else []
+        )
+        return Difference.from_resamples(np.append(values.mean(), plausible))
 
 
 def number_patients(patients: ArrayLike) -> tuple[Array, IntArray]:

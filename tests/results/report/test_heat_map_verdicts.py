@@ -1,5 +1,7 @@
 """The report says whether heat maps beat their controls."""
 
+from string import ascii_lowercase
+
 import numpy as np
 import pandas as pd
 
@@ -7,9 +9,11 @@ from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.sections.explanations import HeatMaps, judge_heat_maps
 
 
-def test_the_report_says_which_maps_explain_nothing():
+def test_the_report_says_which_maps_beat_their_control():
     """In the deletion test, lower is better. Values of 0.50 to 0.61 beat 0.9, but not 0.5."""
-    patients = pd.DataFrame({"patient_id": list("abcdefghijkl"), "value": np.arange(50, 62) / 100})
+    patients = pd.DataFrame(
+        {"patient_id": list(ascii_lowercase), "value": np.linspace(0.5, 0.61, 26)}
+    )
     patients = patients.assign(experiment="x", test="deletion")
     tests = pd.concat(
         [
@@ -18,7 +22,7 @@ def test_the_report_says_which_maps_explain_nothing():
         ]
     )
     verdicts = {row["method"]: row["is_better"] for row in judge_heat_maps(tests)}
-    assert verdicts == {"class activation map": "yes", "occlusion": "no: it explains nothing"}
+    assert verdicts == {"class activation map": "yes", "occlusion": "not shown"}
     # A verdict needs `bootstrap.MIN_PATIENTS`, which is 10.
     of_seven_patients = judge_heat_maps(tests[tests["patient_id"].isin(list("abcdefg"))])
     assert {row["is_better"] for row in of_seven_patients} == {"too few patients"}

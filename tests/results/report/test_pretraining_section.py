@@ -6,6 +6,7 @@ import json
 import numpy as np
 import pandas as pd
 import pytest
+from rare_failures import treat_as_many_patients
 from scipy import stats
 from score_factory import make_scores
 
@@ -28,21 +29,23 @@ def test_images_without_a_lesion_count_for_both_networks_or_for_none():
     )
     comparison = compare({"sample_results": scores}, "scratch", "pretrained")
     assert comparison.pretrained == comparison.from_scratch == pytest.approx(dice[:40].mean())
-    assert comparison.gain.low == comparison.gain.high == 0, "both have the same resamples"
+    # Both have the same resamples, so the interval is only that of an unseen failure.
+    reach = 1 - 0.025 ** (1 / 40)
+    assert (comparison.gain.low, comparison.gain.high) == pytest.approx((-reach, reach), abs=0.001)
 
 
 def test_only_the_real_gain_stays_significant_after_correcting_for_multiple_tests():
-    """Forty differences are pure noise, and one is real.
+    """A hundred differences are pure noise, and one is real.
 
-    Without a correction for multiple tests, some of the forty would seem significant.
+    Without a correction for multiple tests, some of the hundred would seem significant.
     """
     generator = np.random.default_rng(1)
     differences = [
-        Bootstrap(resamples=500).mean_difference(generator.normal(shift, 1, 50), np.arange(50))
-        for shift in [0] * 40 + [1]
+        Bootstrap(resamples=500).mean_difference(generator.normal(shift, 0.3, 150), range(150))
+        for shift in [0] * 100 + [0.3]
     ]
     assert any(noise.low > 0 or noise.high < 0 for noise in differences[:-1])
-    assert significant_signs(differences) == [0] * 40 + [1]
+    assert significant_signs(differences) == [0] * 100 + [1]
 
 
 def test_a_difference_without_an_interval_has_no_sign():
@@ -74,7 +77,10 @@ def test_the_verdict_is_on_the_fewest_patients_be_they_a_share_or_a_number(num_i
     ("unit", "test"),
     [("seed", functools.partial(stats.ttest_ind, equal_var=False)), ("fold", stats.ttest_rel)],
 )
-def test_the_gain_of_pretraining_is_tested_against_the_variance_between_trainings(unit, test):
+def test_the_gain_of_pretraining_is_tested_against_the_variance_between_trainings(
+    unit, test, monkeypatch
+):
+    treat_as_many_patients(monkeypatch)
     dice = {"scratch": [0.7, 0.8, 0.75], "pretrained": [0.72, 0.84, 0.75]}
     scores = pd.concat(
         make_scores(name, nodules=24, **{unit: number}).assign(dice=value)

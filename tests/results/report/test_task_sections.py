@@ -52,7 +52,7 @@ def test_detectors_are_compared_on_the_same_nodules():
     assert (row["experiment"], row["first"], row["num_nodules"]) == ("b", "a", 39)
     # Without the first nodule, which it found, the second detector misses 20 of 39.
     assert row["value"] == pytest.approx(-20 / 39)
-    assert -0.8 < row["low"] < row["value"] < row["high"] < -0.2
+    assert -0.8 < row["low"] < row["value"] < row["high"] < -0.1
 
 
 def test_missed_nodules_and_false_positives_are_pictured(tmp_path):

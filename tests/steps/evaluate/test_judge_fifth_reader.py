@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 from image_tables import fill_rows
 from panels import ELSEWHERE, EMPTY, SMALL_LESIONS, Panel, as_volume, votes_table, write_folders
 from prediction_factory import blank_samples
+from rare_failures import treat_as_many_patients
 from score_factory import ANALYSIS_PLAN, freeze, make_scores, write_runs
 
 import quorum
@@ -54,6 +55,11 @@ TABLES = {
 def short_power_curve(monkeypatch):
     """Simulate only the smallest study. The test of the table `power` restores the others."""
     monkeypatch.setattr("quorum.agreement.fifth_reader.power.STUDY_SIZES", STUDY_SIZES[:1])
+
+
+@pytest.fixture(autouse=True)
+def many_patients(monkeypatch):
+    treat_as_many_patients(monkeypatch)
 
 
 def samples_table(columns):
@@ -364,7 +370,7 @@ def test_a_groups_dice_has_the_studys_interval_and_not_the_plans(covariate_group
         group = pd.DataFrame(rows).set_index("level").loc["a"]
         return group["consensus_high"] - group["consensus_low"]
 
-    assert interval_width(Bootstrap(is_studentised=True)) > interval_width(Bootstrap())
+    assert interval_width(Bootstrap()) > interval_width(Bootstrap(is_studentised=False))
 
 
 def test_the_p_value_and_the_interval_agree():

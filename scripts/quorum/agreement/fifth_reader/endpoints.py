@@ -31,6 +31,7 @@ from quorum.metrics.bootstrap import (
     student_quantiles,
     sum_by_patient,
 )
+from quorum.metrics.unseen_patient import LEAD_OVER_READERS, UNBOUNDED, Bounds, widest
 from quorum.pages.formatting import python_rows
 
 Verdict: TypeAlias = Literal["not_inferior", "inferior", "inconclusive", "none"]
@@ -55,6 +56,16 @@ _SIGNS = np.array([1 if question == "overlap" else -1 for question in QUESTIONS.
 # ASSUME: the variance of a count is that with two more events on each side, as in Agresti and Coull
 # 1998 (doi 10.1080/00031305.1998.10480550). So no events give an interval too.
 _ADDED_EVENTS = 4
+# The advantage in a patient in whom the model fails completely, and in one in whom a reader does.
+# An empty mask has a size error of 2, and a misplaced one has a false positive for each lesion.
+# Distances have no worst value.
+_BOUNDS = dict.fromkeys(ENDPOINTS, UNBOUNDED) | {
+    "others": LEAD_OVER_READERS,
+    "readers": LEAD_OVER_READERS,
+    "volume": Bounds(-2, 1),
+    "missed": LEAD_OVER_READERS,
+    "invented": LEAD_OVER_READERS,
+}
 _ROUNDING = 1e-9
 _NUM_TERMS = 3 * len(QUESTIONS)
 
@@ -92,7 +103,7 @@ class Criteria:
     margin_dice: float
     margin_volume: float
     margin_lesions: float | None = None
-    bootstrap: Bootstrap = Bootstrap(is_studentised=True)  # noqa: RUF009  (it is frozen)
+    bootstrap: Bootstrap = Bootstrap()  # noqa: RUF009  (it is frozen)
     min_patients: int = MIN_PATIENTS
     margin_boundary: float | None = None
     lesions: Sequence[str] = ("auto",)
@@ -325,19 +336,19 @@ def resampled_advantages(
 ) -> FloatArray:
     """Return values whose percentiles are an endpoint's interval; see `Bootstrap.plausible_means`.
 
-    Missed and false-positive lesions are often too few to resample. They get Student's t interval,
-    with a standard error that treats each patient as a cluster.
+    Missed and false-positive lesions are often too few to resample. Their interval is at least as
+    wide as Student's, with a standard error that treats each patient as a cluster.
     """
+    plausible = criteria.bootstrap.plausible_means(sums, counts, _BOUNDS[endpoint])
     if QUESTIONS[endpoint] != "lesions":
-        return _as_reported(endpoint, criteria.bootstrap.plausible_means(sums, counts))
+        return _as_reported(endpoint, plausible)
     num_patients = len(sums)
     total = np.maximum(counts.sum(axis=0), _ROUNDING)
     share = sums.sum(axis=0) / total
     squares = ((sums - share * counts) ** 2).sum(axis=0) * num_patients / (num_patients - 1)
     standard_error = np.sqrt(squares + _ADDED_EVENTS) / total
     t_values = student_quantiles(num_patients - 1, criteria.bootstrap.resamples)
-    resampled: FloatArray = share + np.multiply.outer(t_values, standard_error)
-    return resampled
+    return widest(plausible, share + np.multiply.outer(t_values, standard_error))
 
 
 def combine(answers: Iterable[Verdict]) -> Verdict:

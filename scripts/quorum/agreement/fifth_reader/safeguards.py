@@ -345,7 +345,10 @@ def _find_outlier(
     for name, as_model in as_models.items():
         scored = ScoredCases.of(as_model)
         for result in scored.estimate(criteria):
-            if result.answer == "inferior" and result.endpoint in _OUTLIER_NOTES:
+            if result.answer == "none" or result.endpoint not in _OUTLIER_NOTES:
+                continue
+            # The intervals allow for unseen failures, so they would overlook a poor reader here.
+            if scored.p_inferior(result.endpoint, result.margin, scored) < ONE_SIDED_ALPHA:
                 note = _OUTLIER_NOTES[result.endpoint].format(name, result.model, result.reader)
                 outliers.append((result.advantage.value / result.margin, name, note))
     return min(outliers)[1:] if outliers else None

@@ -14,6 +14,7 @@ from quorum.metrics.bootstrap import INTERVAL, Bootstrap, CohortEstimate
 from quorum.metrics.froc import FALSE_POSITIVE_RATES, Detections, froc
 from quorum.metrics.intervals import bounded_estimate
 from quorum.metrics.objects import VOLUME_IOU_PERCENT, measure_boxes, measure_instances
+from quorum.metrics.unseen_patient import UNBOUNDED
 
 SENSITIVITY = "lesion_sensitivity"
 FALSE_POSITIVES = "false_positives_per_image"
@@ -39,7 +40,7 @@ MAIN_OBJECT_MEASURES: dict[ObjectKind, tuple[str, ...]] = {
 }
 """The most important one comes first. Only boxes in volumes have an `ap10`."""
 
-_BOOTSTRAP = Bootstrap(is_studentised=True)
+_BOOTSTRAP = Bootstrap()
 # These intervals only need the resamples' variance (Efron and Tibshirani 1993, section 6.4).
 _FEW_RESAMPLES = Bootstrap(resamples=200)
 # A sample is scored once per seed. Each of these scores is an image.
@@ -214,7 +215,7 @@ def _sum_by_image(counts: pd.DataFrame) -> pd.DataFrame:
 
 
 def _mean(values: pd.Series, images: pd.DataFrame) -> CohortEstimate:
-    mean = _BOOTSTRAP.mean(values, images["patient_id"])
+    mean = _BOOTSTRAP.mean(values, images["patient_id"], UNBOUNDED)
     return replace(mean, num_samples=images["sample_id"].nunique())
 
 

@@ -141,7 +141,7 @@ class AnalysisPlan(Settings):
     @property
     def bootstrap(self) -> Bootstrap:
         """The resampling that it prescribes."""
-        return Bootstrap(self.resamples, self.seed, is_studentised=True)
+        return Bootstrap(self.resamples, self.seed)
 
     @property
     def min_lesion(self) -> MinLesionSize:

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 import numpy as np
 import pandas as pd
 
+from quorum.agreement.bounds import bounds_of
 from quorum.agreement.measures import COMMON_MEASURES
 from quorum.chest.rating_scales import SCALES
 from quorum.core.table_schemas import column_names
@@ -148,7 +149,7 @@ def _stratum_rows(nodules: pd.DataFrame, bootstrap: Bootstrap) -> Iterator[Row]:
     """Yield the readers' agreement on some nodules: overlap, alpha of ratings, ICC of sizes."""
     patients = nodules["patient_id"].to_numpy(str)
     for measure in COMMON_MEASURES:
-        yield _row(measure, bootstrap.mean(nodules[measure], patients))
+        yield _row(measure, bootstrap.mean(nodules[measure], patients, bounds_of(measure)))
     yield _row("diversity", bootstrap.mean(1 - nodules["iou"], patients))
     for rating in SCALES:
         note = _INVERTED_NOTE if rating in _INVERTED_RATINGS else None

@@ -18,6 +18,7 @@ from quorum.agreement.summarizing import (
 )
 from quorum.core.tables import Row
 from quorum.metrics.bootstrap import Bootstrap
+from quorum.metrics.unseen_patient import LEAD_OVER_READERS
 from quorum.results.evaluation.analysis_plan import GroupEdges
 from quorum.results.evaluation.comparison import counted_rows, untruncated
 
@@ -167,7 +168,7 @@ def _truncation_groups(samples: pd.DataFrame) -> pd.DataFrame:
 
 def _group_results(samples: pd.DataFrame, bootstrap: Bootstrap, planned: Bootstrap) -> Row:
     consensus_dice = bootstrap.mean(samples["dice"], samples["patient_id"])
-    difference = planned.mean(samples["difference"], samples["patient_id"])
+    difference = planned.mean(samples["difference"], samples["patient_id"], LEAD_OVER_READERS)
     return {
         "num_samples": consensus_dice.num_samples,
         "num_patients": consensus_dice.num_patients,

@@ -135,8 +135,9 @@ def bland_altman_rows(scores: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
         errors_percent = 100 * errors_mm3 / means_mm3.where(means_mm3 > 0)
         for scale, errors in (("mm3", errors_mm3), ("percent", errors_percent)):
             if errors.notna().any():
-                volumes = compared.assign(error=errors, mean_mm3=means_mm3)
-                row = _limits_of_agreement(volumes, bootstrap)
+                column = f"error_{scale}"
+                volumes = compared.assign(**{column: errors}, mean_mm3=means_mm3)
+                row = _limits_of_agreement(volumes, column, bootstrap)
                 rows.append(row | {"subject": subject, "reference": reference, "scale": scale})
     return rows
 
@@ -160,18 +161,18 @@ def _subsets(rows: pd.DataFrame) -> Iterator[tuple[str, pd.DataFrame]]:
         yield from untruncated(rows).groupby("structure", sort=False)
 
 
-def _limits_of_agreement(volumes: pd.DataFrame, bootstrap: Bootstrap) -> Row:
+def _limits_of_agreement(volumes: pd.DataFrame, column: str, bootstrap: Bootstrap) -> Row:
     """Return a Bland-Altman analysis: the bias, the limits of agreement, and the error's slope.
 
-    `volumes` are rows of `scores` with two more columns: the `error` of a volume, and `mean_mm3`,
-    the mean of that volume and the reference's.
+    `volumes` are rows of `scores` with two more columns: a volume's error in `column`, and
+    `mean_mm3`, the mean of that volume and the reference's.
     """
-    bias = estimate_mean(volumes, "error", bootstrap)
-    deviation = volumes["error"].std()
-    known = volumes[volumes["error"].notna()]
+    bias = estimate_mean(volumes, column, bootstrap)
+    deviation = volumes[column].std()
+    known = volumes[volumes[column].notna()]
     slope = None
     if len(known) >= _MIN_SLOPE_POINTS and np.ptp(known["mean_mm3"]) > 0:
-        slope = np.polyfit(known["mean_mm3"], known["error"], 1)[0]
+        slope = np.polyfit(known["mean_mm3"], known[column], 1)[0]
     return {
         "num_samples": bias.num_samples,
         "num_patients": bias.num_patients,

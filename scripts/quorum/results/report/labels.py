@@ -38,7 +38,7 @@ class ReportLabels(Settings):
 
 LABELS = ReportLabels.read(REPORT_TEMPLATES / "labels.yaml")
 
-IS_BETTER = {1: "yes", 0: "no", -1: "no", None: "too few patients"}
+IS_BETTER = {1: "yes", 0: "not shown", -1: "no", None: "too few patients"}
 """Whether something is better, by the result of `quorum.metrics.bootstrap.significant_signs`."""
 
 _NAME_PREFIXES = ("num", "is", "has")

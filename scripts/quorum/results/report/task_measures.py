@@ -75,10 +75,7 @@ def _resample_suspicion(nodules: pd.DataFrame, bootstrap: Bootstrap) -> FloatArr
 
 
 def _resample_dice(results: pd.DataFrame, bootstrap: Bootstrap) -> FloatArray:
-    dice = results["consensus_dice"].to_numpy(float)
-    return bootstrap.resample(
-        lambda weights: weights @ dice / weights.sum(1), results["patient_id"]
-    )
+    return bootstrap.resample_mean(results["consensus_dice"], results["patient_id"])
 
 
 def _all_patients(results: pd.DataFrame) -> list[Array]:

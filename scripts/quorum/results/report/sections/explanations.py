@@ -135,7 +135,7 @@ def judge_heat_maps(tests: pd.DataFrame) -> list[Record]:
         }
         rows.append(row | gains[-1].as_row())
     for row, sign in zip(rows, significant_signs(gains), strict=True):
-        row["is_better"] = "no: it explains nothing" if sign in (0, -1) else IS_BETTER[sign]
+        row["is_better"] = IS_BETTER[sign]
     return rows
 
 

@@ -145,7 +145,8 @@ def compare(
         scratch_values = measure.resample(scores[scores["experiment"] == from_scratch])
         pretrained_values = measure.resample(scores[scores["experiment"] == pretrained])
         gains = pretrained_values - scratch_values
-        gain = Difference.from_resamples(gains)
+        num_patients = scores["patient_id"].nunique()
+        gain = Difference.from_resamples(gains).allowing_for_failures(gains, num_patients)
         # Entry 0 is the measure on the data as they are; the others are the resamples.
         means = float(pretrained_values[0]), float(scratch_values[0])
         by_seed = _scores_by("seed", tables, measure, scores)
@@ -157,8 +158,9 @@ def compare(
         )
         if training is None or not math.isfinite(gain.p_value):
             return PretrainingEffect(measure.label, *means, gain)
-        patients = Variance(float(np.nanvar(gains[1:])), scores["patient_id"].nunique() - 1)
+        patients = Variance(float(np.nanvar(gains[1:])), num_patients - 1)
         gain = difference_of_methods(gain.value, patients, training)
+        gain = gain.allowing_for_failures(gains, num_patients)
         return PretrainingEffect(measure.label, *means, gain, has_training_variance=True)
     return None
 

@@ -21,6 +21,7 @@ from quorum.learning.tasks.segmentation.hard_shapes import has_cavity, is_at_wal
 from quorum.metrics.bootstrap import Bootstrap, Estimate
 from quorum.metrics.intervals import estimate_auc
 from quorum.metrics.overlap import dice
+from quorum.metrics.unseen_patient import LEAD_OVER_READERS
 from quorum.screening.masks.regions import point_region
 from quorum.screening.masks.segmenter import RegionSegmenter
 from quorum.screening.measurements.ratings import rate_nodule
@@ -103,7 +104,9 @@ def mask_figures(scores: pd.DataFrame) -> dict[str, MaskFigures]:
             num_nodules=len(rows),
             model=rows["model"].mean(),
             reader=rows["reader"].mean(),
-            difference=Bootstrap().mean(rows["model"] - rows["reader"], rows["patient_id"]),
+            difference=Bootstrap().mean(
+                rows["model"] - rows["reader"], rows["patient_id"], LEAD_OVER_READERS
+            ),
             num_leaked=int(rows["has_leaked"].sum()),
         )
         for name, rows in groups.items()

@@ -17,6 +17,7 @@ from quorum.learning.tasks.detection.measures import (
     threshold_at,
 )
 from quorum.metrics.bootstrap import Bootstrap, Estimate
+from quorum.metrics.unseen_patient import DIFFERENCE
 
 
 @dataclass(frozen=True)
@@ -110,7 +111,7 @@ def _sensitivity(name: str, nodules: pd.DataFrame) -> GroupSensitivity:
         num_nodules=len(nodules),
         ours=Bootstrap().mean(ours, patients),
         peer=Bootstrap().mean(peer, patients),
-        difference=Bootstrap().mean(ours - peer, patients),
+        difference=Bootstrap().mean(ours - peer, patients, DIFFERENCE),
     )
 
 
