@@ -26,6 +26,7 @@ _STROKE_PX = 7
 _SHRINKAGE = 3
 _NEIGHBOURHOOD_PX = 13
 _MIN_AREA_PX = 5
+_MAX_AREA_PX = 10_000
 _MIN_SPIKE_PX = 20
 _RIM_PX = 3
 # Half the range of int16, so that differences fit.
@@ -74,6 +75,11 @@ class Evidence(NamedTuple):
     odd_density: float
     """How far the number of strokes per length is from that of print, as a logarithm."""
 
+    @property
+    def score(self) -> float:
+        """The weighted sum: the higher, the more like text."""
+        return sum(weight * value for weight, value in zip(_WEIGHTS, self, strict=True))
+
 
 # A logistic regression: `python tests/bench/bench_burned_in_text.py --fit`.
 _WEIGHTS = Evidence(
@@ -98,9 +104,7 @@ class Candidate(NamedTuple):
 
 def find_text(plane: Array) -> Iterator[Box]:
     """Yield a box around each line of text in a plane (y, x). The boxes may overlap."""
-    for box, evidence in find_candidates(plane):
-        if np.dot(_WEIGHTS, evidence) >= _MIN_SCORE:
-            yield box
+    return (candidate.box for candidate in find_candidates(plane, _MIN_SCORE))
 
 
 def has_text(image: Array) -> bool:
@@ -153,8 +157,11 @@ def cover_text_in_volume(image: Array) -> Array:
     return image
 
 
-def find_candidates(plane: Array) -> Iterator[Candidate]:
-    """Yield the rows of shapes in a plane (y, x): bright or dark, level or upright, of any size."""
+def find_candidates(plane: Array, min_score: float = -np.inf) -> Iterator[Candidate]:
+    """Yield the rows of shapes in a plane (y, x) whose evidence reaches a score.
+
+    They may be bright or dark, horizontal or vertical, and of any size.
+    """
     grey = np.nan_to_num(plane.astype(np.float32), copy=False, posinf=0, neginf=0)
     lowest, highest = grey.min(), grey.max()
     if lowest == highest:
@@ -162,9 +169,9 @@ def find_candidates(plane: Array) -> Iterator[Candidate]:
     grey = (grey - lowest) * (_NUM_LEVELS / (highest - lowest))
     usual_range = max(np.ptp(np.percentile(grey[_SAMPLED], [1, 99])), 1)
     for scale, ink in _inks(grey):
-        for box, evidence in _candidates_in(ink, usual_range):
+        for box, evidence in _candidates_in(ink, usual_range, min_score):
             yield Candidate(_enlarge(box, scale), evidence)
-        for box, evidence in _candidates_in(ink.transposed(), usual_range):
+        for box, evidence in _candidates_in(ink.transposed(), usual_range, min_score):
             yield Candidate(_enlarge(box[::-1], scale), evidence)
 
 
@@ -266,6 +273,10 @@ def _sharp_shapes(levels: Array, relief: Array, labels: Array, is_ink: BoolArray
     positions = np.flatnonzero(is_ink)
     owners = labels.take(positions).astype(int)
     areas = np.bincount(owners, minlength=1)
+    # Neither specks nor what fills much of the plane can be letters.
+    is_sized = (areas >= _MIN_AREA_PX) & (areas <= _MAX_AREA_PX)
+    is_kept = is_sized[owners]
+    positions, owners = positions[is_kept], owners[is_kept]
 
     def highest(values: Array) -> IntArray:
         maxima = np.full(len(areas), np.iinfo(np.int32).min)
@@ -291,21 +302,40 @@ def _sharp_shapes(levels: Array, relief: Array, labels: Array, is_ink: BoolArray
         num_column_runs=total(~is_ink.take(positions - width)),
     )
     is_sharp = highest(values - np.min(nearby, axis=0)) >= _MIN_STEEPEST_EDGE * shapes.contrast
-    return shapes.select(is_sharp & (areas >= _MIN_AREA_PX))
+    return shapes.select(is_sharp & is_sized)
 
 
-def _candidates_in(ink: _Ink, usual_range: float) -> Iterator[Candidate]:
-    for letters in _rows_of_letters(ink.shapes):
-        if evidence := _weigh(ink, letters, usual_range):
+def _candidates_in(ink: _Ink, usual_range: float, min_score: float) -> Iterator[Candidate]:
+    best = Evidence(
+        log_num_letters=0,
+        log_contrast=np.log(_CONTRAST_RANGE[1]),
+        alignment=_MAX_ALIGNMENT,
+        letter_alignment=1,
+        clutter=0,
+        odd_density=0,
+    )
+    min_letters = np.exp((min_score - best.score) / _WEIGHTS.log_num_letters)
+    for letters in _rows_of_letters(ink.shapes, min_letters):
+        contrast = np.clip(_median(letters.contrast) / usual_range, *_CONTRAST_RANGE)
+        at_best = best._replace(
+            log_num_letters=np.log(len(letters.label)),
+            log_contrast=np.log(contrast),
+            letter_alignment=_letter_alignment(letters),
+        )
+        # Most rows end here, before their pixels are looked at.
+        if at_best.score < min_score:
+            continue
+        evidence = _weigh_pixels(ink, letters, at_best)
+        if evidence and evidence.score >= min_score:
             yield Candidate(_whole_line(ink, letters), evidence)
 
 
-def _rows_of_letters(shapes: _Shapes) -> Iterator[_Shapes]:
+def _rows_of_letters(shapes: _Shapes, min_letters: float) -> Iterator[_Shapes]:
     """Yield chains of neighbours that are alike. Letters that touch are one long shape."""
     shapes = shapes.select((shapes.height >= _MIN_HEIGHT_PX) & (shapes.height <= _MAX_HEIGHT_PX))
     num_shapes = len(shapes.label)
     num_strokes = shapes.num_runs / shapes.height
-    if num_strokes.sum() < _MIN_STROKES:
+    if num_shapes < min_letters or num_strokes.sum() < _MIN_STROKES:
         return
     first, second = _neighbours(shapes)
     # Each shape takes the lowest number in its chain. For short chains, a sparse graph is slower.
@@ -315,7 +345,7 @@ def _rows_of_letters(shapes: _Shapes) -> Iterator[_Shapes]:
         np.minimum.at(rows, second, rows[first])
     lengths = np.bincount(rows, (shapes.right - shapes.left) / shapes.height)
     is_long = (lengths >= _MIN_ROW_LENGTH) & (np.bincount(rows, num_strokes) >= _MIN_STROKES)
-    for row in np.flatnonzero(is_long):
+    for row in np.flatnonzero(is_long & (np.bincount(rows) >= min_letters)):
         yield shapes.select(rows == row)
 
 
@@ -323,9 +353,10 @@ def _neighbours(shapes: _Shapes) -> tuple[IntArray, IntArray]:
     """Return the indices of the pairs of shapes that could be consecutive letters."""
     # Stretched along y, the square in which the tree searches is flat.
     stretched_y = 3 * (shapes.top + shapes.bottom)
+    reach = _MAX_GAP * _MAX_HEIGHT_PX
     ends = scipy.spatial.cKDTree(np.column_stack([shapes.right, stretched_y]))
     starts = scipy.spatial.cKDTree(np.column_stack([shapes.left, stretched_y]))
-    pairs = ends.sparse_distance_matrix(starts, _MAX_GAP * _MAX_HEIGHT_PX, np.inf, "ndarray")
+    pairs = ends.sparse_distance_matrix(starts, reach, np.inf, "ndarray")
     first, second = shapes.select(pairs["i"]), shapes.select(pairs["j"])
 
     height = np.maximum(first.height, second.height)
@@ -340,8 +371,8 @@ def _neighbours(shapes: _Shapes) -> tuple[IntArray, IntArray]:
     return linked["i"], linked["j"]
 
 
-def _weigh(ink: _Ink, letters: _Shapes, usual_range: float) -> Evidence | None:
-    """Return the evidence that a row is text; None if it is too plain, like dashes or a ruler."""
+def _weigh_pixels(ink: _Ink, letters: _Shapes, evidence: Evidence) -> Evidence | None:
+    """Complete the evidence that a row is text; None if it is too plain, like dashes or a ruler."""
     top, bottom = letters.top.min(), letters.bottom.max()
     height = _median(letters.height)
     if bottom - top > _MAX_ROW_HEIGHT * height:
@@ -356,22 +387,19 @@ def _weigh(ink: _Ink, letters: _Shapes, usual_range: float) -> Evidence | None:
 
     alignment = np.mean([_alignment(inked_columns[::step], height) for step in (1, -1)])
     strokes_per_height = letters.num_runs.sum() / (right - left)
-    return Evidence(
-        log_num_letters=np.log(len(letters.label)),
-        log_contrast=np.log(np.clip(_median(letters.contrast) / usual_range, *_CONTRAST_RANGE)),
+    return evidence._replace(
         alignment=min(float(alignment), _MAX_ALIGNMENT),
-        letter_alignment=_letter_alignment(letters, height),
         clutter=np.sqrt(np.count_nonzero(labels) / is_letter.sum() - 1),
         odd_density=abs(np.log(strokes_per_height / _USUAL_STROKES_PER_HEIGHT)),
     )
 
 
-def _letter_alignment(letters: _Shapes, height: int) -> float:
+def _letter_alignment(letters: _Shapes) -> float:
     if len(letters.label) <= 2:
         # Any two are on one line.
         return 0.5
     offsets = [abs(ends - _median(ends)) for ends in (letters.top, letters.bottom)]
-    return float(np.mean(np.less_equal(offsets, height // 12)))
+    return float(np.mean(np.less_equal(offsets, _median(letters.height) // 12)))
 
 
 def _alignment(inked_columns: BoolArray, height: float) -> float:
