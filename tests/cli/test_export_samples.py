@@ -8,6 +8,7 @@ import shutil
 import numpy as np
 import pytest
 import SimpleITK as sitk
+from drawn_text import burn, letters
 from failing_disk import assert_survives_failing_writes
 from labelled_folders import (
     CORE,
@@ -231,6 +232,22 @@ def test_no_exported_file_names_a_patient(tmp_path, has_pseudonyms):
         content = gzip.decompress(path.read_bytes()) if path.suffix == ".gz" else path.read_bytes()
         assert b"Zwicky" not in path.name.encode() + content, path
     assert np.array_equal(import_labels(tmp_path).masks("ZwickyAnna"), samples.readers(0))
+
+
+@pytest.mark.parametrize("keeps_text", [False, True])
+def test_a_burned_in_name_is_covered_unless_it_is_to_be_kept(tmp_path, keeps_text):
+    mask = np.zeros((64, 96), np.uint8)
+    mask[40:50, 40:50] = 255
+    for number in range(3):
+        plain = np.uint8(np.random.default_rng(number).integers(0, 80, mask.shape) + mask // 3)
+        image, _ = burn(plain, letters("ZWICKY", 14), 255)
+        save(tmp_path / f"data/images/c{number}.png", image)
+        save(tmp_path / f"data/masks/c{number}.png", mask)
+    study_of_folder(tmp_path)
+    export_samples(results=tmp_path, out_folder=tmp_path / "raw", keeps_text=keeps_text)
+    images = [voxels(path)[0] for path in (tmp_path / "raw").glob("*/images*/*.nii.gz")]
+    assert [image.max() > 200 for image in images] == [keeps_text] * 3
+    assert all(image[40:50, 40:50].min() >= 85 for image in images)
 
 
 def test_a_study_without_masks_is_refused(tmp_path):

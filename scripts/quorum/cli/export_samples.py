@@ -21,17 +21,23 @@ from quorum.data.samples.description import read_description
 from quorum.data.samples.pseudonyms import read_names, write_names
 from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import TEST_PART, TRAINING_PART, fold_name, samples_of
+from quorum.images.burned_in_text import cover_text_in_volume
 from quorum.images.geometry import Range
 from quorum.images.image_files import write_volume
 from quorum.learning.baselines.nnunet_data import DATASET_NAME, write_channels, write_dataset
-from quorum.learning.baselines.nnunet_inputs import SampleInputs
+from quorum.learning.baselines.nnunet_inputs import ImageWithGeometry, SampleInputs
 from quorum.pages.private_names import PrivateNames
 from quorum.results.export.results_folder import ResultsFolder
+from quorum.results.report.sample_pictures import are_lung_nodules
 
 
 @step
 def export_samples(
-    *, out_folder: Path, results: Path = Path("results"), consensus: Consensus | None = None
+    *,
+    out_folder: Path,
+    results: Path = Path("results"),
+    consensus: Consensus | None = None,
+    keeps_text: bool = False,
 ) -> None:
     """Write a study's samples and folds as NIfTI files, in nnU-Net's raw format.
 
@@ -45,12 +51,14 @@ def export_samples(
 
     Your own samples are named by their pseudonyms, as in the report. `list_samples/names.csv` in
     the results says who is who, and `external_models` takes masks under either name.
+    Text that is burned into an image is covered by a bar, since it may be a patient's name.
 
     Args:
         out_folder: The folder to write. It can serve as `nnUNet_raw`. Its samples.csv is the table
             `exported_samples`.
         results: The results folder, with those of make_samples and split_patients.
         consensus: How the readers' masks are combined; by default, as in the study.
+        keeps_text: Whether to export the images unchanged, with any text in their pixels.
 
     Raises:
         InputError: If the study has instances or boxes, or no masks to train on.
@@ -89,7 +97,7 @@ def export_samples(
     samples.rename(names.of)
     splits["patient_id"] = splits["patient_id"].map(names.of)
 
-    inputs = _WholeSamples(samples, consensus or samples.stored_rule)
+    inputs = _WholeSamples(samples, consensus or samples.stored_rule, keeps_text=keeps_text)
     exported = samples.table().iloc[[*labelled, *unlabelled, *test]]
     exported = exported[["sample_id", "patient_id", "data_kind"]]
     exported = exported.merge(splits[["patient_id", "part"]], on="patient_id")
@@ -101,6 +109,9 @@ def export_samples(
         write_text(folder / SPLITS_FILE, json.dumps(_folds(samples, splits, labelled), indent=1))
         write_table(exported, folder / "samples.csv", "exported_samples")
 
+    if inputs.covered:
+        message = "text is covered in %d images, such as %s; to keep it, pass --keeps-text"
+        LOG.info(message, len(inputs.covered), min(inputs.covered))
     dropped = {"only for training, but of a test patient": len(samples) - len(exported)}
     log_counts("samples", came_in=len(samples), dropped=dropped, went_out=len(exported))
 
@@ -121,7 +132,26 @@ def _pseudonyms(samples: SampleSet, listing: Path) -> PrivateNames:
 
 
 class _WholeSamples(SampleInputs):
-    """The samples with their padding, so that all cubes have one size, and keep their centre."""
+    """The samples with their padding, so that all cubes have one size, and keep their centre.
+
+    Attributes:
+        covered: The samples in which `image` has covered text so far.
+    """
+
+    def __init__(self, samples: SampleSet, consensus: Consensus, *, keeps_text: bool) -> None:
+        super().__init__(samples, consensus)
+        self._keeps_text = keeps_text
+        self.covered: set[str] = set()
+
+    @override
+    def image(self, index: int) -> ImageWithGeometry:
+        stored = super().image(index)
+        if self._keeps_text or are_lung_nodules(self.samples):
+            return stored
+        image = cover_text_in_volume(stored.image)
+        if image is not stored.image:
+            self.covered.add(self.samples.sample_id[index])
+        return ImageWithGeometry(image, stored.geometry)
 
     @override
     def box(self, index: int) -> list[Range]:

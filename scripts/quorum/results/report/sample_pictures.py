@@ -81,7 +81,7 @@ def draw_sample(inputs: ReportInputs, index: int) -> Picture:
         pixels=join_planes(levels, coverage, view),
         contours=painter.contours(index, labels, consensus, view),
         view=view,
-        note="" if _are_lung_nodules(samples) else display.label,
+        note="" if are_lung_nodules(samples) else display.label,
     )
 
 
@@ -112,7 +112,7 @@ def compared_slices(
 
 def sample_display(samples: SampleSet, image: Array, references: Sequence[Mask]) -> Display:
     """Return how to show a sample, given its image (channel, z, y, x) and masks, or one slice."""
-    if _are_lung_nodules(samples):
+    if are_lung_nodules(samples):
         return LUNG
     return choose_display(image, references, samples.channels, is_slice=1 not in samples.shape_vox)
 
@@ -120,7 +120,7 @@ def sample_display(samples: SampleSet, image: Array, references: Sequence[Mask])
 def shown_volume(samples: SampleSet, index: int) -> Array:
     """Return a sample's whole image (channel, z, y, x), with its burned-in text covered."""
     image = samples.image(index)
-    return image if _are_lung_nodules(samples) else cover_text_in_volume(image)
+    return image if are_lung_nodules(samples) else cover_text_in_volume(image)
 
 
 def shown_slices(samples: SampleSet, index: int, view: PictureView) -> list[Array]:
@@ -130,7 +130,7 @@ def shown_slices(samples: SampleSet, index: int, view: PictureView) -> list[Arra
         return np.moveaxis(samples.array("image", index, box), 0, -1)
 
     slices = [np.moveaxis(image, -1, 0)[:, None] for image in view.read_slices(read_channels_last)]
-    if _are_lung_nodules(samples):
+    if are_lung_nodules(samples):
         return slices
     # The window may show only a part of a slice, which is then shrunk less.
     longer_side = max(slices[0].shape)
@@ -138,7 +138,8 @@ def shown_slices(samples: SampleSet, index: int, view: PictureView) -> list[Arra
     return [cover_text(image, shown_px=shown_px) for image in slices]
 
 
-def _are_lung_nodules(samples: SampleSet) -> bool:
+def are_lung_nodules(samples: SampleSet) -> bool:
+    """Return whether the samples are cubes from within the lungs, which have no burned-in text."""
     return samples.is_hu and not (samples.is_whole or samples.has_own_lesions)
 
 
