@@ -7,6 +7,7 @@ import pytest
 from labelled_folders import ORGAN, ct, describe, save, save_pairs
 from PIL import Image
 
+from quorum.data.samples.checks import check_duplicates
 from quorum.folders.voxels.duplicates import find_duplicates, perceptual_hash
 
 
@@ -60,3 +61,9 @@ def test_a_volume_is_recognised_after_clipping_and_cropping(tmp_path):
         save(tmp_path / f"images/{name}.nii.gz", volume)
         save(tmp_path / f"masks/{name}.nii.gz", (volume > 100).astype(np.uint8))
     assert describe(tmp_path).duplicates == (("a", "c"),)
+
+
+def test_duplicates_that_remain_in_two_parts_are_reported():
+    hashes = {name: perceptual_hash(photo(k % 2)[None, None]) for k, name in enumerate("abc")}
+    check = check_duplicates(hashes, {"a": "fold0", "b": "fold0", "c": "test"})
+    assert check.detail == "a (fold0) = c (test)"

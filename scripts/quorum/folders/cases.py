@@ -139,9 +139,9 @@ class FolderCase:
         answers = (self.labels.get(name) for name in names)
         return [answer if isinstance(answer, float) else math.nan for answer in answers]
 
-    def without_labels(self) -> "FolderCase":
+    def without_labels(self, findings: Sequence[str]) -> "FolderCase":
         """Return the case with an unknown class, and unknown findings."""
-        unknown: dict[str, CaseLabel] = dict.fromkeys(self.legend.findings, math.nan)
+        unknown: dict[str, CaseLabel] = dict.fromkeys(findings, math.nan)
         if self.category:
             unknown["class"] = ""
         return replace(self, category=None, labels=self.labels | unknown)

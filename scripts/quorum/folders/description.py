@@ -61,7 +61,9 @@ from quorum.images.legend import COLOURS, UNNAMED_STRUCTURE, Channel, Legend, St
 from quorum.images.orientation import find_planes
 
 _SETTINGS = "your settings"
-_DISPUTED = "conflicting duplicates"
+_DISPUTED = DropReason(
+    "conflicting duplicates", "a duplicate of its image has another label or mask"
+)
 # ASSUME: a spacing that is a hundred times off is in another unit, such as metres (choice).
 _MAX_SPACING_RATIO = 100
 # Channels and structures are keys in quorum.yaml, and YAML limits a key's length.
@@ -192,26 +194,33 @@ class FolderDescription:
     def left_out(self) -> dict[str, DropReason]:
         """The usable cases that a study leaves out, by name: they would leak, or are disputed."""
         group_of = self.duplicate_groups
-        left_out = find_leaks(
+        leaks = find_leaks(
             [
                 Membership(case.name, case.patient, case.published_part, group_of.get(case.name))
                 for case in self.cases
             ]
         )
-        if not group_of:
-            return left_out
-        segmented = {case.name for case in self.cases if case.masks}
-        for name in self.disputed_labels - segmented:
-            left_out[name] = DropReason(_DISPUTED, "a duplicate of its image has another label")
-        for name in chain.from_iterable(self.mask_conflicts):
-            left_out[name] = DropReason(_DISPUTED, "a duplicate of its image has another mask")
-        return left_out
+        undisputed = self.without_disputes(self.cases)
+        return leaks | {case.name: case.dropped for case in undisputed if case.dropped}
 
-    @functools.cached_property
-    def disputed_labels(self) -> frozenset[str]:
-        """The cases whose class or findings a study doesn't use, given the `label_conflicts`."""
-        groups = self.label_conflicts if self.duplicate_groups else ()
-        return frozenset(chain.from_iterable(groups))
+    def without_disputes(self, cases: Sequence[FolderCase]) -> list[FolderCase]:
+        """Return some of its cases without the labels that a duplicate contradicts.
+
+        A case is `dropped` if its masks are contradicted, or if it has only those labels.
+        """
+        if not self.duplicate_groups:
+            return list(cases)
+        in_labels = set(chain.from_iterable(self.label_conflicts))
+        in_masks = set(chain.from_iterable(self.mask_conflicts))
+
+        def settle(case: FolderCase) -> FolderCase:
+            if case.name in in_labels:
+                case = case.without_labels(self.legend.findings)
+            if case.name in in_masks or (case.name in in_labels and not case.masks):
+                return replace(case, dropped=case.dropped or _DISPUTED)
+            return case
+
+        return list(map(settle, cases))
 
     @functools.cached_property
     def shortcuts(self) -> ShortcutBaseline | None:

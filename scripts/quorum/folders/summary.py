@@ -135,7 +135,7 @@ def channel_offers(description: FolderDescription) -> list[Fact]:
 def label_warnings(description: FolderDescription) -> list[Fact]:
     """Return a warning if duplicates of an image leak into the test set, or conflict."""
     warnings = []
-    use = "a study uses none of these" if description.duplicate_groups else "all are used"
+    use = "none of these is learned or scored" if description.duplicate_groups else "all are used"
     test = {case.name for case in description.cases if case.published_part == "test"}
     mixed = [group for group in description.duplicates if not test.issuperset(group)]
     leaked = [name for group in mixed for name in group if name in test]

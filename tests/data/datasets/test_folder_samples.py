@@ -27,7 +27,6 @@ from sample_steps import list_data_set, make_data_set, make_single_shard, shard_
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum.data.samples.checks import check_duplicates, summarize_content
 from quorum.data.samples.round_trip import require_no_losses
 from quorum.images.label_map import LabelMap
 from quorum.learning.planning.resolution import Resolution
@@ -179,18 +178,14 @@ def test_duplicates_share_a_part_although_resized(data):
     assert all(parts[f"c{number}"] == parts[f"d{number}"] for number in range(6))
 
 
-def test_a_published_split_stays_and_its_duplicates_are_reported(data):
-    save_pairs(data / "train", [ORGAN] * 3)
+def test_a_published_test_set_stays_and_its_duplicates_leave_the_training(data):
+    save_pairs(data / "train", [ORGAN] * 4)
     save(data / "test/images/t.nii", ct(1))
     save(data / "test/masks/t.nii", ORGAN)
-    samples, _ = make(data)
+    list_data_set(data.parent / "out", kind="folder", root=data)
     parts = split(data.parent / "out")
     assert list(parts[parts == "test"].index) == ["t"]
-    contents = [summarize_content(samples, index) for index in range(4)]
-    check = check_duplicates(
-        {content.sample_id: content.perceptual_hash for content in contents}, parts.to_dict()
-    )
-    assert check.detail == f"c1 ({parts['c1']}) = t (test)"
+    assert sorted(parts.index) == ["c0", "c2", "c3", "t"]
 
 
 def test_many_poor_cases_stop_the_run_although_nothing_vanishes(data):

@@ -293,7 +293,8 @@ def _require_clinical_data(predictor: TestedModels, folder: FolderDescription) -
 
 
 def _with_linked_patients(cases: list[FolderCase], folder: FolderDescription) -> list[FolderCase]:
-    """Make one patient of those who share a duplicate image, as a study's split does."""
+    """Make one patient of those who share a duplicate, and use no label that it contradicts."""
+    cases = folder.without_disputes(cases)
     patient_of = join_duplicates(
         [case.patient for case in cases], [folder.duplicate_groups.get(case.name) for case in cases]
     )

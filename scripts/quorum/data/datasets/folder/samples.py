@@ -51,8 +51,7 @@ def list_folder(description: FolderDescription) -> list[ListedSample]:
         description.legend.findings,
         key=lambda name: sum(case.labels[name] == 1 for case in description.cases),
     )
-    disputed = description.disputed_labels
-    cases = [case.without_labels() if case.name in disputed else case for case in description.cases]
+    cases = description.without_disputes(description.cases)
     cases = [with_acquisition(case, description.surveys[case.name]) for case in cases]
     # A subgroup of one patient would be named after them.
     personal = identifying_columns(
