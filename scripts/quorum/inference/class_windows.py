@@ -62,7 +62,8 @@ class WindowPooling(NamedTuple):
         if self.is_exclusive:
             return _pool_exclusive(by_window, self._ranks)
         means_healthy = [bool(NO_FINDING.fullmatch(name)) for name in self.classes]
-        return np.where(means_healthy, by_window.min(0), by_window.max(0))
+        pooled: FloatArray = np.where(means_healthy, by_window.min(0), by_window.max(0))
+        return pooled
 
     def is_undecidable(self, by_window: FloatArray) -> bool:
         """Return whether windows (window, output) contradict each other, and no class prevails."""

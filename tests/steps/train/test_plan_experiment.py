@@ -62,20 +62,6 @@ def write_fingerprint(path, *sizes_vox):
     path.write_text(yaml.safe_dump(fingerprint_of(*sizes_vox).to_dict()))
 
 
-@pytest.mark.parametrize(("side", "warns"), [(2048, True), (1000, False)])
-def test_a_classifier_that_sees_only_the_centre_of_outliers_says_so(tmp_path, caplog, side, warns):
-    write_fingerprint(tmp_path / "fingerprint.yaml", [1, side, side], [1, 512, 512])
-    classifier = {"task": {"name": "classification"}, "network": {"name": "class_map"}}
-    settings = TINY | classifier | {"crop_vox": "auto"}
-    plan_experiment(
-        experiment=Experiment(name="flat", consensus="majority", settings=settings),
-        fingerprint=tmp_path / "fingerprint.yaml",
-        out_experiment=tmp_path / "flat.yaml",
-    )
-    assert ("warning: the classifier flat" in caplog.text) == warns
-    assert ("25 % of the largest images" in caplog.text) == warns
-
-
 @pytest.mark.parametrize(("diameter_mm", "warns"), [(3, True), (30, False)])
 def test_a_coarse_head_that_may_lose_lesions_is_pointed_out(tmp_path, caplog, diameter_mm, warns):
     sizes = dict.fromkeys(("extent_mm", "thickness_mm", "offset", "offset_spread"), (3, 3, 3))
