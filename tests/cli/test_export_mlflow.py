@@ -8,6 +8,7 @@ from model_factory import make_cohort
 from needs import require
 
 from quorum.core.errors import InputError
+from quorum.learning.training.records import load_record
 
 pytestmark = pytest.mark.slow
 
@@ -48,7 +49,9 @@ def test_a_run_exported_after_failures_and_twice_is_stored_once_and_completely(
     assert stored.data.params["network.name"] == "strided_unet"
     assert stored.data.metrics["loss"] > 0
     (artifact,) = (tmp_path / "store" / "artifacts" / stored.info.run_id).rglob("record.json")
-    assert artifact.read_bytes() == (run / "record.json").read_bytes()
+    record = load_record(run / "record.json")
+    assert record.patients
+    assert load_record(artifact) == record.replace(patients=())
 
 
 def test_a_folder_without_a_run_is_refused(export_mlflow, tmp_path):

@@ -1,6 +1,8 @@
 """The step of the command `quorum export mlflow`."""
 
+import tempfile
 from pathlib import Path
+from typing import Any
 
 import pandas as pd
 from mlflow.entities import Metric, Param
@@ -10,7 +12,7 @@ from quorum.core.errors import InputError
 from quorum.core.files import sha256_file
 from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.tables import read_table
-from quorum.learning.training.records import load_record
+from quorum.learning.training.records import RunRecord, load_record
 from quorum.learning.training.run_spec import RunSpec
 from quorum.results.export.results_folder import run_name
 
@@ -27,9 +29,9 @@ def export_mlflow(
 ) -> None:
     """Copy runs into an MLflow store, by default a local file.
 
-    A run's settings become parameters, its history metrics, and its record an artifact. It is
-    identified by the digest of its record; runs that the store has are left as they are, unless
-    their export was interrupted.
+    A run's settings become parameters, its history metrics, and its record an artifact, without the
+    list of its patients. It is identified by the digest of its record; runs that the store has are
+    left as they are, unless their export was interrupted.
 
     To view them, run `mlflow ui --backend-store-uri STORE`, which needs the full package mlflow.
 
@@ -91,7 +93,8 @@ def _record_digest(folder: Path) -> str:
 
 def _log_run(client: MlflowClient, experiment_id: str, folder: Path, digest: str) -> None:
     """Copy one run's settings, history and record into the store, tagged with `digest`."""
-    run = load_record(folder / "record.json").run
+    record = _without_patients(load_record(folder / "record.json"))
+    run = record.run
     metrics = _metrics(read_table(folder / "history.csv", "history"))
 
     mlflow_run = client.create_run(
@@ -101,8 +104,28 @@ def _log_run(client: MlflowClient, experiment_id: str, folder: Path, digest: str
     )
     run_id = mlflow_run.info.run_id
     client.log_batch(run_id, metrics, _parameters(run))
-    client.log_artifact(run_id, str(folder / "record.json"))
+    with tempfile.TemporaryDirectory() as temporary:
+        record.save(artifact := Path(temporary, "record.json"))
+        client.log_artifact(run_id, str(artifact))
     client.set_terminated(run_id)
+
+
+def _without_patients(record: RunRecord) -> RunRecord:
+    """Return a record without its patients' digests, which trying all names or IDs would undo.
+
+    Samples and patients that its settings select are withheld too.
+    """
+    content = record.replace(patients=()).to_dict()
+    return RunRecord.parse(_without_ids(content), "the record")
+
+
+def _without_ids(value: Any) -> Any:
+    if not isinstance(value, dict):
+        return value
+    return {
+        key: "(private)" if key.endswith(("sample_id", "patient_id")) else _without_ids(item)
+        for key, item in value.items()
+    }
 
 
 def _parameters(run: RunSpec) -> list[Param]:
