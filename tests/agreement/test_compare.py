@@ -200,6 +200,27 @@ def test_with_letters_no_file_names_a_reader_and_a_damaged_case_is_counted(tmp_p
     assert b"Okafor" not in everything
 
 
+def test_the_page_and_its_figures_name_no_patient(tmp_path):
+    masks = {
+        f"{reader}/Zwicky{name}": bar(length + number)
+        for reader, length in (("ann", 9), ("bob", 11))
+        for number, name in enumerate(("Anna", "Ben", "Cleo"))
+    }
+    masks["ann/ZwickyAnna"][2:6, 10:15, 30:38] = 1  # a lesion that bob missed
+    folder = write(tmp_path / "in", masks)
+    (folder / "ann/ZwickyDan.nii.gz").write_bytes(b"damaged")
+    (folder / "quorum.yaml").write_text("masks: '{reader}/{case}.nii.gz'")
+    table = tmp_path / "subgroups.csv"
+    table.write_text("case,surname\nZwickyAnna,Zwicky1\nZwickyBen,Zwicky2\nZwickyCleo,Zwicky3\n")
+    out = tmp_path / "out"
+    result = quorum.compare(folder, out, subgroups=table, num_pictures=1, lesions=["all"])
+    assert len(result.skipped)
+    for path in [out / "index.html", *out.glob("*.md"), *out.glob("*s/*.*")]:
+        assert "Zwicky" not in path.read_text(encoding="utf-8"), path
+    assert "Worst case: anon-1" in (out / "index.html").read_text(encoding="utf-8")
+    assert '"anon-1": "ZwickyAnna"' in (out / "names.js").read_text(encoding="utf-8")
+
+
 def test_ratings_need_no_masks(tmp_path):
     (tmp_path / "r.csv").write_text("case,reader,<b>\na,x,no\na,y,no\nb,x,yes\nb,y,yes\n")
     result = quorum.compare(ratings=tmp_path / "r.csv", out_folder=tmp_path / "out")

@@ -110,7 +110,23 @@ def paste_offered_line(folder, model):
 
 
 def shown_cases(tmp_path):
-    return re.findall("<figcaption><b>(.*?)</b>", (tmp_path / "out/index.html").read_text())
+    shown = re.findall("<figcaption><b>(.*?)</b>", (tmp_path / "out/index.html").read_text())
+    script = (tmp_path / "out/names.js").read_text()
+    return [re.search(f'"{pseudonym}": "(.*?)"', script)[1] for pseudonym in shown]
+
+
+def test_the_page_names_no_test_or_training_patient(tmp_path):
+    for folder, names in (("data", ("Yolanda", "Yves", "Yara")), ("other", ("Anna", "Ben"))):
+        for number, name in enumerate(names):
+            # Anna's image is Yolanda's.
+            seed = number if folder == "data" else 10 * number
+            for category, offset in (("benign", 0), ("malignant", 100)):
+                path = tmp_path / folder / category / f"Zwicky {name} {offset}.png"
+                save(path, image_2d(seed + offset))
+    _, reasons = score(tmp_path / "other", save_study(tmp_path / "data", tmp_path / "results"))
+    assert "learned in training" in reasons.values()
+    assert "Zwicky" not in (tmp_path / "out/index.html").read_text()
+    assert "Ben" in shown_cases(tmp_path)[0]
 
 
 @pytest.mark.parametrize("names", [("Benign", "MALIGNANT"), ("healthy", "cancer"), ("0", "1")])

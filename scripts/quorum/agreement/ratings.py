@@ -97,7 +97,9 @@ def compare_ratings(
         )
     table = table.assign(repeat=table.groupby(["case", "reader"]).cumcount())
     scales, groups = read_scales(table.drop(columns=_KEYS), table["reader"], stated_scales)
-    subgroups = {**(subgroups or {}), **list_subgroups(table.groupby("case")[groups].first())}
+    patients = dict(zip(table["case"], table["patient"], strict=True))
+    columns = table.groupby("case")[groups].first()
+    subgroups = {**(subgroups or {}), **list_subgroups(columns, patients)}
 
     rows: list[Row] = []
     for rating, scale in scales.items():

@@ -1,7 +1,7 @@
 """Divide cases into subgroups by what is known of them, such as their site or age."""
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 import numpy as np
@@ -10,6 +10,7 @@ import pandas as pd
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.folders.parsers.spreadsheets import StatedEncoding, read_user_table
+from quorum.folders.tables.personal_columns import identifying_columns
 
 # ASSUME: numbers are divided into thirds. Texts are names if they have more than twelve values, and
 # these have fewer than two cases on average (choice).
@@ -42,13 +43,25 @@ def read_case_columns(path: Path, encoding: StatedEncoding) -> pd.DataFrame:
     return columns
 
 
-def list_subgroups(columns: pd.DataFrame) -> dict[str, list[str]]:
+def list_subgroups(
+    columns: pd.DataFrame, patients: Mapping[str, str] | None = None
+) -> dict[str, list[str]]:
     """Return the cases of each subgroup by its label, such as `site: north`.
 
     `columns` has texts, and the cases' names as its index. One with a single value divides nothing.
+    A case that `patients` doesn't have is a patient of its own.
     """
+    owners = columns.index.to_series().map(lambda case: (patients or {}).get(case, case))
+    personal = identifying_columns(columns, owners)
+    for column in personal:
+        LOG.warning(
+            "warning: the column %s has %d values, and most patients have one of their own. "
+            "That would identify them, so it forms no subgroups",
+            column,
+            columns[column].nunique(),
+        )
     subgroups = {}
-    for name, texts in columns.items():
+    for name, texts in columns.drop(columns=personal).items():
         numbers = pd.to_numeric(texts.dropna(), errors="coerce")
         is_measured = numbers.notna().all() and numbers.nunique() > _MAX_CODES
         levels = divide(numbers if is_measured else texts)

@@ -156,9 +156,10 @@ def summarize(
             "Quorum reads them",
         )
     cases = tables["cases"].drop_duplicates("case").set_index("case")
+    patients = dict(zip(cases.index, cases["patient_id"], strict=True))
     covariates = cases.filter(like=COVARIATE_PREFIX)
     subgroups = list_subgroups(
-        covariates.rename(columns=lambda name: name[len(COVARIATE_PREFIX) :])
+        covariates.rename(columns=lambda name: name[len(COVARIATE_PREFIX) :]), patients
     )
     if case_columns is not None:
         names = {*cases.index, *(() if ratings is None else ratings["case"])}
@@ -176,7 +177,7 @@ def summarize(
                 "of its subgroups",
                 len(unlisted),
             )
-        subgroups |= list_subgroups(case_columns[case_columns.index.isin(names)])
+        subgroups |= list_subgroups(case_columns[case_columns.index.isin(names)], patients)
     structures = list(tables["cases"]["structure"].unique())
     for name in config.lesions:
         check_name(

@@ -7,11 +7,14 @@ puts the real texts in their place. It is a script because a page on a disk can 
 import json
 import re
 from collections.abc import Iterable, Mapping
+from pathlib import Path
 from typing import Self
 
 from markupsafe import Markup
 
+from quorum.core.files import private_files, write_text
 from quorum.core.paths import WORKFLOW
+from quorum.core.pseudonyms import share_in_group_folder
 
 NAMES_SCRIPT = "names.js"
 """The name of the private script."""
@@ -81,8 +84,8 @@ class PrivateNames:
         return self.in_text(value) if isinstance(value, str) else value
 
     def in_picture(self, svg: str) -> Markup:
-        """Return a picture whose title, the first of its tooltips, has pseudonyms."""
-        return Markup(_TITLE.sub(lambda title: self.in_text(title[0]), svg, count=1))
+        """Return a picture whose tooltips have pseudonyms."""
+        return Markup(_TITLE.sub(lambda title: self.in_text(title[0]), svg))
 
     def withhold(self, text: str, subject: str) -> str:
         """Return a placeholder for a text. `subject` is what it is, such as `detail of anon-1`.
@@ -103,6 +106,12 @@ class PrivateNames:
         originals = {pseudonym: name for name, pseudonym in self.pseudonyms.items()}
         code = (WORKFLOW / "report" / NAMES_SCRIPT).read_text(encoding="utf-8")
         return f"{code}\nshowRealNames({json.dumps(originals | self._withheld)});\n"
+
+    def write_script(self, folder: Path) -> None:
+        """Write the private script beside a page."""
+        with private_files():
+            write_text(folder / NAMES_SCRIPT, self.script())
+        share_in_group_folder(folder / NAMES_SCRIPT)
 
 
 def _words(text: str) -> tuple[str, ...]:

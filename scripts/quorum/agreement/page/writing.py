@@ -1,5 +1,6 @@
 """Write the page and the documents of a comparison."""
 
+import dataclasses
 import functools
 import shutil
 from collections.abc import Iterator, Mapping
@@ -32,6 +33,7 @@ from quorum.core.tables import csv_text
 from quorum.folders.names import natural_order
 from quorum.metrics.bootstrap import MIN_PATIENTS
 from quorum.pages.formatting import format_count, python_rows
+from quorum.pages.private_names import PrivateNames
 from quorum.pages.templating import open_templates, read_style
 
 _READERS = "between readers"
@@ -53,6 +55,7 @@ def write_page(
 ) -> None:
     """Write index.html, methods.md, checklist_grras.md, references.bib, figures and tables.
 
+    They have pseudonyms, for which the page shows the real names if names.js lies beside it.
     The worst cases are read from `source` again, for their pictures. It is None without masks.
     """
     masks, pairs = comparison.masks, comparison.object_pairs
@@ -60,7 +63,8 @@ def write_page(
     readers = sorted(names.difference(source.models if source else ()), key=natural_order)
     models = sorted(names.difference(readers), key=natural_order)
     colors = reader_colors([*readers, *models])
-    sections = structure_sections(comparison)
+    private_names = _number_cases(comparison)
+    sections = structure_sections(_with_pseudonyms(comparison, private_names))
     figures = {section.name: section.figures(colors) for section in sections}
     ratings = ratings_table(comparison)
     objects = objects_table(comparison)
@@ -83,6 +87,7 @@ def write_page(
         "min_patients": MIN_PATIENTS,
         "consensus_methods": compared_methods(config),
         "two_readers": describe_pairs(comparison.cases) if len(comparison.masks) else "",
+        "names": private_names,
         "readers": readers,
         "models": models,
         "colors": colors,
@@ -110,7 +115,24 @@ def write_page(
     for name in ("index.html", "methods.md", "checklist_grras.md"):
         templates = _templates(is_html=name.endswith(".html"))
         write_text(folder / name, templates.get_template(f"{name}.j2").render(values))
+    private_names.write_script(folder)
     shutil.copyfile(COMPARISON_TEMPLATES / "references.bib", folder / "references.bib")
+
+
+def _number_cases(comparison: ReaderComparison) -> PrivateNames:
+    cases = comparison.cases
+    names = {*cases["case"], *cases["patient_id"], *comparison.skipped["name"]}
+    return PrivateNames.numbered(sorted(names, key=natural_order))
+
+
+def _with_pseudonyms(comparison: ReaderComparison, names: PrivateNames) -> ReaderComparison:
+    """Return a comparison with pseudonyms in the tables whose cases the page names."""
+    pairs, lesions = comparison.pairs, comparison.lesions
+    return dataclasses.replace(
+        comparison,
+        pairs=pairs.assign(case=pairs["case"].map(names.of)),
+        lesions=lesions.assign(case=lesions["case"].map(names.of)),
+    )
 
 
 # Cached, because compiling a template takes longer than filling it in.

@@ -68,6 +68,7 @@ from quorum.pages.formatting import (
     format_interval,
     python_rows,
 )
+from quorum.pages.private_names import PrivateNames
 from quorum.pages.result_table import measure_name, result_lines
 from quorum.pages.templating import index_template, read_style
 
@@ -186,7 +187,7 @@ class ExternalTestPage(ReviewPage):
         return lines
 
     def write(self, folder: Path, excluded: Mapping[str, DropReason], files: Sequence[str]) -> None:
-        """Write summary.csv, and index.html with links to some files."""
+        """Write summary.csv, and index.html with links to some files. The page has pseudonyms."""
         write_table(self.summary, folder / _SUMMARY_FILE, SUMMARY)
         if len(tests := self._judge(excluded)):
             write_table(tests, folder / _VERDICT_FILE, "compared_fifth_reader")
@@ -197,9 +198,14 @@ class ExternalTestPage(ReviewPage):
             write_table(self.thresholds, folder / _THRESHOLDS_FILE, THRESHOLDS)
             files = [_THRESHOLDS_FILE, *files]
             thresholds = format_thresholds(self.thresholds).to_dict("split")
+        names = PrivateNames.numbered(
+            [*(case.name for case in self._folder.cases), *excluded]
+            + [case.patient for case in self._folder.cases]
+        )
         template = index_template(_TEMPLATES)
         page = template.render(
             style=read_style() + read_style("gallery.css"),
+            names=names,
             num_scored=len(self.cases),
             warnings=self._warnings,
             notes=self._notes,
@@ -222,7 +228,7 @@ class ExternalTestPage(ReviewPage):
             noun=self._lesions.noun,
             object_kind=self._lesions.kind,
             colors=describe_colors(self._lesions.kind),
-            gallery=self._gallery(),
+            gallery=self._gallery(names),
             flatters=_FLATTERS,
             why_no_interval=why_no_interval(),
             shown=[(case, self._caption(case)) for case in self.cases[: self._max_pictured]],
@@ -232,6 +238,7 @@ class ExternalTestPage(ReviewPage):
             files=[_SUMMARY_FILE, *files],
         )
         write_text(folder / "index.html", page)
+        names.write_script(folder)
 
     @property
     def _unit(self) -> str:
@@ -247,17 +254,18 @@ class ExternalTestPage(ReviewPage):
         name = self._predictor.models[0].name
         return make_table([row | {"name": name} for row in rows], "compared_fifth_reader")
 
-    def _gallery(self) -> Markup:
+    def _gallery(self, names: PrivateNames) -> Markup:
         """Return the worst lesions of the cases that have pictures."""
         errors = [
-            row | {"close_up": close_up}
+            row | {"close_up": close_up._replace(picture=names.in_picture(close_up.picture))}
             for case in self.cases[: self._max_pictured]
             for row, close_up in zip(
                 worst_errors(case.rows.get(LESION_SCORES, ())), case.close_ups, strict=False
             )
         ]
         close_ups = [
-            (f"{row['image']}, {row['structure']}", row["close_up"]) for row in worst_errors(errors)
+            (f"{names.of(row['image'])}, {row['structure']}", row["close_up"])
+            for row in worst_errors(errors)
         ]
         has_all = len(self.cases) <= self._max_pictured
         scope = "" if has_all else f", from the {self._max_pictured} worst cases"
