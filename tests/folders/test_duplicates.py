@@ -4,7 +4,7 @@ import io
 
 import numpy as np
 import pytest
-from labelled_folders import ORGAN, ct, describe, save, save_pairs
+from labelled_folders import ORGAN, ct, describe, photo, save, save_pairs
 from PIL import Image
 
 from quorum.data.samples.checks import check_duplicates
