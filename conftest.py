@@ -23,6 +23,8 @@ from side_topics import is_side_topic
 from terminations import sigterm_kept
 from workflow_copy import copy_folder, copy_project, fill_code_caches, run_tiny
 
+from quorum.core.stand_ins import forget_identifiers
+
 if TYPE_CHECKING:
     from model_factory import Cohort
 
@@ -258,3 +260,10 @@ def download_cache() -> Iterator[Path]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("QUORUM_CACHE", str(folder))
         yield folder
+
+
+@pytest.fixture(autouse=True)
+def own_identifiers() -> Iterator[None]:
+    """Let no test's DICOM identifiers be concealed in the messages of a later one."""
+    yield
+    forget_identifiers()

@@ -23,10 +23,11 @@ from quorum.config.samples import SamplesConfig
 from quorum.core.command_line import json_flag, run_step
 from quorum.core.content_digests import DigestCache
 from quorum.core.errors import Dropped, InputError
-from quorum.core.files import sha256_text, write_text
+from quorum.core.files import private_files, sha256_text, write_text
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.pseudonyms import as_private_as
+from quorum.core.stand_ins import has_identifiers
 from quorum.core.tables import Row, write_table
 from quorum.data.datasets.folder import CaseSource, FolderSource
 from quorum.data.samples.description import describe_data_set, write_description
@@ -140,7 +141,9 @@ def list_samples(
         size = DataSetSize.of(sizes.values(), description, len(classes))
         write_text(out_data_size, size.model_dump_json(indent=1))
     if out_summary:
-        write_text(out_summary, source.summary())
+        summary = source.summary()
+        with private_files() if has_identifiers(summary) else nullcontext():
+            write_text(out_summary, summary)
 
 
 def _require_unique_ids(listed: Sequence[ListedSample], source: SourceConfig) -> None:

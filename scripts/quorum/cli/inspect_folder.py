@@ -1,12 +1,13 @@
 """The command `quorum inspect`."""
 
 import io
+from contextlib import nullcontext
 from pathlib import Path
 
 import tyro
 
 from quorum.core.cpus import default_num_threads
-from quorum.core.files import write_text
+from quorum.core.files import private_files, write_text
 from quorum.core.logs import recording_libraries
 from quorum.core.output_folders import check_output_folder, fill_folder
 from quorum.core.provenance import step
@@ -37,7 +38,8 @@ def inspect_folder(
     """Show how a folder of images and masks is understood, before anything is trained on it.
 
     The page has the description, each structure's counts and sizes, and images under their masks
-    or boxes, the unusual cases first.
+    or boxes, the unusual cases first. For DICOM files, only you may read the page and its files,
+    since they name the patients.
 
     Args:
         folder: The images and masks.
@@ -63,7 +65,8 @@ def inspect_folder(
         described, statistics_of = measure_masks(described, threads)
         outliers = find_outliers(described, statistics_of)
         page = render_page(described, statistics_of, outliers, max(max_cases, 1))
-    with fill_folder(out_folder, kind="inspect") as temporary:
+    privacy = private_files() if described.is_private else nullcontext()
+    with fill_folder(out_folder, kind="inspect") as temporary, privacy:
         write_text(temporary / "index.html", page)
         write_text(temporary / SETTINGS_FILE, to_yaml(described))
         write_text(temporary / TABLE_NAME, to_csv(final_rows(described)))

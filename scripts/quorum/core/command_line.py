@@ -15,6 +15,7 @@ import logging
 import os
 import select
 import sys
+import warnings
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NoReturn, TypeVar, get_args
 
@@ -140,6 +141,8 @@ def as_command() -> Iterator[None]:
     handler = logging.StreamHandler(sys.stderr)
     handler.setFormatter(PrintableFormatter())
     logging.basicConfig(level=logging.INFO, handlers=[handler])
+    # These quote values from headers. pydicom logs each of them too, which the formatter cleans.
+    warnings.filterwarnings("ignore", category=UserWarning, module="pydicom")
     try:
         with _explaining_disk_errors(), _safe_import_path():
             yield

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from quorum.core.advice import note_on_flags
+from quorum.core.stand_ins import conceal
 from quorum.core.terminal import printable
 
 _MAX_LISTED_NAMES = 100
@@ -109,7 +110,7 @@ def one_line_errors() -> Iterator[None]:
     try:
         yield
     except InputError as error:
-        raise SystemExit(f"error: {error}") from error
+        raise SystemExit(conceal(f"error: {error}")) from error
 
 
 def errors_of(*checks: Callable[[], object]) -> list[InputError]:

@@ -8,6 +8,8 @@ from contextvars import ContextVar
 from itertools import islice
 from typing import TextIO, TypeVar
 
+from quorum.core.terminal import PrintableFormatter
+
 LOG = logging.getLogger("quorum")
 LIBRARY_LOG = LOG.getChild("libraries")
 """Libraries' remarks, at the level DEBUG. They go to log files, and never to the console."""
@@ -20,6 +22,7 @@ _collected_warnings: ContextVar[list[str] | None] = ContextVar("warnings", defau
 def recording_libraries(text: TextIO) -> Iterator[None]:
     """Write the remarks of `LIBRARY_LOG` in a block to a stream, for a command that isn't a job."""
     handler = logging.StreamHandler(text)
+    handler.setFormatter(PrintableFormatter())
     level, propagates = LIBRARY_LOG.level, LIBRARY_LOG.propagate
     LIBRARY_LOG.setLevel(logging.DEBUG)
     LIBRARY_LOG.propagate = False

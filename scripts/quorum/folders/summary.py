@@ -8,6 +8,7 @@ from dataclasses import replace
 import numpy as np
 
 from quorum.core.many_structures import MAX_LISTED
+from quorum.core.stand_ins import conceal
 from quorum.core.terminal import printable
 from quorum.core.walking import ACCESS_ADVICE, unreadable_warning
 from quorum.folders.cases import FolderCase
@@ -170,12 +171,15 @@ def summarize(description: FolderDescription) -> list[str]:
 
 
 def to_yaml(description: FolderDescription) -> str:
-    """Return a description as the text of a quorum.yaml, with its facts as comments."""
+    """Return a description as the text of a quorum.yaml, with its facts as comments.
+
+    The comments have no DICOM identifiers. The settings keep those that the user wrote into them.
+    """
     settings = description.settings
     legend = description.legend
     # A study measures its shortcut baseline later, once it has set its test set aside.
     facts = list_facts(description, checks_labels=False) + label_warnings(description)
-    lines = [f"# {' '.join(str(fact).split())}" for fact in facts]
+    lines = [conceal(f"# {' '.join(str(fact).split())}") for fact in facts]
     lines += [
         "",
         f"# To correct any of this, save this file in your folder as {SETTINGS_FILE}, and edit it.",

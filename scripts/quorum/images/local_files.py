@@ -211,7 +211,7 @@ def _dicom_file(root: Path, name: str, header: Dataset) -> ImageFile:
     """
     instance_uid = str(header.get("SOPInstanceUID"))
     if not is_uid(instance_uid):
-        raise BadFile("unreadable", f"its SOPInstanceUID is {instance_uid!r}")
+        raise BadFile("unreadable", "its SOPInstanceUID isn't a valid UID")
     series_uid = str(header.get("SeriesInstanceUID"))
     file = ImageFile(
         images_uid=series_uid,

@@ -15,6 +15,7 @@ from markupsafe import Markup
 from quorum.core.files import private_files, write_text
 from quorum.core.paths import WORKFLOW
 from quorum.core.pseudonyms import share_in_group_folder
+from quorum.core.stand_ins import conceal
 
 NAMES_SCRIPT = "names.js"
 """The name of the private script."""
@@ -56,6 +57,7 @@ class PrivateNames:
     def in_text(self, text: str) -> str:
         """Return a text with pseudonyms for the names in it, whatever their case and punctuation.
 
+        Other DICOM identifiers get stand-ins.
         For a text that may also name files or other people, use `withhold`.
         """
         matches = list(_WORD.finditer(text))
@@ -71,7 +73,7 @@ class PrivateNames:
                     parts += [text[position : match.start()], pseudonym]
                     position = matches[end - 1].end()
                     break
-        return "".join([*parts, text[position:]])
+        return conceal("".join([*parts, text[position:]]))
 
     def in_settings(self, value: object, key: str = "") -> object:
         """Return nested settings with pseudonyms. `key` is the name of a single setting."""

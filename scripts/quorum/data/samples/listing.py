@@ -13,6 +13,7 @@ import numpy as np
 import pandas as pd
 
 from quorum.core.errors import DropReason, InputError
+from quorum.core.stand_ins import Identifier, hide
 from quorum.core.tables import Row, read_table, write_table
 from quorum.data.samples.sample import ListedSample, Position
 
@@ -101,6 +102,11 @@ def _to_row(sample: ListedSample) -> Row:
 def _from_row(row: Mapping[Any, Any]) -> ListedSample:
     """Undo `_to_row`, for a row from pandas whose missing values are None."""
     details = json.loads(row["recipe"])
+    if details["is_private"]:
+        # This job's log must not show what the listing has replaced by pseudonyms.
+        for uid in row["images"]:
+            patient = Identifier(row["original_patient_id"] or "", "patient", uid)
+            hide([patient, Identifier(uid)])
     return ListedSample(
         sample_id=row["sample_id"],
         patient_id=row["patient_id"],

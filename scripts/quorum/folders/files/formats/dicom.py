@@ -14,10 +14,12 @@ from pydicom.dataset import Dataset
 
 from quorum.core.data_kinds import label_of
 from quorum.core.errors import Dropped
+from quorum.core.stand_ins import Identifier, hide
 from quorum.core.walking import UnusedFile, is_hidden, walk_files
 from quorum.folders.cases import Coding
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery, may_be_dicom
 from quorum.folders.files import series_channels
+from quorum.folders.files.dicom_identifiers import list_identifiers
 from quorum.folders.files.grouping import CASE_FIELDS
 from quorum.folders.files.pairing import find_case, unique_aliases
 from quorum.folders.masks import readers
@@ -141,9 +143,14 @@ def segments_by_series(masks: pd.DataFrame, root: Path) -> dict[str, list[FileRo
 
 
 def index_folder(query: FolderQuery) -> DicomIndex:
-    """Return the headers of all files below a folder, as they were when a query first asked."""
+    """Return the headers of all files below a folder, as they were when a query first asked.
+
+    From here on, no message shows the folder's identifiers.
+    """
     files, unused = query.read_index(query.root)
-    return DicomIndex(files[files["kind"] == "dicom"], files[files["kind"] == "mask"], unused)
+    images = files[files["kind"] == "dicom"]
+    hide(list_identifiers(images, query.root))
+    return DicomIndex(images, files[files["kind"] == "mask"], unused)
 
 
 def has_classes(root: Path) -> bool:
@@ -302,6 +309,11 @@ def _add_names(rows: Sequence[FileRow], root: Path) -> None:
     paths = {row.patient: row.path for row in rows}
     headers = {patient: _identify(root / path) for patient, path in paths.items()}
     infos = {patient: series_info(header) for patient, header in headers.items() if header}
+    hide(
+        Identifier(info.patient_name, "name", info.series_uid, str(root / paths[patient]))
+        for patient, info in infos.items()
+        if "^" in info.patient_name
+    )
     births = defaultdict(set)
     for info in infos.values():
         births[person_key(info.patient_name)].add(info.birth_date)
