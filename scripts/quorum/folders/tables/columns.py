@@ -128,7 +128,7 @@ def with_standard_names(
 def repeats_like_an_id(column: pd.Series) -> bool:
     """Return whether a column's cells repeat as a patient's ID does, and not as an age does."""
     cells = column[column != ""]
-    num_values = cells.nunique()
+    num_values: int = cells.nunique()
     header = [str(column.name)]
     if num_values == len(cells) or find_column(header, _NO_PATIENT_COLUMNS):
         return False
