@@ -86,11 +86,12 @@ def patients_by_class(patients: ArrayLike, is_positive: ArrayLike) -> list[Array
     return [patients[is_positive], patients[~is_positive]]
 
 
-def why_no_interval(patients: str = "patients") -> str:
+def why_no_interval(patients: str = "patients", *, has_classes: bool) -> str:
     """Return the sentence that explains a missing interval, given what patients are called."""
+    which = f", and {MIN_PATIENTS_PER_CLASS} in each class" if has_classes else " with that score"
     return (
-        f"An interval needs at least {MIN_PATIENTS} {patients}, and {MIN_PATIENTS_PER_CLASS} in "
-        "each class; with fewer, it would be unreliable."
+        f"An interval needs at least {MIN_PATIENTS} {patients}{which}; with fewer, it would be "
+        "unreliable."
     )
 
 

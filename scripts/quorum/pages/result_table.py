@@ -3,19 +3,18 @@
 import pandas as pd
 
 from quorum.core.terminal import printable
-from quorum.metrics.intervals import why_no_interval
 
 _MEASURE_NAMES = {"auroc": "AUROC", "ppv": "PPV", "npv": "NPV", "brier": "Brier score"}
 _GAP = "  "
 
 
-def result_lines(sentence: str, table: pd.DataFrame, *, lacks_interval: bool) -> list[str]:
+def result_lines(sentence: str, table: pd.DataFrame, note: str = "") -> list[str]:
     """Return a result as lines of plain text.
 
     Args:
         sentence: Without its full stop.
         table: Cells of text. A name in the first column isn't repeated in the rows below it.
-        lacks_interval: Whether to say why a score has no interval.
+        note: A last line, such as why a score has no interval.
     """
     names = table.iloc[:, 0]
     table = table.assign(**{table.columns[0]: names.mask(names == names.shift(), "")})
@@ -23,7 +22,7 @@ def result_lines(sentence: str, table: pd.DataFrame, *, lacks_interval: bool) ->
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     lines = [f"result: {printable(sentence)}."]
     lines += [_GAP + _GAP.join(map(str.ljust, row, widths)).rstrip() for row in rows]
-    return [*lines, _GAP + why_no_interval()] if lacks_interval else lines
+    return [*lines, _GAP + note] if note else lines
 
 
 def measure_name(name: str) -> str:

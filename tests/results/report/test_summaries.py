@@ -168,6 +168,7 @@ def test_a_score_of_too_few_patients_is_printed_without_an_interval():
     assert "0.400 (0.100 to 0.900)" in printed(0.1)
     assert "0.400\n" in printed(np.nan)
     assert "An interval needs at least 10 patients" in printed(np.nan)
+    assert "class" not in printed(np.nan)
 
 
 def test_the_main_result_names_the_marks_in_images_without_a_lesion():

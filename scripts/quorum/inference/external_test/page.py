@@ -172,8 +172,9 @@ class ExternalTestPage(ReviewPage):
             if len(dice) > MAX_LISTED:
                 main = main[main["of"].isin([ALL_CLASSES, *shown_structures(dice)])]
                 sentence += f". Of {len(dice)} structures, these have the lowest Dice"
-            lacks_interval = bool(main["low"].isna().any())
-            lines += ["", *result_lines(sentence, self._table(main), lacks_interval=lacks_interval)]
+            why = why_no_interval(has_classes=not _is_of_segmenter(rows))
+            note = why if main["low"].isna().any() else ""
+            lines += ["", *result_lines(sentence, self._table(main), note)]
         lines += describe_pooling(self._lesions)
         by_structure = self._lesions.by_structure()
         lines += [describe_scores(scores, name) for name, scores in by_structure.items()]
@@ -230,7 +231,9 @@ class ExternalTestPage(ReviewPage):
             colors=describe_colors(self._lesions.kind),
             gallery=self._gallery(names),
             flatters=_FLATTERS,
-            why_no_interval=why_no_interval(),
+            why_no_interval=why_no_interval(
+                has_classes=not all(_is_of_segmenter(rows) for _, rows in self._by_model())
+            ),
             shown=[(case, self._caption(case)) for case in self.cases[: self._max_pictured]],
             has_masks=any(STRUCTURE_SCORES in case.rows for case in self.cases),
             is_3d=any(len(case.pictures) > 1 for case in self.cases),
@@ -277,7 +280,7 @@ class ExternalTestPage(ReviewPage):
                 "The page shows each class's sensitivity and specificity at several thresholds."
             ]
         sentence = "At several thresholds, of which --threshold takes one (n: patients)"
-        return result_lines(sentence, format_thresholds(thresholds), lacks_interval=False)
+        return result_lines(sentence, format_thresholds(thresholds))
 
     def _num_patients(self, rows: pd.DataFrame) -> int:
         """Return how many patients one model's rows are from. A Dice leaves out the healthy."""

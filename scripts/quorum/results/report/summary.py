@@ -66,6 +66,7 @@ class MainResult:
         lists_other_measures: Whether a page has them in its table, and not in a note below it.
         methods: The table that compares several methods, as a paper would.
         is_beside_reader: Whether the rows include a reader, so that `methods` can't replace them.
+        has_classes: Whether an interval needs enough patients in each class.
     """
 
     experiment: str
@@ -87,6 +88,7 @@ class MainResult:
     lists_other_measures: bool = False
     methods: ReportTable | None = None
     is_beside_reader: bool = False
+    has_classes: bool = False
 
     @property
     def shortfall(self) -> str:

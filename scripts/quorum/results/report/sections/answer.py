@@ -91,7 +91,8 @@ class RenderedResult:
         table[_VALUE] = table[_VALUE].map(_format_estimate)
         counts = f" ({self.counts})" if self.counts else ""
         sentence = prefix + result.answer.replace("**", "") + counts
-        lines = result_lines(sentence, table, lacks_interval=_lacks_interval(result))
+        note = why_no_interval(has_classes=result.has_classes) if _lacks_interval(result) else ""
+        lines = result_lines(sentence, table, note)
         remarks = filter(None, [result.by_structure, *self.caveats])
         return lines + [f"  {printable(remark)}" for remark in remarks]
 
@@ -195,7 +196,7 @@ class MainResults(Section):
         if result.caution:
             note = f"Warning: {result.caution}. {note}"
         if _lacks_interval(result):
-            note += f" {why_no_interval(self.terms.patients)}"
+            note += f" {why_no_interval(self.terms.patients, has_classes=result.has_classes)}"
         return RenderedResult(
             result, table, figure, counts, caveats, note.strip(), self._warning(result)
         )

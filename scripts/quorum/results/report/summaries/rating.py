@@ -59,6 +59,7 @@ class RatingSummary(Summary):
             ],
             other_measures={f"gain over {_SIZES[best_size]}": gains[best_size]},
             note=_note(results[results["experiment"] == experiment]),
+            has_classes=True,
             num_samples=by_subject["num_samples"].max(),
             num_patients=by_subject["num_patients"].max(),
         )
