@@ -265,9 +265,12 @@ def test_a_truncated_source_json_is_refused_with_its_name(tmp_path):
         refuse_other_results(tmp_path, PHANTOM)
 
 
-def test_shareable_settings_reveal_no_local_folders(tmp_path):
+@pytest.mark.parametrize("is_absolute", [True, False])
+def test_shareable_settings_reveal_no_local_folders(tmp_path, monkeypatch, is_absolute):
     root = tmp_path / "jane" / "patients"
     root.mkdir(parents=True)
+    monkeypatch.chdir(tmp_path)
+    root = root if is_absolute else root.relative_to(tmp_path)
     content = {
         "source": {"kind": "local", "root": str(root)},
         "label_malignancy": {"diagnosis": "~/secret/diagnosis.xls"},

@@ -643,12 +643,12 @@ def _shared_mirror(ours: SourceConfig, theirs: SourceConfig) -> Block:
     return {key: value for key, value in mirror.items() if value}
 
 
-def _without_folders(value: object) -> object:
-    """Return settings in which each absolute path is reduced to its last part."""
+def _without_folders(value: object, name: str = "") -> object:
+    """Return settings in which each absolute path, and any `root`, is reduced to its last part."""
     if isinstance(value, dict):
-        return {key: _without_folders(item) for key, item in value.items()}
+        return {key: _without_folders(item, key) for key, item in value.items()}
     if isinstance(value, list):
         return [_without_folders(item) for item in value]
-    if isinstance(value, str) and value.startswith(("/", "~")):
-        return Path(value).name
+    if isinstance(value, str) and (name == "root" or value.startswith(("/", "~"))):
+        return Path(value).name or value
     return value
