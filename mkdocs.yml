@@ -105,6 +105,7 @@ nav:
       - explanations/fifth-reader.md
       - explanations/evaluation.md
       - explanations/shards.md
+      - explanations/stored-formats.md
       - explanations/planner.md
       - explanations/trials.md
       - explanations/classifiers.md

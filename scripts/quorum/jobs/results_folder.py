@@ -266,8 +266,9 @@ def _other_format_error(results: Path) -> InputError:
         "write to it",
         f"a new folder, or results in format {RESULTS_FORMAT.version}, which this version writes",
         f"{make_room}, or choose another results folder with --config 'pathvars={{results: "
-        "other}'. Either way, any downloaded scans are downloaded again. You can still predict "
-        "with the models of version 2.1, and fine-tune them",
+        "other}'. Either way, any downloaded scans are downloaded again. Keep the old folder: its "
+        "preprocessed images still open, and you can predict with the models of version 2.1, and "
+        "fine-tune them",
     )
 
 

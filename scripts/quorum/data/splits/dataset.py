@@ -26,6 +26,7 @@ from quorum.data.splits.split import TEST_PART, fold_name, run_samples, samples_
 from quorum.images.geometry import Geometry
 from quorum.images.nifti_forms import RAS_TO_LPS
 from quorum.inference.segmenting import MaskRule
+from quorum.migrations.results_folders import predates_consensus_files
 
 Item: TypeAlias = dict[str, Any]
 """A sample as the dictionary transforms of MONAI and TorchIO expect it."""
@@ -240,10 +241,10 @@ def _open_samples(results: Path) -> SampleSet:
     # The folder may also have shards that an earlier, larger cohort left behind.
     names = read_table(results / "plan_shards" / "shards.csv", "shard_sizes")["shard"]
     files = [f"{Path(name).name}.h5" for name in names]
-    return open_shards(
-        [results / "make_samples" / file for file in files],
-        [results / "build_consensus" / file for file in files],
-    )
+    shards = [results / "make_samples" / file for file in files]
+    if predates_consensus_files(results):
+        return open_shards(shards)
+    return open_shards(shards, [results / "build_consensus" / file for file in files])
 
 
 def _planned_network(results: Path) -> Experiment | None:

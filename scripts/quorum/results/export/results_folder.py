@@ -5,6 +5,7 @@ from pathlib import Path
 
 from quorum.core.errors import InputError
 from quorum.data.samples.shards import SampleSet, open_shards
+from quorum.migrations.results_folders import predates_consensus_files
 
 _CORRECT_THE_RUN = "pass the --fold and --seed of one of those, or train that fold first"
 
@@ -37,9 +38,10 @@ class ResultsFolder:
 
     def open_samples(self) -> SampleSet:
         """Return the study's samples, with their consensus."""
-        return open_shards(
-            self.shards("make_samples", ".h5"), self.shards("build_consensus", ".h5")
-        )
+        shards = self.shards("make_samples", ".h5")
+        if predates_consensus_files(self.root):
+            return open_shards(shards)
+        return open_shards(shards, self.shards("build_consensus", ".h5"))
 
     def shards(self, rule: str, suffix: str) -> list[Path]:
         """Return a rule's files `shardNN<suffix>`, sorted; at least one."""

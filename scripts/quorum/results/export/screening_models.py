@@ -4,6 +4,7 @@ Each becomes one ONNX file. Its graph takes raw values such as HU and includes t
 Its metadata say how to apply it; see `quorum.screening.models.metadata`.
 """
 
+import json
 from pathlib import Path
 
 import numpy as np
@@ -14,6 +15,7 @@ from torch import Tensor, nn
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_file
+from quorum.core.formats import READING_ONNX_FORMAT, VERSION_KEY
 from quorum.images.orientation import plane_name
 from quorum.inference.point_postprocessing import steps_of
 from quorum.learning.networks.local_detector import LocalDetectorConfig
@@ -75,7 +77,8 @@ def export_screening_model(model: TrainedModel, folder: Path) -> Path:
             raise export_error(model, str(error).partition("\n")[0]) from error
         proto = onnx.load_from_string(traced)
         declare_equal_shapes(proto.graph)
-        onnx.helper.set_model_props(proto, {METADATA_KEY: metadata.model_dump_json()})
+        content = {VERSION_KEY: READING_ONNX_FORMAT.version} | metadata.to_dict()
+        onnx.helper.set_model_props(proto, {METADATA_KEY: json.dumps(content)})
         temporary.write_bytes(proto.SerializeToString())
 
         try:

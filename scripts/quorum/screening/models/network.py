@@ -10,6 +10,7 @@ import onnxruntime
 
 from quorum.core.arrays import Array, FloatArray
 from quorum.core.errors import InputError, reading
+from quorum.core.formats import READING_ONNX_FORMAT, VERSION_KEY
 from quorum.core.onnx_sessions import open_session, require_requested_device
 from quorum.images.geometry import Geometry
 from quorum.screening.models.metadata import METADATA_KEY, Metadata
@@ -38,6 +39,8 @@ class Network(Generic[_Metadata]):
         with reading(f"the model {path}", _EXPECTED, _EXPORT_AGAIN, Exception):
             self._session = open_session(path, threads)
             content = json.loads(self._session.get_modelmeta().custom_metadata_map[METADATA_KEY])
+            version = content.pop(VERSION_KEY, None)
+        READING_ONNX_FORMAT.checked_version(version, path)
         try:
             self.metadata = kind.parse(content, origin=str(path))
         except InputError as error:

@@ -1,0 +1,11 @@
+keys:
+- ancestors
+- cases.image_digest
+- cases.patient_id
+- config.from_file
+- config.num_folds
+- config.seed
+- config.site
+- config.test_fraction
+- parts
+- published_test

@@ -1,0 +1,12 @@
+layout:
+- '@data_kind'
+- '@experiment'
+- '@fold'
+- '@made_by'
+- '@methods'
+- '@schema'
+- '@schema_version'
+- '@seed'
+- map 5D float16
+- random 5D float16
+- sample_id 1D object

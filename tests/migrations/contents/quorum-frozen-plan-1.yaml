@@ -1,0 +1,5 @@
+keys:
+- frozen_utc
+- made_by
+- plan
+- plan_sha256

@@ -1,0 +1,31 @@
+layout:
+- '@analysis_plan_sha256'
+- '@data_kind'
+- '@experiment'
+- '@fold'
+- '@leakage'
+- '@made_by'
+- '@method'
+- '@num_members'
+- '@part'
+- '@postprocess'
+- '@schema'
+- '@schema_version'
+- '@seed'
+- '@seeds'
+- '@shape_vox'
+- '@threshold'
+- click_zyx_vox 3D float64
+- dice_between_runs 2D float64
+- inside_crop 3D int16
+- label_map/* 3D uint8
+- label_table/* 2D uint8
+- object_voxels/* 1D bool
+- objects/* 1D [('structure', '<i4'), ('confidence', '<f8'), ('is_dropped', '?'),
+  ('box', '<i4', (3, 2))]
+- offsets_mm 1D float64
+- probability 5D float16
+- sample_id 1D object
+- samples 5D uint8
+- size_vox 2D int64
+- structure 1D object

@@ -1,0 +1,48 @@
+DetectionMetadata:
+- context_vox
+- crop_vox
+- data_kind
+- experiment
+- flips
+- fold
+- is_final
+- min_probability
+- output_stride
+- seed
+- shape_divisors
+- spacing_mm
+MassMetadata:
+- crop_vox
+- data_kind
+- experiment
+- flips
+- fold
+- is_final
+- seed
+- shape_divisors
+- spacing_mm
+RatingMetadata:
+- crop_vox
+- data_kind
+- experiment
+- flips
+- fold
+- is_final
+- known_nodules.mean_ratings
+- known_nodules.sample_id
+- known_nodules.suspicion
+- known_nodules.volume_mm3
+- seed
+- spacing_mm
+SegmentationMetadata:
+- crop_vox
+- data_kind
+- experiment
+- fills_holes
+- flips
+- fold
+- is_final
+- keeps_nearest_component
+- seed
+- spacing_mm
+- threshold
