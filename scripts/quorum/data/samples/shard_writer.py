@@ -20,12 +20,8 @@ from quorum.core.provenance import current_provenance
 from quorum.data.samples.fields import COMMON_FIELDS, GRID, TEXT, SampleField, structure_fields
 from quorum.data.samples.native_masks import NATIVE_MASKS, write_native_masks
 from quorum.data.samples.sample import MAX_READERS, Sample, common_kind
-from quorum.data.samples.shards import (
-    IS_COLUMN,
-    MIN_ARRAY_AXES,
-    LengthUnit,
-    padding_value,
-)
+from quorum.data.samples.shard_files import IS_COLUMN, MIN_ARRAY_AXES, padding_value
+from quorum.data.samples.shards import LengthUnit
 from quorum.images.geometry import tight_box
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend

@@ -9,17 +9,15 @@ docs/explanations/shards.md explains the format, and shows how to read it with p
 import functools
 import hashlib
 import itertools
-import math
 import os
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import AbstractContextManager, contextmanager
-from dataclasses import dataclass
+from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Literal, TypeAlias
+from typing import TYPE_CHECKING, Literal, TypeAlias
 
 import h5py
 import numpy as np
-from numpy.typing import ArrayLike, DTypeLike, NDArray
+from numpy.typing import ArrayLike, NDArray
 from pydantic import TypeAdapter
 
 from quorum.agreement.consensus import MAJORITY, consensus_method
@@ -27,15 +25,10 @@ from quorum.agreement.consensus.readings import ImageReadings
 from quorum.config.types import Consensus
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, ReaderBits, paste
 from quorum.core.errors import InputError, reading
-from quorum.core.files import is_file_name
-from quorum.core.formats import SHARD_FORMAT
-from quorum.core.hdf5 import open_hdf5
 from quorum.core.pseudonyms import key_id
 from quorum.data.samples.consensus_files import ConsensusFiles, StoredTable
 from quorum.data.samples.consensus_maps import single_reader_table, to_consensus_map
-from quorum.data.samples.fields import COMMON_FIELDS
 from quorum.data.samples.native_masks import (
-    NATIVE_MASKS,
     NativeImageMasks,
     digest_native_masks,
     find_native_group,
@@ -43,11 +36,18 @@ from quorum.data.samples.native_masks import (
     read_native_masks,
 )
 from quorum.data.samples.sample import common_kind
+from quorum.data.samples.shard_files import (
+    ID_COLUMNS,
+    Datasets,
+    open_datasets,
+    padding_value,
+    read_header,
+    reading_shard,
+)
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap, are_exclusive, label_dtype
 from quorum.images.legend import Channel, Legend
 from quorum.images.sample_grid import as_stored, nominal_geometry
-from quorum.migrations.shards import migrate_columns
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -66,18 +66,6 @@ WHOLE_BOX = (slice(None),) * 3
 
 CONSENSUS_VALUES = "consensus_values"
 """An array that can be read like the shards' own: each voxel's row of its `stored_table`."""
-
-MIN_ARRAY_AXES = 4
-"""A dataset with one array per sample has at least the axes (sample, z, y, x)."""
-IS_COLUMN = "is_column"
-"""The attribute of a dataset that has as many axes, but isn't on the samples' grid."""
-
-# Exports name their files after these columns.
-_ID_COLUMNS = ("sample_id", "patient_id")
-# Shards are untrusted. This limits one sample's array, and a whole column.
-_MAX_BYTES = 4 << 30
-
-_Datasets: TypeAlias = dict[str, h5py.Dataset]
 
 
 def open_shards(
@@ -108,11 +96,6 @@ def digest_study(samples: "SampleSet", splits: Path) -> str:
         is_text = values.dtype.hasobject
         digest.update(repr(values.tolist()).encode() if is_text else values.tobytes())
     return digest.hexdigest()
-
-
-def padding_value(dtype: DTypeLike | None) -> float:
-    """Return what fills the shorter rows of a column: nan, or 0 if it holds integers."""
-    return 0 if np.issubdtype(np.dtype(dtype), np.integer) else np.nan
 
 
 class SampleSet:
@@ -149,13 +132,13 @@ class SampleSet:
                 "pass the .h5 files from the folder make_samples in your results, as in --shards "
                 "results/make_samples/*.h5",
             )
-        self._open_shards: dict[str, _Datasets] = {}
+        self._open_shards: dict[str, Datasets] = {}
         self._opened_by_pid: int | None = None
         self._stored_tables: dict[int, StoredTable] = {}
         self.cache_bytes = 0
         self._cache: dict[tuple[str, int], Array] = {}
 
-        headers = [_read_header(path) for path in self.paths]
+        headers = [read_header(path) for path in self.paths]
         # An empty shard knows neither the lengths of boxes nor the kind of data.
         filled = [header for header in headers if header.num_samples] or headers[:1]
         kinds = np.concatenate([header.columns["data_kind"] for header in filled])
@@ -328,7 +311,7 @@ class SampleSet:
 
     def rename(self, new_name: Callable[[str], str]) -> None:
         """Call the samples and patients by other names. The files don't change."""
-        for column in _ID_COLUMNS:
+        for column in ID_COLUMNS:
             self.columns[column] = np.array(list(map(new_name, self.columns[column])), object)
         self.index_of = {name: index for index, name in enumerate(self.sample_id)}
 
@@ -537,7 +520,7 @@ class SampleSet:
         whole_datasets = {}
         for number in np.unique(shard_numbers):
             path = self.paths[number]
-            with _reading_shard(path):
+            with reading_shard(path):
                 whole_datasets[number] = self._datasets(path)[name][()]
         shards_and_rows = zip(shard_numbers, self._rows[indices], strict=True)
         values = np.stack([whole_datasets[number][row] for number, row in shards_and_rows])
@@ -601,7 +584,7 @@ class SampleSet:
     def _native_group(self, index: int) -> Iterator[h5py.Group | None]:
         """Yield the group of a sample's native masks, if any. Errors in it become InputErrors."""
         path = self.paths[self._shard_numbers[index]]
-        with _reading_shard(path, ValueError):
+        with reading_shard(path, ValueError):
             shard = self._datasets(path)["sample_id"].file
             yield find_native_group(shard, int(self._rows[index]))
 
@@ -623,7 +606,7 @@ class SampleSet:
             values = self._read_consensus_values(index, list(window))
             return values.astype(label_dtype(num_values), copy=False)
         path = self.paths[self._shard_numbers[index]]
-        with _reading_shard(path):
+        with reading_shard(path):
             values = self._datasets(path)[name][int(self._rows[index]), ..., *window]
         return self._checked(name, values)
 
@@ -642,14 +625,14 @@ class SampleSet:
             )
         return values.astype(label_dtype(num_values), copy=False)
 
-    def _datasets(self, path: str) -> _Datasets:
+    def _datasets(self, path: str) -> Datasets:
         """Return the HDF5 datasets of a shard's `arrays`. Each process opens the file once."""
         # Opening a file takes as long as reading a crop, so files stay open.
         if self._opened_by_pid != os.getpid():
             self._open_shards = {}
             self._opened_by_pid = os.getpid()
         if path not in self._open_shards:
-            self._open_shards[path] = _checked_datasets(_open_file(path), path, self.arrays)
+            self._open_shards[path] = open_datasets(path, self.arrays)
         return self._open_shards[path]
 
     def _require_same(self, what: str, values: Sequence[object]) -> None:
@@ -665,53 +648,6 @@ class SampleSet:
                 )
 
 
-@dataclass(frozen=True)
-class _ShardHeader:
-    """All of a shard except its arrays."""
-
-    attributes: dict[str, Any]
-    image_unit: str
-    leading_axes: dict[str, tuple[int, ...]]
-    """The lengths of each array's axes before z, y, x."""
-    columns: dict[str, Array]
-
-    @property
-    def num_samples(self) -> int:
-        return len(self.columns["sample_id"])
-
-    @property
-    def spacing_mm(self) -> list[float]:
-        return [float(step) for step in self.attributes["spacing_mm"]]
-
-
-def _read_header(path: str) -> _ShardHeader:
-    """Check all of an untrusted shard, and read its attributes, columns and the arrays' shapes."""
-    leading_axes = {}
-    columns = {}
-    with _open_file(path) as file, _reading_shard(path, ValueError):
-        names = [name for name in file if name != NATIVE_MASKS]
-        names += [field.name for field in COMMON_FIELDS]
-        datasets = _checked_datasets(file, path, names)
-        for name, dataset in datasets.items():
-            if _is_array(dataset):
-                # The axes between the sample and z, y, x, such as channels or structures.
-                leading_axes[name] = dataset.shape[1:-3]
-            elif h5py.check_string_dtype(dataset.dtype):
-                columns[name] = dataset.asstr()[()]
-            else:
-                columns[name] = dataset[()]
-        columns = migrate_columns(file, columns)
-        image_unit = str(datasets["image"].attrs.get("unit", ""))
-        header = _ShardHeader(dict(file.attrs), image_unit, leading_axes, columns)
-        if faults := _content_faults(header):
-            raise _invalid_shard(path, faults)
-    return header
-
-
-def _is_array(dataset: h5py.Dataset) -> bool:
-    return dataset.ndim >= MIN_ARRAY_AXES and IS_COLUMN not in dataset.attrs
-
-
 def _join_column(parts: list[Array]) -> Array:
     """Concatenate a column of several shards. Shorter rows, as of boxes, are padded."""
     longest_row = np.max([part.shape[1:] for part in parts], axis=0).astype(int)
@@ -725,90 +661,3 @@ def _join_column(parts: list[Array]) -> Array:
         else:
             padded_parts.append(part)
     return np.concatenate(padded_parts)
-
-
-def _open_file(path: str) -> h5py.File:
-    return open_hdf5(path, SHARD_FORMAT, made_by="make_samples")
-
-
-def _checked_datasets(file: h5py.File, path: str, names: Iterable[str]) -> _Datasets:
-    """Return some datasets of an untrusted shard, and `sample_id`, whose length they must have.
-
-    None of them is read. If their layout is wrong, the file is closed.
-    """
-    distinct_names = dict.fromkeys([*names, "sample_id"])
-    faults = {}
-    with _reading_shard(path):
-        links = {name: file.get(name, getlink=True) for name in distinct_names}
-        # HDF5 would follow other links to any file.
-        datasets = {
-            name: file[name] for name, link in links.items() if isinstance(link, h5py.HardLink)
-        }
-        ids_shape = getattr(datasets["sample_id"], "shape", None)
-        shape_vox = tuple(file.attrs["shape_vox"])
-        for name, link in links.items():
-            if link is None:
-                faults[name] = "missing"
-            elif fault := _dataset_fault(datasets.get(name), ids_shape, shape_vox):
-                faults[name] = fault
-    if faults:
-        file.close()
-        raise _invalid_shard(path, faults)
-    return datasets
-
-
-def _dataset_fault(
-    dataset: h5py.Dataset | None, ids_shape: tuple[int, ...] | None, shape_vox: tuple[int, ...]
-) -> str | None:
-    """Return what is wrong with a dataset, or None.
-
-    Args:
-        dataset: None if its name is only a link.
-        ids_shape: The shape of the dataset `sample_id`, (samples,).
-        shape_vox: The size (z, y, x) that the shard states for its arrays.
-    """
-    if not isinstance(dataset, h5py.Dataset) or dataset.is_virtual or dataset.external:
-        return "lies outside the file"
-    if not dataset.shape or dataset.shape[:1] != ids_shape:
-        return "has another length"
-    is_array = _is_array(dataset)
-    if is_array and dataset.shape[-3:] != shape_vox:
-        return "has another size"
-    shape_read_at_once = dataset.shape[1:] if is_array else dataset.shape
-    if math.prod(shape_read_at_once) * dataset.dtype.itemsize > _MAX_BYTES:
-        return "is too large"
-    return None
-
-
-def _content_faults(header: _ShardHeader) -> dict[str, str]:
-    """Return what is wrong with a shard's values, by the name of the dataset."""
-    if (header.columns["size_vox"] > header.attributes["shape_vox"]).any():
-        return {"size_vox": "is larger than the stored arrays"}
-    return {
-        name: "has IDs that aren't valid as file names"
-        for name in _ID_COLUMNS
-        if not all(map(is_file_name, header.columns[name]))
-    }
-
-
-def _invalid_shard(path: str, faults: dict[str, str]) -> InputError:
-    return InputError(
-        f"{path} is not a valid shard (a file of preprocessed images): {faults}",
-        "an undamaged HDF5 file, as Quorum's step make_samples writes it",
-        "copy the file again if it is a copy; otherwise delete it, and run your training command "
-        "again, which writes it anew",
-    )
-
-
-def _reading_shard(path: str, *other_errors: type[Exception]) -> AbstractContextManager[None]:
-    """Turn HDF5's errors in a block into an `InputError` that names the shard."""
-    expected = (
-        "a complete HDF5 file of preprocessed images, as Quorum's step make_samples writes it"
-    )
-    errors: tuple[type[Exception], ...] = (OSError, KeyError, *other_errors)
-    return reading(
-        f"the shard {path}",
-        expected,
-        "delete that file, and run your training command again, which writes it anew",
-        errors,
-    )
