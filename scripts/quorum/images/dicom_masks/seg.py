@@ -23,7 +23,7 @@ from quorum.images.dicom_masks.exported_masks import (
     NoduleMasks,
     Subject,
 )
-from quorum.images.dicom_masks.sources import on_stored_slice, refer_to_frames, stored_files
+from quorum.images.dicom_masks.sources import on_stored_slice, refer_to_frames, state_slice_step, stored_files
 
 # highdicom logs every module that it copies.
 logging.getLogger("highdicom").setLevel(logging.WARNING)
@@ -94,6 +94,7 @@ def write_dicom(
                 number=number,
                 kind=nodule.kind,
             )
+            state_slice_step(seg, touched_headers, headers)
             seg.save_as(path)
             segs.append(seg)
             for segment_number, index in enumerate(nonempty_indices, start=1):

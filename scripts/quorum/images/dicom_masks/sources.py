@@ -148,6 +148,28 @@ def scan_headers(scan: Scan) -> list[Dataset]:
     return headers
 
 
+def state_slice_step(seg: Dataset, sources: Sequence[Dataset], headers: Sequence[Dataset]) -> None:
+    """Give a SEG its series' step between slices, in place. dcmqi builds its volume from that.
+
+    highdicom infers it from the SEG's own slices, which may be a single one, or far apart.
+
+    Args:
+        seg: The SEG.
+        sources: The slices that its masks lie on. If the steps vary, the smallest there counts.
+        headers: All slices of the series.
+    """
+    normal = np.cross(*np.array(headers[0].ImageOrientationPatient, float).reshape(2, 3))
+    source_mm, all_mm = (
+        np.array([header.ImagePositionPatient for header in slices], float) @ normal
+        for slices in (sources, headers)
+    )
+    distances_mm = np.abs(source_mm[:, None] - all_mm)
+    steps_mm = distances_mm[distances_mm > 0]
+    measures = seg.SharedFunctionalGroupsSequence[0].PixelMeasuresSequence[0]
+    step_mm = steps_mm.min() if steps_mm.size else float(measures.SliceThickness)
+    measures.SpacingBetweenSlices = f"{step_mm:.8g}"
+
+
 def refer_to_frames(seg: Dataset, headers: Sequence[Dataset]) -> None:
     """Make a SEG of a multi-frame file refer to that file's frames, in place.
 

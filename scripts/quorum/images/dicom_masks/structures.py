@@ -15,7 +15,7 @@ from quorum import __version__
 from quorum.core.arrays import Array, BoolArray
 from quorum.images.dicom_masks.exported_masks import MAX_LABEL_LENGTH
 from quorum.images.dicom_masks.seg import MANUFACTURER, new_uid
-from quorum.images.dicom_masks.sources import on_stored_slice, refer_to_frames, slice_reference
+from quorum.images.dicom_masks.sources import on_stored_slice, refer_to_frames, slice_reference, state_slice_step
 from quorum.images.geometry import Geometry
 
 _SERIES_NUMBER = 9300
@@ -86,6 +86,7 @@ def write_seg(
         omit_empty_frames=bool(touched),
     )
     seg.SpecificCharacterSet = headers[0].SpecificCharacterSet
+    state_slice_step(seg, sources, headers)
     refer_to_frames(seg, sources)
     seg.save_as(path)
 
