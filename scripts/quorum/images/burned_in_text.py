@@ -414,7 +414,7 @@ def _whole_line(ink: _Ink, letters: _Shapes) -> Box:
     height = bottom - top
     differences = abs(ink.levels[top:bottom] - _median(letters.value))
     is_alike = differences <= _MAX_VALUE_DIFFERENCE * _median(letters.contrast)
-    is_inked = (is_alike & (ink.labels[top:bottom] > 0)).any(axis=0)
+    is_inked = np.asarray((is_alike & (ink.labels[top:bottom] > 0)).any(axis=0))
     is_inked[letters.left.min() : letters.right.max()] = True
     reach = int(_COVERED_AT_ENDS * height)
     stretches, _ = scipy.ndimage.label(scipy.ndimage.maximum_filter1d(is_inked, 2 * reach + 1))

@@ -10,15 +10,18 @@ from drawn_text import burn, letters
 from labelled_folders import save
 from PIL import Image
 from report_inputs import settings_for
-from sample_steps import CHECKED_TABLES, make_data_set
+from sample_steps import CHECKED_TABLES, make_data_set, make_single_shard
 
 from quorum.cli import main
+from quorum.data.samples.shards import open_shards
 from quorum.folders.cases import FolderCase
 from quorum.folders.preview.planes import Outline, draw_close_ups
 from quorum.images.geometry import Geometry
 from quorum.images.legend import Legend, Structure
 from quorum.images.mask import Mask
 from quorum.inference.lesion_errors import CENTER_COLUMNS, MISSED, ScoredImage, mask_outlines
+from quorum.pages.pictures import PictureView
+from quorum.results.report.sample_pictures import shown_slices, shown_volume
 from scripts.report.write_report import write_report
 
 LESION = np.zeros((96, 128), bool)
@@ -57,6 +60,22 @@ def test_the_pictures_of_a_report(tmp_path):
         out_report=tmp_path / "report",
     )
     assert_nothing_is_red(read_pictures(tmp_path / "report"))
+
+
+def test_the_volume_of_the_viewer_and_a_window_of_it(tmp_path):
+    for number in range(2):
+        hu = np.random.default_rng(number).normal(0, 20, (8, *LESION.shape)).astype(np.int16)
+        hu[:, :, :4] = -1000
+        hu[3] = burn(hu[3], letters("SMITH JOHN", 16), 2000)[0]
+        save(tmp_path / f"data/images/{number}.nii.gz", hu)
+        save(tmp_path / f"data/masks/{number}.nii.gz", np.uint8([LESION] * 8))
+    make_single_shard(tmp_path, kind="folder", root=tmp_path / "data")
+    samples = open_shards([tmp_path / "shard00.h5"])
+    assert samples.image(0).max() > 1000
+    assert shown_volume(samples, 0).max() < 200
+    z = int(samples.image(0)[0].max(axis=(1, 2)).argmax())
+    view = PictureView.around([z, 30, 100], 40, samples.spacing_zyx_mm)
+    assert shown_slices(samples, 0, view)[0].max() < 200
 
 
 def test_the_pictures_of_compare(tmp_path):
