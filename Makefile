@@ -191,9 +191,9 @@ $(BIN)/python:
 	$(PYTHON) -m venv $(VENV)
 
 # No other target calls this. Without these packages, the tests that need them are skipped.
-SYSTEM_PACKAGES := python3-venv python3-dev dicom3tools chromium \
+SYSTEM_PACKAGES := python3-venv python3-dev dicom3tools plastimatch chromium \
   munge slurm-wlm slurmctld slurmd iproute2
-system-packages:  ## as root on Debian: install the DICOM validator, Chromium and SLURM, for the tests
+system-packages:  ## as root on Debian: install two DICOM tools, Chromium and SLURM, for the tests
 	@if [ "$$(id -u)" != 0 ] || ! command -v apt-get > /dev/null; then \
 	  echo "error: this needs root and apt-get; to fix it, run it with sudo," \
 	    "or install these yourself: $(SYSTEM_PACKAGES)"; exit 1; \

@@ -23,7 +23,12 @@ from quorum.images.dicom_masks.exported_masks import (
     NoduleMasks,
     Subject,
 )
-from quorum.images.dicom_masks.sources import on_stored_slice, refer_to_frames, state_slice_step, stored_files
+from quorum.images.dicom_masks.sources import (
+    on_stored_slice,
+    refer_to_frames,
+    state_slice_step,
+    stored_files,
+)
 
 # highdicom logs every module that it copies.
 logging.getLogger("highdicom").setLevel(logging.WARNING)

@@ -4,7 +4,6 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Literal, NamedTuple
 
-import contourpy
 import highdicom
 import numpy as np
 from pydicom.dataset import Dataset
@@ -14,8 +13,14 @@ from pydicom.uid import ImplicitVRLittleEndian, RTStructureSetStorage
 from quorum import __version__
 from quorum.core.arrays import Array, BoolArray
 from quorum.images.dicom_masks.exported_masks import MAX_LABEL_LENGTH
+from quorum.images.dicom_masks.polygons import keyhole_polygons
 from quorum.images.dicom_masks.seg import MANUFACTURER, new_uid
-from quorum.images.dicom_masks.sources import on_stored_slice, refer_to_frames, slice_reference, state_slice_step
+from quorum.images.dicom_masks.sources import (
+    on_stored_slice,
+    refer_to_frames,
+    slice_reference,
+    state_slice_step,
+)
 from quorum.images.geometry import Geometry
 
 _SERIES_NUMBER = 9300
@@ -96,8 +101,7 @@ def write_rtstruct(
 ) -> None:
     """Write an RT Structure Set with an ROI per boolean mask. The arguments are `write_seg`'s.
 
-    Contours run halfway between the pixels inside and outside, so filling them gives the same
-    mask. A hole is a contour inside another.
+    The contours are each slice's `keyhole_polygons`.
 
     Source: DICOM PS3.3 A.19.
     """
@@ -182,9 +186,7 @@ def _contours(plane: BoolArray, header: Dataset) -> list[Dataset]:
     right, down = np.array(header.ImageOrientationPatient, float).reshape(2, 3)
     row_mm, column_mm = np.array(header.PixelSpacing, float)
     contours = []
-    # The padding closes lines at the image's edge. A line's last point repeats its first.
-    for line in contourpy.contour_generator(z=np.pad(plane, 1)).lines(0.5):
-        points_xy = np.asarray(line)[:-1] - 1
+    for points_xy in keyhole_polygons(plane):
         points_lps_mm = corner_lps_mm + points_xy @ np.array([column_mm * right, row_mm * down])
         contours.append(
             _item(
