@@ -251,7 +251,7 @@ def x_rays(tmp_path):
 
 def test_x_rays_get_their_folders_class_and_an_empty_file_is_dropped(x_rays):
     (x_rays / "effusion/0.dcm").touch()
-    samples = read(x_rays)
+    samples = read(x_rays, joins_copies=False)
     assert samples.pop("effusion_0.dcm").reason == "not DICOM"
     classes = sorted(sample.labels["class"] for sample in samples.values())
     assert classes == ["effusion"] * 2 + ["normal"] * 2
@@ -259,7 +259,7 @@ def test_x_rays_get_their_folders_class_and_an_empty_file_is_dropped(x_rays):
 
 
 def test_monochrome1_x_rays_are_inverted(x_rays):
-    samples = read(x_rays)
+    samples = read(x_rays, joins_copies=False)
     assert len(samples) == 4
     for sample in samples.values():
         assert sample.image[0, 0, 0, 0] == sample.image.max(), "the lowest stored value is white"
