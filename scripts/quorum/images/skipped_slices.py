@@ -22,10 +22,12 @@ _MIN_LONE_SHARE = 0.5
 _MIN_CONTAINMENT = 0.5
 _MAX_LONE_SLICES = 2
 # ASSUME: a part of a mask lacks slices only if at least 16 voxels are on each side of the gap. A
-# single gap also needs sides with a Dice of 0.7, and is at most two slices wide (choice).
+# single gap also needs sides with a Dice of 0.5, and is at most two slices wide (choice).
 _MIN_FACE_VOX = 16
-_MIN_FACES_DICE = 0.7
+_MIN_FACES_DICE = 0.5
 _MAX_FORGOTTEN_SLICES = 2
+# ASSUME: where a lesion ends, its last slice is over 15 % smaller than the one before (choice).
+_MIN_LEVEL_GROWTH = 0.85
 # ASSUME: a structure on one slice is a key slice if it is five times as wide as the slice is thick,
 # and may be one from twice on. A slab of under five slices is too thin to tell (choice).
 KEY_SLICE_WIDTH = 5
@@ -146,12 +148,13 @@ class _Gap(NamedTuple):
         if self.num_slices > _MAX_FORGOTTEN_SLICES or not self.is_narrow_cut:
             return False
         growths = [
-            np.count_nonzero(run[0]) - np.count_nonzero(run[1])
+            np.count_nonzero(run[0]) / np.count_nonzero(run[1])
             for run in (self.before[::-1], self.after)
             if len(run) > 1
         ]
+        growth = max(growths, default=1)
         # Two blocks with flat ends are more likely than two forgotten slices.
-        goes_on = max(growths, default=0) >= self.num_slices - 1
+        goes_on = growth >= _MIN_LEVEL_GROWTH if self.num_slices == 1 else growth > 1
         return goes_on and Mask.dice(*self.faces) >= _MIN_FACES_DICE
 
 
