@@ -87,7 +87,7 @@ def dataset(**elements):
 
 def test_numbered_rois_that_touch_are_instances_of_one_class(root):
     save_contours(root, GTV_1=[square(2, 6)], GTV_2=[square(5, 8)], GTV_3=None)
-    (sample,) = samples_in(root, instances=True)
+    (sample,) = samples_in(root, instances=True, empty_slices="background")
     objects = [(each.structure, each.mask.num_voxels) for each in sample.instances[0]]
     assert objects == [("GTV", 16), ("GTV", 9)]
 
@@ -178,7 +178,7 @@ def test_a_ring(root):
 def test_a_couch_that_is_longer_than_the_scan(root):
     """rt-utils 25."""
     save_contours(root, gtv=[square(5, 15)], couch=[square(20, 30, z) for z in range(-3, 12)])
-    assert sizes_in(root) == [{"gtv": 100, "couch": 800}]
+    assert sizes_in(root, empty_slices="background") == [{"gtv": 100, "couch": 800}]
 
 
 def test_names_in_the_extension_of_a_nifti_header(root):

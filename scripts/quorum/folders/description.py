@@ -366,17 +366,17 @@ def _describe(query: FolderQuery, images: ImageSurveyor, threads: int) -> Folder
             f"wrong: {warnings[0]}",
             table.patterns,
         )
-    if draft.needs_images and not query.settings.trusts_masks:
-        checks.refuse_contradictions(cases, draft.read_masks, read)
     if seeks_skipped_slices:
         draft.decide_skipped_slices()
         cases = draft.described_cases()
+    if draft.needs_images and not query.settings.trusts_masks:
+        checks.refuse_contradictions(cases, draft.read_masks, read)
     if draft.legend.object_kind == "instances":
         warnings += checks.check_instances(cases, draft.read_masks)
         warnings += checks.check_object_counts(draft.surveys)
     else:
         if draft.is_missing_absent and not query.settings.missing:
-            warnings += checks.check_partial_labels(cases, draft.surveys)
+            warnings += checks.check_partial_labels(cases, draft.surveys, asks=draft.needs_images)
         if query.settings.instances is None:
             warnings += checks.check_outlines(cases, read)
         if not query.settings.background:

@@ -166,9 +166,14 @@ def test_thin_structures_are_no_strokes(masks):
 
 
 @pytest.mark.parametrize("others", [[], [BALL], [BALL & False]], ids=["alone", "full", "empty"])
-def test_one_slice_of_most_volumes_is_asked_about(tmp_path, others):
+def test_one_slice_of_most_volumes_is_a_sparse_mask(tmp_path, others):
     masks = [BALL & (Z == 12)] * 2 + others
     save_pairs(tmp_path, [mask.astype(np.uint8) for mask in masks], noisy_ball)
+    assert describe_folder(tmp_path).sparse_cases == {"c0", "c1"}
+
+
+def test_key_slices_beside_a_complete_structure_are_asked_about(tmp_path):
+    save_pairs(tmp_path, [np.where(X < 5, 2, BALL & (Z == 12)).astype(np.uint8)] * 2, noisy_ball)
     follow_advice(tmp_path, "one slice per volume")
     assert describe_folder(tmp_path).sparse_cases == {"c0", "c1"}
 

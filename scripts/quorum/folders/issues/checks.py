@@ -117,13 +117,18 @@ def refuse_contradictions(
     Raises:
         InputError: If there is such a sign.
     """
-    has_instances = any(case.legend.object_kind == "instances" for case in cases[:1])
+    # In a file of outlines, an object's parts were joined on purpose.
+    numbered = [
+        case
+        for case in cases
+        if case.legend.object_kind == "instances" and not any(map(has_outlines, case.mask_files))
+    ]
     signs = chain(
         empty_readers(cases, read) if len(_cases_by_reader(cases)) > 1 else (),
         _swapped_between_readers([read(case) for case in _cases_to_compare(cases)]),
         _swapped_between_sites(cases, read),
         _masks_out_of_view(cases, read_masks),
-        check_instances(cases, read_masks) if has_instances else (),
+        check_instances(numbered, read_masks),
     )
     if sign := next(signs, ""):
         expected = "corrected masks, or to be told that they are right as they are"
@@ -156,7 +161,7 @@ def refuse_strokes(cases: Sequence[FolderCase], read: ReadByReader) -> None:
 
 
 def check_partial_labels(
-    cases: Sequence[FolderCase], surveys: Mapping[str, CaseSurvey]
+    cases: Sequence[FolderCase], surveys: Mapping[str, CaseSurvey], *, asks: bool
 ) -> list[str]:
     """Return a sentence if the label maps seem to come from collections with different structures.
 
@@ -164,7 +169,7 @@ def check_partial_labels(
     that many cases lack together. A lesion that only some patients have is neither.
 
     Raises:
-        InputError: If two organs of a few never meet, or are always missing together.
+        InputError: If it `asks`, and two organs of a few never meet, or are missing together.
     """
     names, has = _labelled_structures(cases, surveys)
     together = has.T @ has
@@ -188,7 +193,7 @@ def check_partial_labels(
         are_organs = {names[first], names[second]}.isdisjoint(legend.lesions)
         if are_organs and num_both in (0, max(counts[first], counts[second])):
             of_organs.append(paired[-1] if num_both else apart[-1])
-    if of_organs and len(names) <= _MAX_STRUCTURES_TO_ASK:
+    if asks and of_organs and len(names) <= _MAX_STRUCTURES_TO_ASK:
         raise OpenQuestionError(
             f"{of_organs[0]}, as if the cases were only partly labelled",
             "to be told whether a missing structure wasn't labelled (not_drawn), or really isn't "

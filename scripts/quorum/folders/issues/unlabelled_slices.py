@@ -17,6 +17,8 @@ from quorum.folders.voxels.survey import CaseSurvey
 from quorum.images.mask import Mask
 from quorum.images.skipped_slices import (
     KEY_SLICE_WIDTH,
+    POSSIBLE_KEY_SLICE_WIDTH,
+    LoneSlices,
     key_slices,
     outside_key_slices,
     skipped_in_structures,
@@ -37,22 +39,30 @@ def find_skipping_cases(
     """Return the names of the cases whose masks skip slices, or are on one key slice.
 
     Raises:
-        InputError: If many masks are on every few slices, or most are on key slices.
+        InputError: If many masks are on every few slices, or one of several structures is usually
+            on a key slice.
     """
     volumes = [case for case in cases if case.masks and min(surveys[case.name].shape_vox) > 1]
-    with_gaps, with_key_slice = [], []
+    with_gaps = []
+    lone_slices: dict[str, list[LoneSlices]] = {}
     for case in volumes:
         if not (_may_skip(case, surveys[case.name]) and (masks := _read(case, read_masks))):
             continue
         if _has_gaps(masks):
             with_gaps.append(case)
-        elif _has_one_key_slice(masks):
-            with_key_slice.append(case)
+        elif found := _lone_slices(masks):
+            lone_slices[case.name] = found
+    # In a single case, a narrow lesion may be flat, and two lone slices may show two lesions.
+    is_habit = 2 * len(lone_slices) > len(volumes)
+    with_key_slices = {
+        name for name, found in lone_slices.items() if is_habit or any(map(_is_clearly_key, found))
+    }
     # Objects can't be learned from some of their slices, so there is nothing to ask.
     if volumes and not volumes[0].legend.object_kind:
         _refuse_many_gaps(with_gaps, len(volumes), read_masks)
-        _refuse_usual_key_slices(volumes, read_masks)
-    return {case.name for case in (*with_gaps, *with_key_slice)}
+        if not is_habit:
+            _refuse_usual_key_slices(volumes, read_masks)
+    return with_key_slices | {case.name for case in with_gaps}
 
 
 def with_skipped_slices(case: FolderCase, skipping: Collection[str]) -> FolderCase:
@@ -135,8 +145,12 @@ def _has_gaps(masks: CaseMasks) -> bool:
     return False
 
 
-def _has_one_key_slice(masks: CaseMasks) -> bool:
-    """Return whether all that a reader drew is on one slice. Two may show two flat lesions."""
+def _lone_slices(masks: CaseMasks) -> list[LoneSlices]:
+    """Return each reader's possible key slices, unless the others are ignored already."""
     spacing_mm = masks.geometry.spacing_mm
-    found = (key_slices(each, spacing_mm, KEY_SLICE_WIDTH) for each in _by_reader(masks))
-    return any(len(slices.indices) == 1 for slices in found if slices) and not masks.is_sparse
+    found = [key_slices(each, spacing_mm, POSSIBLE_KEY_SLICE_WIDTH) for each in _by_reader(masks)]
+    return list(filter(None, found)) if any(found) and not masks.is_sparse else []
+
+
+def _is_clearly_key(slices: LoneSlices) -> bool:
+    return len(slices.indices) == 1 and slices.width >= KEY_SLICE_WIDTH

@@ -62,7 +62,7 @@ from quorum.images.limits import BadFile
 from quorum.images.mask import Mask
 from quorum.images.orientation import find_orientation, upright_orientation
 from quorum.images.scans import Scan
-from quorum.images.skipped_slices import KEY_SLICE_WIDTH, key_slices, skipped_in_structures
+from quorum.images.skipped_slices import POSSIBLE_KEY_SLICE_WIDTH, key_slices, skipped_in_structures
 from quorum.images.usable_files import read_usable_image
 from quorum.images.volume_files import is_nifti
 from quorum.images.whole_series import uneven_slices
@@ -628,7 +628,8 @@ def _skips_slices(labels: Array, background: int, grid: Geometry) -> bool:
     if min(labels.shape) == 1:
         return False
     masks = list(split_labels(labels, {background}).values())
-    return bool(skipped_in_structures(masks) or key_slices(masks, grid.spacing_mm, KEY_SLICE_WIDTH))
+    has_key_slices = key_slices(masks, grid.spacing_mm, POSSIBLE_KEY_SLICE_WIDTH) is not None
+    return has_key_slices or skipped_in_structures(masks) is not None
 
 
 def _are_frames(layers: Array, path: str) -> bool:
