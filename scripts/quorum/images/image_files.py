@@ -73,7 +73,7 @@ def read_header(path: str | Path) -> ImageHeader:
                 mode = _CONVERTED_MODES.get(image.mode, image.mode)
                 return ImageHeader(Image.getmodebands(mode), geometry)
         header, geometry = read_header_2d(path)
-        return ImageHeader(header.stored_pixels.samples_per_pixel, geometry)
+        return ImageHeader(header.stored_pixels.num_channels, geometry)
 
 
 def write_volume(

@@ -296,7 +296,7 @@ def _content_of(root: Path, file: ImageFile) -> str | None:
             with unreadable():
                 return sha256_text(read_dicom(path).to_json(suppress_invalid_tags=True))
         images = read_headers(path, file.path)
-        if images[0].stored_pixels.samples_per_pixel > 1:
+        if images[0].stored_pixels.num_channels > 1:
             return sha256_file(path)
         return repr([(image.position_lps_mm, pixel_digest(image, path)) for image in images])
     except BadFile:

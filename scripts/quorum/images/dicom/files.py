@@ -131,6 +131,16 @@ class StoredPixels:
     bits_stored: int
     is_signed: bool
 
+    @property
+    def has_palette(self) -> bool:
+        """Whether the stored values are indices into a table of colours."""
+        return self.photometric == "PALETTE COLOR"
+
+    @property
+    def num_channels(self) -> int:
+        """That of the image which the stored values stand for."""
+        return 3 if self.has_palette else self.samples_per_pixel
+
 
 @dataclass(frozen=True, eq=False)
 class SliceHeader:

@@ -14,7 +14,9 @@ import numpy as np
 import pandas as pd
 import scipy  # Loads its parts on first use.
 from numpy.typing import NDArray
+from pydicom.dataset import Dataset
 from pydicom.pixels.decoders.base import get_decoder
+from pydicom.pixels.processing import apply_color_lut
 from pydicom.pixels.utils import iter_pixels, pixel_array
 from pydicom.uid import DeflatedExplicitVRLittleEndian, ExplicitVRBigEndian
 
@@ -187,14 +189,17 @@ def pixel_digest(header: SliceHeader, path: Path) -> bytes:
 def read_image_2d(path: Path) -> tuple[Array, Geometry]:
     """Return the pixels (channel, 1, y, x) and geometry of a 2D DICOM image, such as an X-ray.
 
-    Higher values are always brighter: MONOCHROME1 is inverted. Padding is nan.
+    Higher values are always brighter: MONOCHROME1 is inverted. Padding is nan. A palette gives RGB.
 
     Raises:
         BadFile: If it is damaged, or has several frames.
     """
     header, geometry = read_header_2d(path)
     with unreadable():
-        stored = pixel_array(read_dicom(path), raw=header.stored_pixels.samples_per_pixel == 1)
+        dataset = read_dicom(path)
+        stored = pixel_array(dataset, raw=header.stored_pixels.samples_per_pixel == 1)
+        if header.stored_pixels.has_palette:
+            stored = _palette_colours(stored, dataset)
     has_colours = stored.ndim == 3
     if has_colours:
         return np.moveaxis(stored, -1, 0)[:, None], geometry
@@ -252,6 +257,14 @@ def local_path(root: str | Path, path: str) -> Path:
             "add --forcerun find_images to your training command, which writes that list again",
         )
     return Path(root, path)
+
+
+def _palette_colours(indices: Array, dataset: Dataset) -> NDArray[np.uint8]:
+    """Return the colours (y, x, RGB) of a palette's indices, in 8 bits like other colour images."""
+    colours = apply_color_lut(indices, dataset)[..., :3]
+    # Some scanners store 8-bit colours in the low bytes of a 16-bit palette.
+    has_high_bytes = colours.max() > np.iinfo(np.uint8).max
+    return (colours >> 8 if has_high_bytes else colours).astype(np.uint8)
 
 
 def _shifts_within_int16(stored: Array, slope: float, intercept: float) -> bool:
