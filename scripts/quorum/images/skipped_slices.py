@@ -155,7 +155,7 @@ class _Gap(NamedTuple):
         growth = max(growths, default=1)
         # Two blocks with flat ends are more likely than two forgotten slices.
         goes_on = growth >= _MIN_LEVEL_GROWTH if self.num_slices == 1 else growth > 1
-        return goes_on and Mask.dice(*self.faces) >= _MIN_FACES_DICE
+        return bool(goes_on) and Mask.dice(*self.faces) >= _MIN_FACES_DICE
 
 
 def _find_gaps(slices: BoolArray) -> list[_Gap]:
