@@ -92,7 +92,10 @@ def _write_balls(folder: Path) -> None:
             mask = (distance < radius).astype(np.int16)
             mask[16:cube_end, 16:cube_end, 16:cube_end] = 2
             volumes[f"masks/{reader}"] = mask
-        volumes["images"] = 300 * volumes["masks/ann"] + np.arange(_SIDE_VOX, dtype=np.int16) * 9
+        # With the same background, shifted balls would count as duplicates.
+        blocks = np.random.default_rng(number).integers(0, 200, (6, 6, 6), np.int16)
+        background = np.kron(blocks, np.ones((_SIDE_VOX // 6,) * 3, np.int16))
+        volumes["images"] = 300 * volumes["masks/ann"] + background
         for name, values in volumes.items():
             (folder / name).mkdir(parents=True, exist_ok=True)
             nibabel.Nifti1Image(values, np.eye(4)).to_filename(
