@@ -83,7 +83,8 @@ def widest(*plausible: FloatArray) -> FloatArray:
     """Return ascending values (resamples, ...) whose intervals contain those of all the arrays."""
     ordered = np.sort([values.T for values in plausible])
     is_lower_half = np.arange(ordered.shape[-1]) < ordered.shape[-1] / 2
-    return np.where(is_lower_half, ordered.min(axis=0), ordered.max(axis=0)).T
+    outermost: FloatArray = np.where(is_lower_half, ordered.min(axis=0), ordered.max(axis=0))
+    return outermost.T
 
 
 @functools.lru_cache(maxsize=64)
