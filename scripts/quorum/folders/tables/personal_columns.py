@@ -38,4 +38,4 @@ def _identifies(column: pd.Series, patients: pd.Series) -> bool:
             return False
     owners = patients[values.index]
     is_personal = owners.groupby(values).transform("nunique") == 1
-    return owners[is_personal].nunique() > owners.nunique() / 2
+    return len(set(owners[is_personal])) > len(set(owners)) / 2

@@ -25,8 +25,10 @@ def with_pseudonyms(inputs: ReportInputs, names: PrivateNames) -> ReportInputs:
     if inputs.samples is not None:
         _remove_identifying_labels(inputs.samples)
         inputs.samples.rename(names.of)
-    for run in (*inputs.predictions, *inputs.explanations):
-        run.rename(names.of)
+    for predictions in inputs.predictions:
+        predictions.rename(names.of)
+    for explanations in inputs.explanations:
+        explanations.rename(names.of)
     tables = {name: _renamed(name, table, names) for name, table in inputs.tables.items()}
     return replace(inputs, tables=tables, names=names)
 
