@@ -17,7 +17,6 @@ from summarize import (
     PROJECT,
     PUBLISHED,
     SETS,
-    _interval,
     format_networks,
     format_table,
     measure,
@@ -28,6 +27,7 @@ from summarize import (
 from quorum.cli.workflow import clean
 from quorum.core.output_folders import file_digests
 from quorum.jobs.results_folder import is_claimed, known_results
+from quorum.metrics.bootstrap import Bootstrap
 from quorum.results.papers.paper import find_paper
 
 
@@ -86,14 +86,15 @@ def table_of(published, name, seed=0, **scores):
 def test_the_table_resamples_patients_and_not_their_cases(tmp_path):
     cases = np.arange(20)
     table = table_of(tmp_path, "acdc", case=cases, patient=cases // 2, value=[0.6, 1.0] * 10)
-    assert "| 1 | 2 | 20 | Dice 0.800 (0.800\N{EN DASH}0.800) |" in table
+    # Ten equal patients leave only the unseen one, whose share reaches 1 - 0.025 ** (1 / 10).
+    assert "| 1 | 2 | 20 | Dice 0.800 (0.554\N{EN DASH}0.862) |" in table
 
 
 def test_seeds_share_a_row_and_resample_the_same_patients(tmp_path):
     cases = {"case": range(20), "patient": range(20)}
     table_of(tmp_path, "kvasir", **cases, value=[0.4, 0.8] * 10)
     table = table_of(tmp_path, "kvasir", seed=1, **cases, value=[1.0, 0.6] * 10)
-    mean = "Dice 0.700 (0.700\N{EN DASH}0.700); mean of 2 seeds, 0.600 to 0.800"
+    mean = "Dice 0.700 (0.582\N{EN DASH}0.750); mean of 2 seeds, 0.600 to 0.800"
     assert table.splitlines()[2:] == [f"| Kvasir-SEG, polyps | 1 | 3 | 20 | {mean} | PraNet 0.90 |"]
 
 
@@ -151,7 +152,8 @@ def test_the_caveats_give_the_published_gain_of_the_ct_over_the_pet_alone():
         for name in ("pet", "petct")
     )
     gains = (pet_ct[["value"]] - pet[["value"]]).reset_index()
-    low, high = _interval([gains], "Dice")
+    gain = Bootstrap().mean_difference(gains["value"], gains["patient"])
+    low, high = gain.low, gain.high
     text = (PROJECT / "docs/explanations/benchmarks.md").read_text("utf-8")
     stated = f"{gains['value'].mean():+.3f} (95 % interval {low:+.3f} to {high:+.3f})"
     assert stated.replace("-", "\N{MINUS SIGN}") in text
