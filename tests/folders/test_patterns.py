@@ -217,7 +217,7 @@ def test_a_table_whose_rows_contradict_each_other_is_refused(tmp_path):
 def test_an_offered_line_works_or_isnt_offered(tmp_path):
     save_pairs(tmp_path, [np.uint8(np.arange(8)[:, None, None] * ORGAN + 255 * LESION)])
     follow_advice(tmp_path, "255 beside", choice=1)
-    assert len(describe(tmp_path).structures) == 6
+    assert len(describe(tmp_path, empty_slices="background").structures) == 6
 
 
 def test_a_models_folder_may_be_inside_and_have_patterns_of_its_own(tmp_path):
