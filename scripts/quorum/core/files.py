@@ -324,7 +324,7 @@ def sha256_text(text: str) -> str:
 
 def _decode(content: bytes, stated: str | None, errors: str = "strict") -> str:
     """Return bytes as text: by their byte-order mark, or else as UTF-8, or else as stated."""
-    encoding = json.detect_encoding(content)
+    encoding: str = json.detect_encoding(content)
     if stated and not _is_in(content, encoding):
         encoding = stated
     try:

@@ -163,8 +163,9 @@ def _check_extent(text: str) -> None:
             )
 
 
-def _error_at(event: yaml.Event, problem: str) -> yaml.MarkedYAMLError:
-    return yaml.MarkedYAMLError(problem=problem, problem_mark=event.start_mark)
+def _error_at(event: yaml.Event, problem: str) -> yaml.YAMLError:
+    assert event.start_mark is not None
+    return yaml.YAMLError(f"line {event.start_mark.line + 1}: {problem}")
 
 
 def _check_depth(depth: int) -> None:

@@ -294,7 +294,7 @@ class Bootstrap:
         """
         values = np.asarray(differences, float)
         sums, counts = sum_by_patient(np.stack([values, np.ones_like(values)], 1), patients).T
-        plausible = np.empty(0)
+        plausible: FloatArray = np.empty(0)
         if len(sums) >= MIN_PATIENTS:
             plausible = self.plausible_means(sums, counts, DIFFERENCE)
         return Difference.from_resamples(np.append(values.mean(), plausible))
