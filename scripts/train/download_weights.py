@@ -11,7 +11,7 @@ import re
 from pathlib import Path
 
 from quorum.config.experiment import Experiment
-from quorum.config.training import PretrainedConfig
+from quorum.config.start_from import PretrainedConfig
 from quorum.core.command_line import run_step
 from quorum.core.files import sha256_file, write_text
 from quorum.core.logs import LOG

@@ -4,7 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from quorum.config.training import OptimizerConfig, TrainingConfig
+from quorum.config.optimization import OptimizerConfig
+from quorum.config.training import TrainingConfig
 from quorum.core.paths import PROJECT
 from quorum.core.yaml_files import load_yaml
 from quorum.results.papers.paper import find_paper, paper_paths

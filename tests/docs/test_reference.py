@@ -9,8 +9,8 @@ from workflow_copy import ROOT
 from write_reference import GENERATED_FILES, config_schema, settings_page
 
 from quorum.config.experiment import ExperimentFile, experiment_paths
+from quorum.config.planned import AUTO_KEYS
 from quorum.config.sweeps import nest_dotted_keys
-from quorum.config.training import AUTO_KEYS
 from quorum.core.yaml_files import load_yaml
 from quorum.jobs.call import study_paths
 

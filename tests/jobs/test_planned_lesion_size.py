@@ -5,7 +5,8 @@ import pytest
 from quorum.core.errors import InputError
 from quorum.core.paths import CONFIG
 from quorum.images.settings import MIN_LESION, MinLesionSize
-from quorum.jobs.study import ANALYSIS_PLAN, Study
+from quorum.jobs.config_files import ANALYSIS_PLAN
+from quorum.jobs.study import Study
 
 WHOLE_IMAGES = {"source": {"kind": "hippocampus"}, "make_samples": {"shape_vox": None}}
 

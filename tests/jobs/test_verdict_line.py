@@ -13,8 +13,8 @@ from quorum.core.files import write_text
 from quorum.core.paths import find_config_file
 from quorum.core.yaml_files import load_yaml
 from quorum.jobs.call import SnakemakeCall
+from quorum.jobs.config_files import ANALYSIS_PLAN
 from quorum.jobs.console import outcome_lines
-from quorum.jobs.study import ANALYSIS_PLAN
 from quorum.results.report import ASSETS, RESULT_LINES
 
 CROSS_VALIDATION_ROW = {

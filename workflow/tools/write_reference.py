@@ -23,9 +23,10 @@ from quorum.config.augmentation import UserTransform
 from quorum.config.experiment import experiment_paths
 from quorum.config.losses import LOSSES, Loss
 from quorum.config.network import NETWORKS, NetworkConfig
+from quorum.config.planned import AUTO, AUTO_KEYS
 from quorum.config.strategy import STRATEGIES, StrategyConfig
 from quorum.config.task import TASKS, TaskConfig
-from quorum.config.training import AUTO, AUTO_KEYS, TrainingConfig
+from quorum.config.training import TrainingConfig
 from quorum.core.command_line import run_step
 from quorum.core.extensions import EXTENSIONS_VARIABLE
 from quorum.core.files import write_text

@@ -13,8 +13,9 @@ from pydantic import (
 )
 
 from quorum.config.losses import as_loss_blocks
+from quorum.config.planned import BUDGET_KEYS
 from quorum.config.sweeps import SWEEP_SEPARATOR, expand_sweep
-from quorum.config.training import BUDGET_KEYS, TrainingConfig
+from quorum.config.training import TrainingConfig
 from quorum.config.types import Consensus, Windows
 from quorum.core import advice
 from quorum.core.errors import InputError, check_name, reading

@@ -1,8 +1,9 @@
 """`recipe_of`: the settings that an experiment inherits from another one, before planning."""
 
 from quorum.config.experiment import Experiment, Recipe
+from quorum.config.planned import AUTO, AUTO_KEYS
 from quorum.config.sweeps import nest_dotted_keys
-from quorum.config.training import AUTO, AUTO_KEYS, TrainingConfig, selects_other_plugin
+from quorum.config.training import TrainingConfig, selects_other_plugin
 from quorum.core.errors import InputError
 from quorum.core.yaml_files import Block, flatten, merge
 

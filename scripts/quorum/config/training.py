@@ -1,7 +1,6 @@
 """The block `train_model`: all settings of a training. An experiment changes some of them."""
 
 import copy
-import re
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Annotated, Literal, Self, TypeAlias
@@ -11,16 +10,29 @@ from pydantic import (
     BeforeValidator,
     Field,
     NonNegativeFloat,
-    NonNegativeInt,
     PositiveFloat,
     PositiveInt,
     SerializeAsAny,
     model_validator,
 )
 
-from quorum.config.augmentation import PROBABILITY_KEYS, AugmentationSettings, UserTransform
+from quorum.config.augmentation import AugmentationSettings, UserTransform
 from quorum.config.losses import LOSSES, Loss, parse_losses, require_known_inputs
 from quorum.config.network import NETWORKS, NetworkConfig
+from quorum.config.optimization import OptimizerConfig, ScheduleConfig, SpeedConfig
+from quorum.config.planned import (
+    AUTO,
+    AUTO_KEYS,
+    BUDGET_KEYS,
+    DEFAULT_NETWORK,
+    GPU_BUDGET,
+    LINEAR_PROBE,
+    MIN_GPU_MEMORY_GB,
+    PLANNED_KEYS,
+    PLANNED_LOSSES,
+    PLANNED_NETWORKS,
+)
+from quorum.config.start_from import PretrainedConfig
 from quorum.config.strategy import STRATEGIES, StrategyConfig
 from quorum.config.sweeps import nest_dotted_keys
 from quorum.config.task import TASKS, TaskConfig
@@ -40,189 +52,13 @@ Inputs: TypeAlias = Literal["image", "coverage", "position"]
 Target: TypeAlias = Literal["consensus", "soft", "random_reader", "per_reader"]
 Postprocessing: TypeAlias = Literal["crf", "component", "holes"]
 ColumnValue: TypeAlias = str | int | float
-_Decay: TypeAlias = Annotated[float, Field(ge=0, lt=1)]
-
 MIN_FOLDS_WITH_VALIDATION = 3
 """One each to train on, to validate on and to be scored on."""
-
-AUTO = "auto"
-PLANNED_KEYS = (
-    "network",
-    "start_from.weights",
-    "activation",
-    "target",
-    "losses",
-    "crop_vox",
-    "training_crop_vox",
-    "lesion_crop_share",
-    "intensity_window",
-    "flip_axes",
-    "max_shift_vox",
-    "max_translation",
-    "intensity.max_shift",
-    "intensity.max_scale",
-    "intensity.noise_std",
-    "elastic.max_displacement_vox",
-    "elastic.grid_vox",
-    *PROBABILITY_KEYS,
-    "rotation.max_angle_deg",
-    "scaling.field_of_view",
-    "channel_contrast.max_gain",
-    "batch_size",
-    "max_steps",
-    "validate_every_steps",
-    "checkpoint_every_steps",
-    "optimizer.name",
-    "optimizer.learning_rate",
-    "optimizer.weight_decay",
-    "schedule.name",
-    "schedule.warmup_steps",
-    "ema_decay",
-    "largest_component",
-    "try_largest_component",
-)
-"""The settings that are `auto` in a training with a budget, unless they are given."""
-AUTO_KEYS = (*PLANNED_KEYS, "network.strides", "network.grid")
-"""The settings that may be `auto`: the planner then chooses them from the samples."""
-BUDGET_KEYS = ("budget", "fine_tuning_budget", "gpu_memory_gb")
-"""The settings that only act through the planner's choices."""
-
-MIN_GPU_MEMORY_GB = 2
-"""The smallest GPU memory that the planner supports [GB]."""
-GPU_BUDGET = 1000
-"""From this budget on, a segmentation gets nnU-Net's recipe, but with Muon as its optimizer."""
-FULL_BUDGET = 50_000
-"""From this budget on, that recipe uses SGD. A segmenter from scratch also gets nnU-Net's steps."""
-DEFAULT_NETWORK = "compact_unet"
-LINEAR_PROBE = "dinov2_probe"
 
 NAMED_FILES = "a file of init_args"
 """The name of these files among the `watched_digests`, and in messages."""
 
-_PLANNED_NETWORKS = (
-    "class_map",
-    "compact_unet",
-    "dinov2_classifier",
-    LINEAR_PROBE,
-    "dinov2_segmenter",
-    "dynunet",
-)
-_PLANNED_LOSSES = ("batch_dice", "lesion_balanced", "presence")
 _DEFAULT_LOSSES = {"cross_entropy": 1.0, "dice": 1.0}
-_HUB_NAME = re.compile(r"\w[\w.-]*/\w[\w.-]*(@\w[\w.-]*)?")
-_WEIGHT_SUFFIXES = (".safetensors", ".pt", ".pth", ".pth.tar", ".bin", ".ckpt", ".model")
-
-
-class PretrainedConfig(Settings):
-    """Pretrained weights to start from."""
-
-    study: str | None = None
-    """The results folder of an earlier study of your own, whose model is fine-tuned.
-
-    Its weights, spacing, channels' units, intensity window, network and crops are inherited, unless
-    you set them. Labels and channels are matched by name. Its patients are never held out.
-    """
-    weights: str | None = None
-    """Where the weights come from; empty for a random initialisation.
-
-    - `pretrained`: Quorum's own models. A run that would be scored on their patients is refused.
-    - `experiment:<name>`: that experiment's run of the same fold and seed.
-    - A name on the Hugging Face hub, such as `timm/resnet18.a1_in1k`. To pin a commit or a tag, add
-      `@<revision>`. For a network with several pretrained encoders, join their names with ` + `.
-    - A safetensors or PyTorch file, or its URL. Make sure that it never saw the held-out patients.
-    """
-    sha256: str | None = Field(default=None, pattern="^[0-9a-f]{64}$")
-    """SHA-256 of the file; required for a URL, unless it is a safetensors file."""
-    frozen_steps: NonNegativeInt = 0
-    """Number of steps in which the pretrained layers are frozen, and only new layers learn."""
-
-    @property
-    def experiment(self) -> str | None:
-        """The experiment of the same study that the weights come from, if any."""
-        scheme, _, name = (self.weights or "").partition(":")
-        return name if scheme == "experiment" else None
-
-    @property
-    def hub_names(self) -> list[str]:
-        """The models on the hub that `weights` names, each as `owner/model`; none for a file."""
-        names = (self.weights or "").split(" + ")
-        are_on_hub = all(
-            _HUB_NAME.fullmatch(name) and not name.endswith(_WEIGHT_SUFFIXES) for name in names
-        )
-        return names if are_on_hub else []
-
-    @property
-    def is_published(self) -> bool:
-        """Whether the rule download_weights gets the weights, from the hub or from a URL."""
-        return bool(self.hub_names) or (self.weights or "").startswith(("http://", "https://"))
-
-    @property
-    def local_file(self) -> str | None:
-        """The path of the weights, if they are a file of the user's."""
-        is_file = not (self.is_published or self.experiment or self.weights == "pretrained")
-        return self.weights if is_file else None
-
-
-class OptimizerConfig(Settings):
-    """The optimizer."""
-
-    name: Literal["adamw", "muon", "sgd"] = "adamw"
-    """The optimizer. With `muon`, convolutions learn in fewer steps.
-
-    For plain Adam, choose `adamw` with a `weight_decay` of 0.
-
-    Source: Loshchilov & Hutter 2019, arXiv 1711.05101; Liu 2025, arXiv 2502.16982.
-    """
-    learning_rate: PositiveFloat = 0.003
-    """Peak learning rate."""
-    weight_decay: NonNegativeFloat = 0.01
-    """Weight decay."""
-    momentum: float = Field(default=0.99, ge=0, lt=1)
-    """Nesterov momentum of `sgd`.
-
-    Source: nnU-Net v2 uses 0.99.
-    """
-    betas: tuple[_Decay, _Decay] = (0.9, 0.999)
-    """Decay of the two moments of `adamw`, and of the momentum of `muon`.
-
-    Source: Kingma & Ba 2015, Adam (arXiv 1412.6980).
-    """
-
-
-class ScheduleConfig(Settings):
-    """The schedule of the learning rate."""
-
-    name: Literal["cosine", "polynomial", "inverse_time", "constant"] = "cosine"
-    """The schedule after the warm-up.
-
-    Source: Loshchilov & Hutter 2017, arXiv 1608.03983; `polynomial` as in nnU-Net.
-    """
-    warmup_steps: NonNegativeInt = 30
-    """Number of steps in which the learning rate rises from 0."""
-    decay: NonNegativeFloat = 0.0
-    """With `inverse_time`, the learning rate is divided by 1 + decay * step, as in Keras."""
-
-
-class SpeedConfig(Settings):
-    """Settings for speed, measured by tests/bench/bench_training.py. A run records those used."""
-
-    precision: Literal["auto", "fp32", "bf16", "fp16"] = "auto"
-    """The precision of the network's layers; weights and losses stay in fp32.
-
-    `auto` takes `bf16` where the hardware has it, and `fp16` on older GPUs such as the T4.
-    A trained classifier is always scored in fp32.
-    """
-    is_channels_last: Literal["auto"] | bool = "auto"
-    """Whether to use the channels-last memory layout.
-
-    `auto`: on a CPU; and on an NVIDIA GPU in 16 bits, if the network's normalisation is by batch.
-    """
-    is_compiled: Literal["auto"] | bool = "auto"
-    """Whether to use `torch.compile`, which takes about a minute before the first step.
-
-    `auto`: on a GPU, if `is_deterministic` is off, and the remaining steps are measured to save
-    more time than the compiling takes.
-    """
 
 
 def selects_other_plugin(block: object, plugin: Settings) -> bool:
@@ -518,9 +354,9 @@ class TrainingConfig(AugmentationSettings):
             plugins.append(type(self.strategy))
         networks = [type(self.network)]
         if "network" in self.auto:
-            networks = [NETWORKS.get(name) for name in _PLANNED_NETWORKS]
+            networks = [NETWORKS.get(name) for name in PLANNED_NETWORKS]
         if "losses" in self.auto:
-            plugins += [LOSSES.get(name) for name in _PLANNED_LOSSES]
+            plugins += [LOSSES.get(name) for name in PLANNED_LOSSES]
         return [
             self.task.code_module(),
             *(module for network in networks for module in network.code_modules()),

@@ -19,7 +19,8 @@ from quorum.core.logs import LOG
 from quorum.core.walking import warn_of_unreadable
 from quorum.folders import model_objects
 from quorum.folders.cases import FolderCase, MaskSource
-from quorum.folders.description import FolderDescription, split_segments
+from quorum.folders.described import FolderDescription
+from quorum.folders.draft import split_segments
 from quorum.folders.facts import Fact, joined
 from quorum.folders.file_table import (
     FolderQuery,

@@ -12,7 +12,7 @@ from quorum.core.stand_ins import conceal
 from quorum.core.terminal import printable
 from quorum.core.walking import ACCESS_ADVICE, unreadable_warning
 from quorum.folders.cases import FolderCase
-from quorum.folders.description import FolderDescription
+from quorum.folders.described import FolderDescription
 from quorum.folders.facts import Fact, counted, joined
 from quorum.folders.file_table import FileRow
 from quorum.folders.files.grouping import FOR_PREDICTION, NO_MASK

@@ -13,7 +13,7 @@ from quorum.core.errors import Dropped, DropReason, InputError, reading
 from quorum.core.logs import LOG
 from quorum.core.walking import warn_of_unreadable
 from quorum.folders.cases import FolderCase
-from quorum.folders.description import FolderDescription
+from quorum.folders.described import FolderDescription
 from quorum.folders.file_table import (
     FileRow,
     FileTable,

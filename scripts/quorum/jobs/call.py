@@ -19,6 +19,7 @@ from quorum.core.errors import InputError, check_name, reading
 from quorum.core.extensions import extension_files
 from quorum.core.paths import CONFIG, PACKAGE, PROJECT, portable_path
 from quorum.core.yaml_files import Block, merge, parse_yaml
+from quorum.jobs.config_files import read_config_file
 from quorum.jobs.gpus import GPU_SHARE
 from quorum.jobs.machine import machine_mb
 from quorum.jobs.precedence import (
@@ -30,7 +31,7 @@ from quorum.jobs.precedence import (
 )
 from quorum.jobs.profiles import DEFAULT_PROFILE, Profile
 from quorum.jobs.snakemake_internals import is_lock_error
-from quorum.jobs.study import Study, read_config_file
+from quorum.jobs.study import Study
 
 _SNAKEMAKE = (sys.executable, "-m", "snakemake", "--snakefile", str(PROJECT / "Snakefile"))
 _DEFAULT_FLAGS = (

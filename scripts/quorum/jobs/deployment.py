@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from quorum.core.errors import InputError
 from quorum.core.paths import CONFIG
 from quorum.core.yaml_files import Block
+from quorum.jobs.config_files import read_config_file
 from quorum.jobs.precedence import DEFAULT_STUDY, has_other_source
 from quorum.jobs.snakemake_internals import (
     all_config_files,
@@ -17,7 +18,6 @@ from quorum.jobs.snakemake_internals import (
     has_importers_config,
     is_imported_unchanged,
 )
-from quorum.jobs.study import read_config_file
 
 if TYPE_CHECKING:
     from snakemake_interface_executor_plugins.workflow import WorkflowExecutorInterface

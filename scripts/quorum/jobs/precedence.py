@@ -14,7 +14,8 @@ from quorum.core.paths import CONFIG
 from quorum.core.yaml_files import Block, merge
 from quorum.data.samples.source import DATASETS
 from quorum.folders.names import plain_name
-from quorum.jobs.study import Study, read_config_file, start_from_setting
+from quorum.jobs.config_files import read_config_file, start_from_setting
+from quorum.jobs.study import Study
 
 DEFAULT_STUDY = CONFIG / "config.yaml"
 

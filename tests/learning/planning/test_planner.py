@@ -9,7 +9,8 @@ import pytest
 from network_factory import names_of_kind
 
 from quorum.config.experiment import Experiment
-from quorum.config.training import PLANNED_KEYS, TrainingConfig
+from quorum.config.planned import PLANNED_KEYS
+from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError
 from quorum.learning.networks.blocks.settings import DINOV2_WEIGHTS
 from quorum.learning.planning.costs import WORK_PER_BUDGET, count_cost

@@ -15,7 +15,7 @@ import torch
 from needs import ROOT
 from simulated_gpu import simulated_gpu
 
-from quorum.config.training import SpeedConfig
+from quorum.config.optimization import SpeedConfig
 from quorum.core.errors import InputError
 from quorum.jobs import params
 from quorum.jobs.readiness import Level, check_torch

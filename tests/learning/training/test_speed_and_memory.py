@@ -11,7 +11,7 @@ import torch
 from model_factory import history_of, tiny_task, weights_of
 from task_runs import trainer_on
 
-from quorum.config.training import SpeedConfig
+from quorum.config.optimization import SpeedConfig
 from quorum.core.errors import InputError
 from quorum.core.memory import is_out_of_memory
 from quorum.data.samples.shards import open_shards

@@ -14,7 +14,7 @@ import numpy as np
 from quorum.core.errors import Dropped, DropReason
 from quorum.core.logs import progress
 from quorum.folders.cases import FolderCase
-from quorum.folders.description import FolderDescription
+from quorum.folders.described import FolderDescription
 from quorum.folders.voxels.reading import CaseMasks, read_masks
 from quorum.images.legend import ObjectKind
 

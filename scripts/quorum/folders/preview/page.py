@@ -10,7 +10,7 @@ from markupsafe import Markup
 from quorum.core.errors import Dropped, InputError
 from quorum.core.logs import progress
 from quorum.folders.cases import FolderCase
-from quorum.folders.description import FolderDescription
+from quorum.folders.described import FolderDescription
 from quorum.folders.names import shared_folders
 from quorum.folders.preview.outliers import MaskStatistics, StatisticsByStructure
 from quorum.folders.preview.planes import contour_colors, draw_case, has_own_colors

@@ -7,7 +7,7 @@ from itertools import filterfalse
 from typing import NamedTuple
 
 from quorum.core.errors import InputError, check_name
-from quorum.folders.description import FolderDescription
+from quorum.folders.described import FolderDescription
 from quorum.folders.facts import joined
 from quorum.folders.masks import matching
 from quorum.folders.masks.label_names import match_names, sides_of, words_of

@@ -7,7 +7,7 @@ import numpy as np
 
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError, check_name
-from quorum.folders.description import FolderDescription
+from quorum.folders.described import FolderDescription
 from quorum.folders.facts import joined
 from quorum.folders.masks.label_names import match_names
 from quorum.folders.settings import SETTINGS_FILE

@@ -32,7 +32,7 @@ from quorum.core.errors import DropReason
 from quorum.core.files import write_text
 from quorum.core.many_structures import MAX_LISTED, list_scores, shown_structures
 from quorum.core.tables import make_table, write_table
-from quorum.folders.description import FolderDescription
+from quorum.folders.described import FolderDescription
 from quorum.inference.batch import FAILED, TOO_LARGE
 from quorum.inference.description import describe_scales
 from quorum.inference.diagnostic_measures import ALL_CLASSES

@@ -26,7 +26,7 @@ from quorum.core.arrays import BoolArray
 from quorum.core.errors import Dropped
 from quorum.core.tables import Row
 from quorum.folders.cases import FolderCase
-from quorum.folders.description import FolderDescription
+from quorum.folders.described import FolderDescription
 from quorum.folders.preview.planes import Outline
 from quorum.folders.voxels.reading import CaseImage, CaseMasks, read_channels, read_masks
 from quorum.images.instances import Instance

@@ -20,8 +20,8 @@ import numpy as np
 from numpy.typing import ArrayLike
 
 from quorum.config.network import NETWORKS, NetworkConfig
+from quorum.config.planned import GPU_BUDGET
 from quorum.config.task import DownsamplingTaskConfig, ImageLevelTaskConfig
-from quorum.config.training import GPU_BUDGET
 from quorum.config.types import Shape
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError

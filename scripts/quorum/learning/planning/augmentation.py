@@ -6,8 +6,8 @@ from collections.abc import Iterator, Sequence
 import numpy as np
 
 from quorum.config.augmentation import PROBABILITY_KEYS
+from quorum.config.planned import GPU_BUDGET
 from quorum.config.task import ImageLevelTaskConfig, TaskConfig
-from quorum.config.training import GPU_BUDGET
 from quorum.config.types import Axis, Window, join_windows, list_windows
 from quorum.images.intensities import FULL_SCALE
 from quorum.learning.planning.draft import Draft

@@ -10,8 +10,9 @@ from pydantic import JsonValue
 from quorum.agreement.consensus import MAJORITY
 from quorum.config.experiment import Choice
 from quorum.config.network import NetworkConfig
+from quorum.config.planned import AUTO_KEYS, FULL_BUDGET, GPU_BUDGET
 from quorum.config.sweeps import nest_dotted_keys
-from quorum.config.training import AUTO_KEYS, FULL_BUDGET, GPU_BUDGET, TrainingConfig
+from quorum.config.training import TrainingConfig
 from quorum.config.types import Consensus, Shape
 from quorum.learning.networks import count_inputs
 from quorum.learning.planning.costs import (

@@ -4,8 +4,9 @@ from collections.abc import Sequence
 from itertools import cycle
 
 from quorum.config.experiment import Experiment, Recipe
+from quorum.config.start_from import PretrainedConfig
 from quorum.config.task import DownsamplingTaskConfig
-from quorum.config.training import PretrainedConfig, TrainingConfig, selects_other_plugin
+from quorum.config.training import TrainingConfig, selects_other_plugin
 from quorum.config.types import Window, join_windows, list_windows
 from quorum.core.errors import InputError
 from quorum.core.yaml_files import flatten, merge

@@ -5,7 +5,7 @@ import math
 import numpy as np
 from numpy.typing import ArrayLike
 
-from quorum.config.training import LINEAR_PROBE
+from quorum.config.planned import LINEAR_PROBE
 from quorum.learning.networks.blocks.settings import DINOV2_PATCH_PX
 from quorum.learning.networks.dinov2_probe import MAX_PATCHES_PER_SIDE, count_views
 from quorum.learning.planning.costs import probed_voxels

@@ -1,7 +1,7 @@
 """Say where a plan for a GPU differs from the recipe of nnU-Net 2, and why."""
 
 from quorum.config.experiment import Choice
-from quorum.config.training import GPU_BUDGET
+from quorum.config.planned import GPU_BUDGET
 from quorum.learning.planning.costs import MEMORY_MARGIN
 from quorum.learning.planning.draft import Draft
 

@@ -6,7 +6,8 @@ from typing import NamedTuple, TypeAlias
 
 from quorum.agreement.consensus import MAJORITY
 from quorum.config.experiment import ExperimentPlan
-from quorum.config.training import FULL_BUDGET, GPU_BUDGET, TrainingConfig
+from quorum.config.planned import FULL_BUDGET, GPU_BUDGET
+from quorum.config.training import TrainingConfig
 from quorum.config.types import Consensus
 from quorum.core.errors import InputError
 from quorum.learning.networks.dinov2_segmenter import Dinov2SegmenterConfig

@@ -8,7 +8,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import ArrayLike
 
-from quorum.config.training import GPU_BUDGET
+from quorum.config.planned import GPU_BUDGET
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import Dropped
 from quorum.data.samples.context import ReadContext

@@ -9,7 +9,8 @@ from typing import cast
 
 import torch
 
-from quorum.config.training import GPU_BUDGET, MIN_GPU_MEMORY_GB, TrainingConfig
+from quorum.config.planned import GPU_BUDGET, MIN_GPU_MEMORY_GB
+from quorum.config.training import TrainingConfig
 from quorum.core import advice
 from quorum.core.errors import InputError, Preempted
 from quorum.core.logs import LOG

@@ -8,7 +8,8 @@ from torch import Tensor, nn
 from torch.optim import SGD, AdamW, Optimizer
 from torch.optim.optimizer import ParamsT
 
-from quorum.config.training import OptimizerConfig, TrainingConfig
+from quorum.config.optimization import OptimizerConfig
+from quorum.config.training import TrainingConfig
 from quorum.learning.networks import HasRateFactors
 
 # Of the iteration that brings a matrix's singular values close to 1 (Jordan 2024).

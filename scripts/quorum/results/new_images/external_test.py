@@ -12,7 +12,8 @@ from quorum.core.errors import InputError
 from quorum.core.files import sha256_text
 from quorum.core.paths import find_config_file
 from quorum.folders.cases import FolderCase
-from quorum.folders.description import FolderDescription, describe_folder
+from quorum.folders.described import FolderDescription
+from quorum.folders.description import describe_folder
 from quorum.folders.facts import joined
 from quorum.folders.issues.checks import SCATTERED_OBJECTS
 from quorum.folders.settings import SETTINGS_FILE, FolderSettings, read_settings

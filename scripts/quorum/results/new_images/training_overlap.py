@@ -21,7 +21,7 @@ from quorum.data.samples.listing import read_listing
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.samples.source import SourceConfig
 from quorum.folders.cases import FolderCase
-from quorum.folders.description import FolderDescription
+from quorum.folders.described import FolderDescription
 from quorum.folders.files.patient_names import person_in_path
 from quorum.folders.settings import SETTINGS_FILE
 from quorum.folders.spellings import person_key

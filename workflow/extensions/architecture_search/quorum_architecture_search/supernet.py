@@ -12,7 +12,7 @@ import torch
 from torch import Tensor, nn
 from torch.optim import Optimizer
 
-from quorum.config.training import ScheduleConfig
+from quorum.config.optimization import ScheduleConfig
 from quorum.core.logs import progress
 from quorum.learning.tasks.segmentation import SegmentationConfig
 from quorum.learning.tasks.segmentation.nodules import mean_dice

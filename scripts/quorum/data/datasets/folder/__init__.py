@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from quorum.data.samples.context import ReadContext
     from quorum.data.samples.lesion import AnnotatedLesion
     from quorum.folders.cases import FolderCase
-    from quorum.folders.description import FolderDescription
+    from quorum.folders.described import FolderDescription
 
 
 class CaseSource(SourceConfig):

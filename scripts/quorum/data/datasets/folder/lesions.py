@@ -19,7 +19,8 @@ from quorum.core.logs import LOG, progress
 from quorum.data.samples.lesion import AnnotatedLesion
 from quorum.data.samples.sample import MAX_READERS, WHOLE_SCAN, ListedSample
 from quorum.folders.cases import FolderCase
-from quorum.folders.description import FolderDescription, describe_folder
+from quorum.folders.described import FolderDescription
+from quorum.folders.description import describe_folder
 from quorum.folders.masks.numbered_lesions import are_labels_numbers, numbered_names
 from quorum.folders.parsers.declarations import read_declaration
 from quorum.folders.settings import (

@@ -13,7 +13,7 @@ from quorum.core.logs import LOG
 from quorum.data.samples.fields import CT_IMAGE, TEXT, SampleField
 from quorum.data.samples.sample import ListedSample, Sample
 from quorum.folders.cases import FolderCase
-from quorum.folders.description import FolderDescription
+from quorum.folders.described import FolderDescription
 from quorum.folders.issues.shortcuts import with_acquisition
 from quorum.folders.tables.personal_columns import identifying_columns
 from quorum.folders.voxels.reading import (

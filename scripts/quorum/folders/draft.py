@@ -1,0 +1,564 @@
+"""Decide step by step what a folder's files mean: channels, structures, spacing and lesions."""
+
+import contextlib
+import functools
+import os
+import statistics
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import replace
+
+from quorum.core.errors import Dropped, DropReason, InputError
+from quorum.core.terminal import printable
+from quorum.folders.cases import FolderCase, MaskSource
+from quorum.folders.described import FolderDescription
+from quorum.folders.file_table import FolderQuery
+from quorum.folders.files.formats import case_table
+from quorum.folders.files.formats.annotated_images import AnnotatedImages
+from quorum.folders.files.grouping import NO_MASK, to_cases
+from quorum.folders.files.listing import list_files
+from quorum.folders.files.unreadable import exclude_unreadable
+from quorum.folders.issues import folder_faults
+from quorum.folders.issues.unlabelled_slices import find_skipping_cases, with_skipped_slices
+from quorum.folders.masks import boxes, channels, numbered_lesions, readers, segments, structures
+from quorum.folders.masks.lesion_structures import find_lesion_structures
+from quorum.folders.names import natural_order
+from quorum.folders.parsers.declarations import Declaration, read_declaration
+from quorum.folders.parsers.outlines import has_outlines, is_yolo
+from quorum.folders.parsers.patterns import reusable_patterns
+from quorum.folders.settings import (
+    OpenQuestionError,
+    StructureRule,
+    UnclearRolesError,
+)
+from quorum.folders.voxels.reading import CaseMasks, grid_file, read_grid, read_masks
+from quorum.folders.voxels.survey import (
+    CaseSurvey,
+    ImageSurveyor,
+    MaskSurveyor,
+    MaskValues,
+    mask_values,
+    survey_cases,
+)
+from quorum.images.legend import UNNAMED_STRUCTURE, Channel, Legend, Structure, label_name
+from quorum.images.orientation import find_planes
+
+_SETTINGS = "your settings"
+# ASSUME: a spacing that is a hundred times off is in another unit, such as metres (choice).
+_MAX_SPACING_RATIO = 100
+# Channels and structures are keys in quorum.yaml, and YAML limits a key's length.
+_MAX_NAME_LENGTH = 500
+_NUM_CASES_FOR_GRID = 50
+
+
+class Draft:
+    """A description in the making. Each decision refines `cases`, and notes its origin."""
+
+    def __init__(self, query: FolderQuery, images: ImageSurveyor) -> None:
+        self.table = list_files(query)
+        self.query = query
+        self.annotated = AnnotatedImages(query)
+        self.images = images
+        self.placer = boxes.BoxPlacer()
+        self.needs_images = query.needs_images is not False and bool(self.table.with_role("image"))
+        self.settings = query.settings
+        listed = exclude_unreadable(
+            readers.join_spellings(to_cases(self.table, query), self.settings), query
+        )
+        self.cases = [case for case in listed if not case.dropped]
+        self.has_dicom = any(row.modality for row in self.table.rows)
+        self.excluded = [case for case in listed if case.dropped]
+        self.surveys: dict[str, CaseSurvey] = {}
+        self.unused_segments: Counter[str] = Counter()
+        self.is_missing_absent = True
+
+        declared = Declaration() if self.table.has_boxes else read_declaration(query.root)
+        self.rules = self.settings.structures or dict(declared.structures)
+        self.class_order = declared.class_order if self.rules == declared.structures else ()
+        has_instances = self.settings.instances
+        if has_instances is None:
+            has_instances = declared.has_instances
+        self.legend = Legend(
+            background=self.settings.background or declared.background,
+            ignored=self.settings.ignore or declared.ignored,
+            image_patterns=reusable_patterns(self.settings.images or ()),
+            has_skipped_slices=self.settings.empty_slices == "not_drawn",
+            findings=tuple(self.table.findings),
+            positive_class=self.settings.positive_class,
+            object_kind="instances" if has_instances else None,
+        )
+        if has_instances:
+            if self.legend.has_skipped_slices:
+                what = (
+                    "the setting `empty_slices: not_drawn` (only some slices are labelled) can't "
+                    "be combined with instances (separately labelled objects)"
+                )
+                raise InputError(
+                    what,
+                    "objects that are labelled on all of their slices",
+                    "label each object on all of its slices, and remove the line `empty_slices: "
+                    "not_drawn` from the file quorum.yaml in your data folder",
+                )
+            self.cases = readers.change_masks(
+                self.cases, lambda source: [replace(source, is_numbered=True)]
+            )
+            if declared.has_instances:
+                self.rules = {name: _as_segments(rule) for name, rule in self.rules.items()}
+        self.origins = {
+            "cases": self.table.origin,
+            "patients": self.table.patient_origin,
+            "structures": _SETTINGS if self.settings.structures else declared.file_name,
+            "ignore": _SETTINGS if self.settings.ignore else declared.file_name,
+        }
+
+    def decide(self, threads: int, *, seeks_skipped_slices: bool) -> None:
+        """Read the files, and make the decisions that don't depend on the masks' checks."""
+        self.survey(threads, seeks_skipped_slices=seeks_skipped_slices)
+        self.decide_channels()
+        if self.table.has_boxes:
+            self.read_boxes()
+        self.decide_masks()
+        self.decide_grid_channel(threads)
+        self.decide_spacing()
+        self.decide_planes()
+        if self.needs_images:
+            cases = self.described_cases()
+            folder_faults.refuse_mask_as_channel(
+                cases, self.surveys, self.query.root, self.read_masks
+            )
+
+    def described_cases(self) -> tuple[FolderCase, ...]:
+        """Return the usable cases, with what has been decided so far."""
+        return tuple(replace(case, legend=self.legend) for case in self.cases)
+
+    def read_masks(self, case: FolderCase) -> CaseMasks:
+        """Return the masks of a surveyed case, without opening its image again."""
+        image = self.images.survey(case)
+        return read_masks(case, self.query.root, image.scans, image.headers)
+
+    def survey(self, threads: int, *, seeks_skipped_slices: bool) -> None:
+        """Read each case's size and values, and exclude those that can't be read."""
+        known = {*self.legend.background, *self.legend.ignored}
+        known.update(*(rule for rule in self.rules.values() if isinstance(rule, tuple)))
+        scales = self.settings.scale_of or {}
+        surveyor = MaskSurveyor(
+            known, self.legend.background[0], scales, threads, seeks_skipped_slices
+        )
+        cases, self.surveys = survey_cases(self.cases, self.images, surveyor)
+        self.cases = [case for case in cases if not case.dropped]
+        self.excluded += [case for case in cases if case.dropped]
+
+    def decide_channels(self) -> None:
+        """Give the channels their names and units, and exclude the cases that don't have them."""
+        counts = channels.count_channels(self.cases, self.surveys)
+        if not counts:
+            return
+
+        def require_channels(case: FolderCase) -> FolderCase:
+            count = len(self.surveys[case.name].channels)
+            if count not in counts:
+                raise Dropped(
+                    "other channels",
+                    f"the image's number of channels is {count}, but most images have {counts[0]}",
+                )
+            return case
+
+        if self.needs_images:
+            self._refine(require_channels)
+        with_images = [case for case in self.cases if case.images]
+        try:
+            channels.require_one_modality(
+                [self.surveys[case.name] for case in with_images],
+                self.settings.channels,
+                self.table.offered_channels,
+            )
+            origin_of = channels.describe_channels(
+                with_images, self.surveys, self.settings.channels
+            )
+        except InputError:
+            if self.needs_images:
+                raise
+            return
+
+        def require_suv(case: FolderCase) -> FolderCase:
+            channels.require_suv(origin_of, self.surveys[case.name])
+            return case
+
+        if self.needs_images:
+            self._refine(require_suv)
+        in_files = {row.channel for row in self.table.with_role("image")}
+        are_numbered = len(in_files) > 1 and all(map(str.isdigit, in_files))
+        training = (
+            self.surveys[case.name] for case in with_images if case.published_part != "test"
+        )
+        self.legend = replace(
+            self.legend,
+            channels=tuple(origin_of),
+            has_numbered_channels=are_numbered,
+            identical_channels=channels.find_identical(training, len(origin_of)),
+        )
+        self.origins |= {f"channel {channel.name}": origin for channel, origin in origin_of.items()}
+
+    def read_boxes(self) -> None:
+        """Place each annotation's boxes on its image."""
+        root = self.query.root
+        relative = {str(root / row.path): row.path for row in self.table.with_role("mask")}
+
+        def place(case: FolderCase) -> FolderCase:
+            image = self.images.survey(case)
+            grid = read_grid(case, image.scans, image.headers)
+            for path in case.mask_files:
+                try:
+                    self.placer.place(self.annotated.read_boxes(relative[path]), path, case, grid)
+                except Dropped as fault:
+                    case = case.without_file(path, fault)
+            return case
+
+        self._refine(place)
+        if self.settings.missing == "absent":
+            self.cases = boxes.add_negatives(self.cases)
+        self.cases = self.placer.assign(self.cases)
+        self.table.table_facts += self.placer.facts()
+        self.legend = replace(self.legend, object_kind="boxes")
+
+    def decide_masks(self) -> None:
+        """Find the readers and the structures, and which labels or segments belong to each."""
+        if not any(case.masks for case in self.cases):
+            return
+        files = mask_values(self.surveys[case.name] for case in self.cases)
+        self._split_into_segments(files)
+        # The segments' names may have added readers.
+        self.cases = readers.join_spellings(self.cases, self.settings)
+        if self.legend.object_kind == "instances":
+            if self.settings.ignore is None:
+                structures.refuse_void_label(files.values(), self.legend)
+            if not self.rules:
+                self.cases = numbered_lesions.name_classes(self.cases, files)
+        self._decide_structures(files)
+        self._refine(functools.partial(self._assign_structures, files=files))
+        if self.settings.missing == "not_drawn":
+            self._refine(self._without_blank_readings)
+        self.origins["readers"] = self.table.reader_origin or self.table.origin
+        self.cases, repeats = readers.name_repeats(self.cases)
+        if self.is_missing_absent:
+            self.cases = [segments.fill_absent(case, self.legend.structures) for case in self.cases]
+        names = {source.reader for case in self.cases for source in case.masks}
+        in_order = tuple(sorted(names, key=natural_order))
+        self.legend = replace(self.legend, readers=in_order, repeats=repeats)
+
+    def decide_grid_channel(self, threads: int) -> None:
+        """Choose the channel on whose grid most masks lie."""
+        names = [channel.name for channel in self.legend.channels]
+        labelled = [
+            case for case in self.cases if case.masks and len(case.images) == len(names) > 1
+        ]
+        sampled = labelled[:: max(1, len(labelled) // _NUM_CASES_FOR_GRID)]
+        number = statistics.mode(list(map(self._grid_number, sampled)) or [0])
+        if number:
+            self.legend = replace(self.legend, grid_channel=names[number])
+        # Images with only a class were measured on the grid of their first channel, and series on
+        # that of their first SEG or RTSTRUCT, of which no structure may be in use.
+        moved = [
+            case
+            for case in self.described_cases()
+            if len(case.images) > 1
+            and (case.masks or number)
+            and all(mask.is_dicom for mask in case.masks)
+        ]
+        if moved:
+            _, surveys = survey_cases(moved, self.images, MaskSurveyor((), 0, {}, threads))
+            self.surveys |= surveys
+
+    def decide_spacing(self) -> None:
+        """Find whether lengths are in mm, and exclude the cases that seem to have another unit."""
+        unknown = [case.name for case in self.cases if not self.surveys[case.name].has_spacing]
+        if 0 < len(unknown) < len(self.cases):
+            known = next(survey for survey in self.surveys.values() if survey.has_spacing)
+            example = "" if self.has_dicom else f", such as {unknown[0]}"
+            raise OpenQuestionError(
+                f"{len(unknown)} of {len(self.cases)} images have no spacing (voxel size) in "
+                f"their files{example}",
+                "a voxel size for all images or for none, so please state the missing one in mm "
+                "along z, y and x (the suggested line copies it from another image)",
+                f"spacing_mm: [{', '.join(f'{step:g}' for step in known.spacing_mm)}]",
+            )
+        finest_mm = {case.name: min(self.surveys[case.name].spacing_mm) for case in self.cases}
+        usual_mm = statistics.median_high(finest_mm.values() or [1])
+
+        def require_usual_unit(case: FolderCase) -> FolderCase:
+            case_mm = finest_mm[case.name]
+            if max(case_mm / usual_mm, usual_mm / case_mm) > _MAX_SPACING_RATIO:
+                raise Dropped(
+                    "other spacing",
+                    f"the image's finest voxel spacing is {case_mm:.3g} mm, but that of most "
+                    f"images is {usual_mm:.3g} mm; check whether its header uses another unit "
+                    "than mm",
+                )
+            return case
+
+        self._refine(require_usual_unit)
+        self.legend = replace(self.legend, has_spacing=not unknown)
+        self.origins["spacing"] = _SETTINGS if self.settings.spacing_mm else "the files' headers"
+
+    def decide_planes(self) -> None:
+        """Find the planes in which the images were acquired."""
+        if not self.legend.has_spacing:
+            return
+        planes = find_planes([self.surveys[case.name].geometry for case in self.cases])
+        self.legend = replace(self.legend, planes=planes)
+        self.surveys = {name: survey.reoriented(planes) for name, survey in self.surveys.items()}
+
+    def decide_skipped_slices(self) -> None:
+        """Mark the cases whose masks are on every few slices only."""
+        self.cases = list(self.described_cases())
+        skipping = find_skipping_cases(self.cases, self.surveys, self.read_masks)
+        self._refine(functools.partial(with_skipped_slices, skipping=skipping))
+
+    def decide_lesions(self) -> None:
+        """Decide which structures are lesions."""
+        if not self.legend.structures:
+            return
+        lesions, self.origins["lesions"] = find_lesion_structures(
+            self.legend, self.settings.lesions, self.described_cases(), self.read_masks
+        )
+        decided = tuple(
+            replace(structure, is_lesion=structure.name in lesions)
+            for structure in self.legend.structures
+        )
+        is_organ = len(decided) == 1 and not lesions and self.settings.lesions is not None
+        self.legend = replace(self.legend, structures=decided, is_stated_organ=is_organ)
+
+    def finish(self, warnings: Sequence[str]) -> FolderDescription:
+        """Return the description, with the warnings of its checks."""
+        named: list[Channel | Structure] = [*self.legend.channels, *self.legend.structures]
+        for name in (printable(item.name) for item in named):
+            if len(name) > _MAX_NAME_LENGTH:
+                expected = f"at most {_MAX_NAME_LENGTH} characters"
+                raise InputError(
+                    f"the name {name[:20]}... of an image channel or a segmented structure is too "
+                    "long",
+                    expected,
+                    "shorten the name where it comes from: in your file names, in the masks' "
+                    "segment names, in dataset.json or in quorum.yaml",
+                )
+        bias = ""
+        # A collection is described in batches, which say little about the whole.
+        if self.cases and not self.query.trusts_patient_ids:
+            cases = folder_faults.with_dicom_faults(self.described_cases(), self.read_masks)
+            lost = [case for case in self.excluded if case.unusable]
+            bias = folder_faults.describe_bias([*cases, *lost], self.placer.outside)
+        return FolderDescription(
+            root=self.query.root,
+            settings=self.settings,
+            files=self.table,
+            warnings=tuple(filter(None, [*warnings, bias])),
+            bias=bias,
+            cases=self.described_cases(),
+            excluded=tuple(self.excluded),
+            unreadable=tuple(self.query.unreadable),
+            legend=self.legend,
+            surveys={case.name: self.surveys[case.name] for case in self.cases},
+            unused_segments=dict(sorted(self.unused_segments.items())),
+            is_missing_absent=self.is_missing_absent,
+            negatives=frozenset(case.name for case in self.cases if self._is_negative(case)),
+            is_private=self.has_dicom,
+            origins=self.origins,
+        )
+
+    def _grid_number(self, case: FolderCase) -> int:
+        image = self.images.survey(case)
+        return case.images.index(grid_file(case, image.scans, image.headers))
+
+    def _split_into_segments(self, files: Mapping[str, MaskValues]) -> None:
+        """Replace each label file that names its segments by these."""
+
+        def split(source: MaskSource) -> Iterator[MaskSource]:
+            file = files.get(source.path)
+            if file is None or not file.segments:
+                yield source
+                return
+            relative = os.path.relpath(source.path, self.query.root)
+            names = self.annotated.yolo_names(relative) if is_yolo(relative) else {}
+            for part in split_segments(source, file):
+                name = names.get(part.structure, part.structure)
+                stated = names.get(source.structure, source.structure)
+                values = readers.match_segment_name(name, self.settings.segments)
+                if values is not None and source.segment in ("", part.structure):
+                    yield replace(
+                        part,
+                        segment=part.structure,
+                        structure=stated or values.get("structure", name),
+                        reader=values.get("reader", part.reader),
+                        repeat=values.get("repeat", part.repeat),
+                    )
+
+        cases = readers.change_masks(self.cases, split)
+        are_labels_declared = any(isinstance(rule, tuple) for rule in self.rules.values())
+        # Declared labels count if the files only have other names, such as Segment_1.
+        if not are_labels_declared or self._matches_a_rule(cases):
+            self.cases = cases
+
+    def _matches_a_rule(self, cases: list[FolderCase]) -> bool:
+        sources = (source for case in cases for source in case.masks)
+        return any(segments.match_segment(source, self.rules) for source in sources)
+
+    def _decide_structures(self, files: Mapping[str, MaskValues]) -> None:
+        # The structures are those of the readers who have no labels or names of their own.
+        cases = readers.change_masks(
+            self.cases, lambda mask: [] if self._reader_rules(mask) else [mask]
+        )
+        cases = cases if any(case.masks for case in cases) else self.cases
+        sources = [source for case in cases for source in case.masks]
+        named = [source for source in sources if source.structure]
+        label_maps = {mask.path: files[mask.path] for mask in sources if not mask.structure}
+        are_labels_declared = any(isinstance(rule, tuple) for rule in self.rules.values())
+        if not (are_labels_declared or self.settings.background):
+            structures.require_zero_background(label_maps, self.legend.ignored)
+
+        may_be_numbered = self.settings.instances is None and not self.legend.object_kind
+        if named and not are_labels_declared:
+            if not self.rules:
+                if may_be_numbered:
+                    numbered_lesions.refuse_numbered_files(cases)
+                self.rules = dict.fromkeys(segments.choose_names(cases))
+                segments.refuse_synonyms(cases, list(self.rules))
+                if not self.legend.object_kind:
+                    self._require_binary_files(named, files)
+                self.origins["structures"] = "the masks' names"
+            decided = segments.named_structures(named, self.rules)
+        elif self.rules:
+            decided = structures.declared_structures(self.rules, self.class_order)
+        elif self.legend.object_kind:
+            decided = (Structure(UNNAMED_STRUCTURE),)
+            self.origins["structures"] = "the objects have no classes"
+        else:
+            if may_be_numbered:
+                described = [replace(case, legend=self.legend) for case in cases if case.masks]
+                numbered_lesions.refuse_numbered_labels(described, label_maps, self.query.root)
+            decided = structures.find_structures(label_maps, self.legend)
+            case_table.refuse_chosen_labels(self.cases, decided)
+            if len(decided) > 1:
+                structures.require_shared_labels(sources, label_maps, self.legend)
+                if not self.settings.missing:
+                    structures.require_complete_readers(cases, files, self.legend)
+            self.origins["structures"] = f"the values in all {len(label_maps)} masks"
+        self.legend = replace(self.legend, structures=decided)
+
+        # Annotation tools leave out the categories that an image doesn't show.
+        may_be_partial = not all(has_outlines(source.path) for source in named)
+        missing = self.settings.missing or ("not_drawn" if may_be_partial else "absent")
+        # Whoever marked an image's objects has looked for all classes.
+        self.is_missing_absent = missing == "absent" or bool(self.legend.object_kind)
+        self.origins["missing"] = _SETTINGS if self.settings.missing else "assumed"
+
+    def _require_binary_files(
+        self, named: Sequence[MaskSource], files: Mapping[str, MaskValues]
+    ) -> None:
+        try:
+            structures.require_binary_files(named, files, self.legend)
+        except OpenQuestionError as question:
+            if not self.table.is_guessed:
+                raise
+            raise UnclearRolesError(f"{question.what}, so it isn't one structure") from None
+
+    def _assign_structures(self, case: FolderCase, files: Mapping[str, MaskValues]) -> FolderCase:
+        masks = []
+        unused = set()
+        for source in case.masks:
+            if not source.structure:
+                file = files[source.path]
+                legend = structures.with_reader_labels(self.legend, self._reader_rules(source))
+                try:
+                    structures.require_declared_labels(source.path, file, legend)
+                    masks += structures.split_label_map(
+                        source, file, legend, is_missing_absent=self.is_missing_absent
+                    )
+                except Dropped as fault:
+                    case = case.without_file(source.path, fault)
+            elif matches := segments.match_segment(source, self.rules | self._reader_rules(source)):
+                masks += matches
+            else:
+                unused.add(source.structure)
+        self.unused_segments.update(unused)
+        case = segments.name_unusable(replace(case, masks=tuple(masks)), self.rules)
+        if case.unusable:
+            return case
+        if unused and not masks and not case.category:
+            names = ", ".join(sorted(unused))
+            raise Dropped(
+                "no mask",
+                f"the case's masks are called {names}, but the structures to use are "
+                f"{', '.join(self.rules)}; to use other names too, list them under `structures` "
+                "in the file quorum.yaml in your data folder",
+            )
+        if not masks and self.settings.segments and not case.category:
+            raise Dropped(
+                "no mask",
+                "the pattern in the setting `segments` matches none of the segment names in this "
+                "case's masks",
+            )
+        return case
+
+    def _without_blank_readings(self, case: FolderCase) -> FolderCase:
+        marking = {source.reading for source in case.masks if self._has_marks(case, source)}
+        masks = [source for source in case.masks if source.reading in marking]
+        if not self.is_missing_absent:
+            # With a file per class, an empty one says nothing of the other classes.
+            masks = [source for source in masks if source.segment or not has_outlines(source.path)]
+        if case.masks and not (masks or case.category):
+            raise Dropped(
+                NO_MASK,
+                "nothing is marked in this image, and with the setting `missing: not_drawn`, an "
+                "image without marks counts as unlabelled rather than healthy",
+            )
+        return replace(case, masks=tuple(masks))
+
+    def _is_negative(self, case: FolderCase) -> bool:
+        return bool(case.masks) and not any(self._has_marks(case, mask) for mask in case.masks)
+
+    def _has_marks(self, case: FolderCase, source: MaskSource) -> bool:
+        if source.is_label_file:
+            labels = set(self.surveys[case.name].masks[source.path].labels)
+            if source.values is None:
+                return not labels <= {*self.legend.background, *self.legend.ignored}
+            return not labels.isdisjoint(source.values)
+        if source.coding == "SEG" and source.values:
+            legend = replace(self.legend, readers=(source.reader,))
+            # Whoever uses the case reports why it can't be read.
+            with contextlib.suppress(Dropped):
+                masks = self.read_masks(replace(case, masks=(source,), legend=legend))
+                return any(mask.num_voxels for mask in masks.structures_of(source.reader))
+        return bool(source.boxes or source.values)
+
+    def _reader_rules(self, source: MaskSource) -> dict[str, StructureRule]:
+        return (self.settings.structures_of or {}).get(source.reader, {})
+
+    def _refine(self, refine: Callable[[FolderCase], FolderCase]) -> None:
+        """Replace each case by what a function makes of it; exclude it if that raises `Dropped`."""
+
+        def attempt(case: FolderCase) -> FolderCase:
+            try:
+                case = refine(case)
+                case.require_a_usable_mask()
+                return case
+            except Dropped as dropped:
+                return replace(case, dropped=DropReason(dropped.reason, dropped.detail))
+
+        cases = list(map(attempt, self.cases))
+        self.cases = [case for case in cases if not case.dropped]
+        self.excluded += [case for case in cases if case.dropped]
+
+
+def split_segments(source: MaskSource, file: MaskValues | None) -> list[MaskSource]:
+    """Return a source for each segment that a file names or, if there is none, the source."""
+    if file is None or not file.segments:
+        return [source]
+    return [
+        replace(source, structure=name, layer=layer, values=(value,))
+        for name, layer, value in file.segments
+    ]
+
+
+def _as_segments(rule: StructureRule) -> StructureRule:
+    """Return a rule for nnDetection's objects, which are segments named after their class."""
+    return f"^({'|'.join(map(label_name, rule))})$" if isinstance(rule, tuple) else rule
