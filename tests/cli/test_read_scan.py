@@ -42,6 +42,7 @@ from quorum.screening.masks.segmenter import RegionPrediction, RegionSegmenter
 from quorum.screening.measurements.size import measured
 from quorum.screening.models import loading
 from quorum.screening.models.loading import load_models
+from quorum.screening.models.network import Network
 from quorum.screening.settings import ReadingConfig
 
 CROP = (16, 32, 32)
@@ -279,6 +280,32 @@ def test_a_mass_larger_than_the_crop_is_segmented_whole(models, tmp_path, monkey
     assert measured(mass, scan).measurements.diameter_mm == pytest.approx(2 * 26, abs=2)
 
 
+def test_a_clicked_lesion_that_fits_into_no_crop_gets_no_size_or_category(
+    read, chest, out, monkeypatch, capsys
+):
+    replace_network(monkeypatch, lambda image_hu, _: np.ones(image_hu.shape, bool))
+    findings = read(chest, point_lps_mm=[NODULE_LPS_MM])
+    assert findings["is_truncated"].tolist() == [True]
+    numbers = ["diameter_mm", "volume_mm3", "lung_rads", "fleischner", "brock_risk_high"]
+    assert findings[numbers].isna().all(axis=None)
+    assert "goes beyond the region" in report_in(out)
+    assert "isn't measured" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(("max_x_mm", "is_cut"), [(82, False), (71, True)])
+def test_a_nodule_is_measured_only_if_its_box_holds_it(
+    models, chest, monkeypatch, max_x_mm, is_cut
+):
+    """The nodule has a diameter of 12 mm, and its centre at x = 70 mm."""
+    monkeypatch.setattr(Network, "predict", lambda _, image: np.float32(image[0] > -400))
+    write_chest(chest, radius_mm=6)
+    box = (58, -12, -12, max_x_mm, 12, 12)
+    (finding,) = quorum.read_scan(chest, models=models, boxes_lps_mm=[box]).findings
+    assert finding.is_truncated == is_cut
+    assert finding.row["diameter_mm"] == (None if is_cut else pytest.approx(12, abs=1.5))
+    assert (finding.row["lung_rads"] is None) == is_cut
+
+
 @pytest.mark.slow
 def test_a_whole_scan_is_predicted_on_its_grid_and_its_components_are_listed(
     read, nodule, tmp_path, out
@@ -295,7 +322,9 @@ def test_a_whole_scan_is_predicted_on_its_grid_and_its_components_are_listed(
     _background, *sizes = np.bincount(labels.ravel())
     sizes.sort(reverse=True)
     # Voxels are 1 mm³, and only the 20 largest components are listed.
-    assert findings["volume_mm3"].tolist() == sizes[:20]
+    is_whole = ~findings["is_truncated"].to_numpy(bool)
+    assert findings["volume_mm3"][is_whole].tolist() == np.array(sizes[:20])[is_whole].tolist()
+    assert findings["volume_mm3"][~is_whole].isna().all()
     assert provenance_in(out)["script"] == "read_scan"
 
 
@@ -419,14 +448,17 @@ def test_a_real_series_is_read_and_its_crop_is_centred_on_the_click(
     # The nodule exceeds the tiny network's crop, and an enlarged one would be centred on its mask.
     monkeypatch.setattr("quorum.screening.masks.segmenter.CROP_ENLARGEMENTS", ())
     point = (57.945, 85.292, -115.0)
-    assert read(folder, point_lps_mm=[point])["rank"].tolist() == [1]
-    check_valid(out, num_files=2)  # a DICOM SEG and an SR
+    assert read(folder, point_lps_mm=[point])["is_truncated"].tolist() == [True]
     hu, image = region_volume(out, "point1.image")
     x, y, z = image.TransformPhysicalPointToIndex(point)
     assert (z, y, x) == tuple(side // 2 for side in CROP)
     # Soft tissue at the nodule's centre, and some lung in the crop.
     assert -100 < hu[z - 1 : z + 2, y - 1 : y + 2, x - 1 : x + 2].mean() < 150
     assert np.percentile(hu, 2) < -700
+
+    replace_network(monkeypatch, draw_cube)
+    read(folder, point_lps_mm=[point])
+    check_valid(out, num_files=2)  # a DICOM SEG and an SR
 
 
 def test_the_report_repeats_the_tables_findings_and_states_its_limitations(

@@ -55,7 +55,7 @@ class Finding(Lesion):
             "region": self.region,
             "candidates": list(self.candidates),
             "is_segmented": self.segmentation is not None,
-            "is_truncated": self.segmentation is not None and self.segmentation.is_truncated,
+            "is_truncated": self.is_truncated,
             "probability": self.probability,
             "center_lps_mm": list(self.center_lps_mm),
             "side": self.side,

@@ -6,7 +6,7 @@ columns:
   - {name: kind, dtype: string, unit: null, nullable: false, meaning: "nodule; mass, above 30 mm; or indeterminate opacity, which only the network for masses could segment: tumour, consolidation, collapsed lung or fluid"}
   - {name: region, dtype: string, unit: null, nullable: false, meaning: "candidate1, .. (of the detector), mass1, .. (of the network for masses), point1, .. (a click), box1, .., or scan: also the name of its files"}
   - {name: candidates, dtype: strings, unit: null, nullable: true, meaning: "all candidates of the detector that are in it; missing for a user's clicks and boxes"}
-  - {name: is_segmented, dtype: boolean, unit: null, nullable: false, meaning: "whether a whole nodule could be segmented at the candidate; otherwise only its place is known"}
+  - {name: is_segmented, dtype: boolean, unit: null, nullable: false, meaning: "whether a whole nodule could be segmented; otherwise only its place is known"}
   - {name: probability, dtype: number, unit: null, nullable: true, meaning: "the highest probability of its candidates; that of a mass is the mean in its mask, and isn't calibrated; missing for a user's clicks and boxes"}
   - {name: mask_probability, dtype: number, unit: null, nullable: true, meaning: mean probability of the segmented voxels}
   - {name: center_lps_mm, dtype: numbers, unit: mm, nullable: false, meaning: LPS x y z of its centroid}
@@ -22,7 +22,7 @@ columns:
   - {name: solid_long_axis_mm, dtype: number, unit: mm, nullable: true, meaning: "longest axis of such a part, for the Fleischner Society's guideline"}
   - {name: tight_long_axis_mm, dtype: number, unit: mm, nullable: true, meaning: "axial long axis of the tight mask: the nodule up to its edge, as other data sets segment it; readers of LIDC-IDRI draw around it"}
   - {name: tight_volume_mm3, dtype: number, unit: mm3, nullable: true, meaning: "volume of the tight mask, to follow growth and to compare with other data sets"}
-  - {name: is_truncated, dtype: boolean, unit: null, nullable: false, meaning: "whether it touches the edge of the region's grid, so it may be larger"}
+  - {name: is_truncated, dtype: boolean, unit: null, nullable: false, meaning: "whether it may go on beyond its region; at a click, in a box or in a whole scan, it then has no size or category"}
   - {name: texture, dtype: string, unit: null, nullable: true, meaning: "solid, part-solid or ground glass, from the rating; missing without a rating model, and for an opacity"}
   - {name: calcification, dtype: string, unit: null, nullable: true, meaning: "what most radiologists would answer: none, popcorn, laminated, solid, non-central or central"}
   - {name: internal_structure, dtype: string, unit: null, nullable: true, meaning: "likewise: soft tissue, fluid, fat or air"}

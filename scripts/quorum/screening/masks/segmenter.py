@@ -30,6 +30,9 @@ from quorum.screening.models.network import Network
 _TIGHT_THRESHOLD = 0.7
 # ASSUME: in these steps, a crop of 24 mm grows to hold masses of 12 cm (choice).
 CROP_ENLARGEMENTS = (1.5, 2.25, 3.5, 5)
+# ASSUME: a box that was drawn closely may trim a nodule. Without a fifth of its volume, a ball's
+# diameter is 7 % too small; a box that takes more has cut it off (choice).
+_MAX_SHARE_BEYOND_BOX = 0.2
 
 
 @dataclass(frozen=True, eq=False)
@@ -46,7 +49,7 @@ class NoduleMask:
     probability: float
     """The mean probability of the voxels in `mask`."""
     is_truncated: bool
-    """Whether it touches the edge of its region, so that it may be larger."""
+    """Whether it touches its region's edge or goes on beyond a user's box, so it may be larger."""
 
     @property
     def voxel_mm(self) -> float:
@@ -72,6 +75,8 @@ class RegionPrediction:
     """What LIDC-IDRI's readers would include."""
     tight: BoolArray
     """Only the nodules themselves, up to their edges."""
+    tight_beyond_box: BoolArray | None = None
+    """What `tight` would also have without the user's box."""
 
     @classmethod
     def of_mass(cls, mass: Mass, name: str) -> Self:
@@ -101,14 +106,24 @@ class RegionPrediction:
         geometry = Geometry.regular(mask.shape, grid.spacing_mm, corner_lps_mm, grid.direction)
         tight = fill_holes(mask & self.tight[box])
         sides = zip(box, grid.shape, strict=True)
+        is_at_edge = any(side.start == 0 or side.stop == length for side, length in sides)
         return NoduleMask(
             mask=mask,
             tight=tight,
             geometry=geometry,
             image_hu=self.image[box],
             probability=float(self.probability[box][mask].mean()),
-            is_truncated=any(side.start == 0 or side.stop == length for side, length in sides),
+            is_truncated=is_at_edge or self._is_cut_by_box(tight, box),
         )
+
+    def _is_cut_by_box(self, tight: BoolArray, box: tuple[slice, ...]) -> bool:
+        """Return whether much of a nodule is beyond the user's box; `tight` is in this `box`."""
+        if self.tight_beyond_box is None:
+            return False
+        within = np.zeros_like(self.tight)
+        within[box] = tight
+        whole = ndimage.binary_propagation(within, mask=within | self.tight_beyond_box)
+        return bool(within.sum() < (1 - _MAX_SHARE_BEYOND_BOX) * whole.sum())
 
 
 class RegionSegmenter:
@@ -178,10 +193,17 @@ class RegionSegmenter:
 
         is_searched = np.zeros(mask.shape, bool)
         is_searched[region.inside or ...] = True
+        tight = mask & (probability >= _TIGHT_THRESHOLD) & (coverage > 0)
+        beyond_box = tight & ~is_searched if region.inside else None
         is_searched &= coverage > 0
-        mask = mask & is_searched
-        tight = mask & (probability >= _TIGHT_THRESHOLD)
-        return RegionPrediction(region, image, probability * is_searched, mask, tight)
+        return RegionPrediction(
+            region,
+            image,
+            probability * is_searched,
+            mask & is_searched,
+            tight & is_searched,
+            beyond_box,
+        )
 
 
 def _is_complete(prediction: RegionPrediction, nodules: list[NoduleMask]) -> bool:

@@ -61,9 +61,7 @@ class ScanLesionCollector:
         is_from_user = region.probability is None  # only a network's candidate has one
         if is_from_user:
             self.segmented.append(SegmentedRegion(prediction, region.click_lps_mm, len(nodules)))
-            self.lesions += [
-                self._lesion(region, nodule.center_lps_mm, nodule) for nodule in nodules
-            ]
+            self.lesions += [self._users_lesion(region, nodule) for nodule in nodules]
         else:
             self._add_candidate(region, prediction, nodules)
 
@@ -74,6 +72,13 @@ class ScanLesionCollector:
         dropped = {"inside another finding": num_merged, "not segmented": num_empty}
         num_kept = len(self.segmented) - num_empty
         log_counts("regions", came_in=num_regions, dropped=dropped, went_out=num_kept)
+
+    def _users_lesion(self, region: ScanRegion, nodule: MeasuredNodule) -> Lesion:
+        """Return a lesion in a user's region. If it is cut off, it has only its location."""
+        lesion = self._lesion(region, nodule.center_lps_mm, nodule)
+        if nodule.is_truncated:
+            return replace(lesion, segmentation=None, cut_off_mm3=nodule.measurements.volume_mm3)
+        return lesion
 
     def _add_candidate(
         self, region: ScanRegion, prediction: RegionPrediction, nodules: list[MeasuredNodule]
@@ -162,6 +167,7 @@ def _has_volume_of(nodule: MeasuredNodule, mass: Mass) -> bool:
 
 def _importance(lesion: Lesion) -> tuple[bool, float, float]:
     """Return the key that sorts the user's own first, and then by probability and volume."""
-    volume_mm3 = lesion.segmentation.measurements.volume_mm3 if lesion.segmentation else 0
+    nodule = lesion.segmentation
+    volume_mm3 = nodule.measurements.volume_mm3 if nodule else lesion.cut_off_mm3 or 0
     is_from_detector = lesion.probability is not None
     return is_from_detector, -(lesion.probability or 0), -volume_mm3

@@ -41,7 +41,9 @@ class Lesion:
     candidates: tuple[str, ...] = ()
     """The regions of all candidates that are in it."""
     segmentation: MeasuredNodule | None
-    """Its masks and measurements; None if no whole nodule could be segmented at a candidate."""
+    """Its masks and measurements; None if no whole nodule could be segmented."""
+    cut_off_mm3: float | None = None
+    """If a user's region holds only a part of it, that part's volume. It isn't measured then."""
     is_indeterminate: bool = False
     """Whether only the network for masses could segment it, and not that for nodules."""
     ratings: PredictedRatings | None = None
@@ -55,6 +57,11 @@ class Lesion:
             return "indeterminate opacity"
         diameter_mm = self.segmentation.measurements.diameter_mm if self.segmentation else 0
         return "mass" if diameter_mm > _MAX_NODULE_MM else "nodule"
+
+    @property
+    def is_truncated(self) -> bool:
+        """Whether it may go on beyond the region in which it was segmented."""
+        return self.segmentation.is_truncated if self.segmentation else self.cut_off_mm3 is not None
 
     @property
     def is_nodule(self) -> bool:

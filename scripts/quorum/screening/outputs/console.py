@@ -50,6 +50,8 @@ def print_summary(result: ScanReading, out_folder: Path) -> None:
 
 def _describe(finding: Finding) -> str:
     """Return a phrase such as `nodule of 23.5 mm, right side, Lung-RADS 4B`."""
+    if finding.cut_off_mm3 is not None:
+        return f"lesion that goes beyond its region, so it isn't measured, {finding.side} side"
     if finding.segmentation is None:
         return f"candidate that couldn't be segmented, {finding.side} side"
     diameter_mm = finding.segmentation.measurements.diameter_mm
