@@ -7,6 +7,9 @@ pathvars:
 source:
   kind: hippocampus
 
+# The published scores are those of exactly these folds.
+keeps_duplicates: true
+
 plan_shards:
   num_shards: 2
 

@@ -12,6 +12,9 @@ source:
   kind: luna16
   root: data/luna16
 
+# The published scores are those of exactly these folds.
+keeps_duplicates: true
+
 plan_shards:
   num_shards: 32
 

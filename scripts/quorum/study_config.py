@@ -93,6 +93,11 @@ class StudyConfig(Settings):
     Quorum asks for this if they come from another project's DICOM files, whose pseudonyms it can't
     compare. A patient whom it does recognise is still refused.
     """
+    keeps_duplicates: bool = False
+    """Whether to train on duplicates of held-out images, to follow a published split exactly.
+
+    By default, a run leaves out the patients who have one. With them, scores may be too high.
+    """
     source: Annotated[SerializeAsAny[SourceConfig], BeforeValidator(DATASETS.parse)] = Field(
         default_factory=lambda: DATASETS.parse({"kind": "phantom"})
     )

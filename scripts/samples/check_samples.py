@@ -28,7 +28,7 @@ from quorum.core.command_line import run_step
 from quorum.core.files import write_text
 from quorum.core.logs import LOG, progress
 from quorum.core.provenance import step
-from quorum.core.tables import read_table, read_tables, write_table
+from quorum.core.tables import Row, read_table, read_tables, write_table
 from quorum.data.datasets.folder import FolderSource
 from quorum.data.datasets.folder.cube_checker import FolderCubeChecker
 from quorum.data.samples import checks
@@ -38,8 +38,10 @@ from quorum.data.samples.description import DataSetDescription, read_description
 from quorum.data.samples.grid_table import grid_rows, intensity_window
 from quorum.data.samples.listing import samples_in
 from quorum.data.samples.shards import SampleSet, open_shards
+from quorum.data.samples.source import SourceConfig
 from quorum.data.splits.split import TEST_PART, fold_name, never_trained_parts
 from quorum.folders.issues.shortcut_baseline import SHORTCUT_ADVICE
+from quorum.folders.settings import read_settings
 from quorum.images.exclusions import no_samples_error
 from quorum.learning.planning.fingerprint import extract_fingerprint
 
@@ -63,6 +65,8 @@ def check_samples(
     out_grid: Path,
     out_fingerprint: Path | None = None,
     out_shortcuts: Path | None = None,
+    out_duplicates: Path | None = None,
+    keeps_duplicates: bool = False,
 ) -> None:
     """Check the samples of all shards, and join the shards' tables.
 
@@ -89,6 +93,8 @@ def check_samples(
         out_grid: Table `grid` to write: the samples' spacing, size and range of intensities.
         out_fingerprint: YAML to write: what the planner knows of the samples that runs train on.
         out_shortcuts: JSON to write: the shortcut baseline outside the test set, or null.
+        out_duplicates: Table `duplicates` to write, by which training leaves them out.
+        keeps_duplicates: Whether to train on duplicates of held-out images all the same.
 
     Raises:
         InputError: If a shard or a table can't be read, or every case was excluded.
@@ -114,11 +120,16 @@ def check_samples(
     # Check that no sample is lost, and that nothing leaks between the parts of the split.
     results += checks.check_counts(listed_table, all_samples.sample_id, dropped_table)
     split_table = None if splits is None else read_table(splits, "splits")
+    duplicate_rows: list[Row] = []
     if split_table is not None:
         results += _check_split(split_table, listed_table)
         if checker.image_hashes:
-            parts = sample_table.merge(split_table, on="patient_id").set_index("sample_id")["part"]
-            results.append(checks.check_duplicates(checker.image_hashes, parts.to_dict()))
+            assigned = sample_table.merge(split_table, on="patient_id").set_index("sample_id")
+            part_of = assigned["part"].to_dict()
+            groups = checks.duplicates_in_several_parts(checker.image_hashes, part_of)
+            are_kept = keeps_duplicates or bool(groups and _allows_duplicates(described.source))
+            results.append(checks.check_duplicates(groups, part_of, are_kept=are_kept))
+            duplicate_rows = [] if are_kept else _duplicate_rows(groups, assigned["patient_id"])
 
     # Look for shortcuts to the labels, and add the checks that need all shards.
     results += map(checks.role_warning, described.role_warnings)
@@ -139,6 +150,8 @@ def check_samples(
         _write_fingerprint(all_samples, sample_table, structure_table, split_table, out_fingerprint)
     if out_shortcuts:
         write_text(out_shortcuts, shortcuts.model_dump_json(indent=1) if shortcuts else "null")
+    if out_duplicates:
+        write_table(duplicate_rows, out_duplicates, "duplicates")
     _log_results(results, len(all_samples))
 
 
@@ -162,6 +175,21 @@ def _check_split(splits: pd.DataFrame, listed: pd.DataFrame) -> list[DataCheck]:
     if listed["class"].notna().any():
         results += checks.check_classes(splits, listed)
     return results
+
+
+def _allows_duplicates(source: SourceConfig) -> bool:
+    """Return whether a folder says `joins_copies: false`, in the study or in its quorum.yaml."""
+    if not isinstance(source, FolderSource):
+        return False
+    return read_settings(source.require_root(), source).joins_copies is False
+
+
+def _duplicate_rows(groups: Sequence[Sequence[str]], patient_ids: pd.Series) -> list[Row]:
+    return [
+        {"sample_id": sample_id, "patient_id": patient_ids[sample_id], "duplicate_group": number}
+        for number, group in enumerate(groups)
+        for sample_id in group
+    ]
 
 
 def _write_fingerprint(

@@ -32,9 +32,9 @@ from quorum.core.command_line import json_flag, run_step
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
-from quorum.core.tables import read_table
 from quorum.core.user_code import find_changed
 from quorum.data.samples.shards import digest_study, open_shards
+from quorum.data.splits.leaks import read_run_splits
 from quorum.jobs.allocations import is_first_process, requeueing_at_time_limit
 from quorum.learning.baselines.rules import fit_baseline, load_cases
 from quorum.learning.tasks.classification.feature_files import add_features
@@ -76,6 +76,7 @@ def train_model(
     *,
     experiment: Path,
     splits: Path,
+    duplicates: Path | None = None,
     shards: list[Path],
     consensus_files: Sequence[Path] = (),
     slices: Path | None = None,
@@ -114,6 +115,7 @@ def train_model(
     Args:
         experiment: The file of plan_experiment.
         splits: Table `splits`.
+        duplicates: Table `duplicates`. Those of held-out images aren't trained on.
         shards: The samples, from make_samples.
         consensus_files: Their consensus, from build_consensus.
         slices: Table `slices`; only needed if the position is an input.
@@ -155,7 +157,7 @@ def train_model(
         samples = open_shards(shards, consensus_files)
         study_digest = digest_study(samples, splits)
         add_features(samples, features)
-        split_table = read_table(splits, "splits")
+        split_table = read_run_splits(splits, duplicates, fold)
         task, data = prepare_run(
             with_start_file(planned, start),
             samples,

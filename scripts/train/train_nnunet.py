@@ -33,8 +33,8 @@ from quorum.core.errors import InputError, check_name
 from quorum.core.files import atomic_file
 from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import current_provenance, step
-from quorum.core.tables import read_table
 from quorum.data.samples.shards import SampleSet, open_shards
+from quorum.data.splits.leaks import read_run_splits
 from quorum.data.splits.split import fold_name, run_parts
 from quorum.learning.baselines.nnunet_data import write_dataset
 from quorum.learning.baselines.nnunet_inputs import (
@@ -73,6 +73,7 @@ _PREDICTION_FLAG = json_flag(lambda block: PredictionConfig.parse(block, "--pred
 def train_nnunet(
     *,
     splits: Path,
+    duplicates: Path | None = None,
     shards: list[Path],
     consensus_files: Sequence[Path] = (),
     nodules: Path | None = None,
@@ -115,6 +116,7 @@ def train_nnunet(
 
     Args:
         splits: Table `splits`.
+        duplicates: Table `duplicates`. Those of held-out images aren't trained on.
         shards: HDF5 files of make_samples.
         consensus_files: Their consensus, from build_consensus.
         nodules: Table `nodules`, for native inputs.
@@ -161,7 +163,7 @@ def train_nnunet(
     if input_kind == "native":
         inputs = _native_inputs(samples, consensus, nodules, slices, contours, root or Path())
     parts = run_parts(fold, num_folds, has_validation=has_validation_fold)
-    chosen = choose_samples(samples, read_table(splits, "splits"), parts)
+    chosen = choose_samples(samples, read_run_splits(splits, duplicates, fold), parts)
     predictions = (
         WholeImagePredictions(inputs)
         if samples.is_whole

@@ -7,7 +7,7 @@ import pytest
 from labelled_folders import ORGAN, ct, describe, photo, save, save_pairs
 from PIL import Image
 
-from quorum.data.samples.checks import check_duplicates
+from quorum.data.samples.checks import check_duplicates, duplicates_in_several_parts
 from quorum.folders.voxels.duplicates import find_duplicates, perceptual_hash
 
 
@@ -65,5 +65,6 @@ def test_a_volume_is_recognised_after_clipping_and_cropping(tmp_path):
 
 def test_duplicates_that_remain_in_two_parts_are_reported():
     hashes = {name: perceptual_hash(photo(k % 2)[None, None]) for k, name in enumerate("abc")}
-    check = check_duplicates(hashes, {"a": "fold0", "b": "fold0", "c": "test"})
-    assert check.detail == "a (fold0) = c (test)"
+    part_of = {"a": "fold0", "b": "fold0", "c": "test"}
+    check = check_duplicates(duplicates_in_several_parts(hashes, part_of), part_of, are_kept=False)
+    assert check.detail.endswith(": a (fold0) = c (test)")

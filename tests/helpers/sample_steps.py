@@ -180,6 +180,7 @@ def make_data_set(
         dropped=[paths["out_dropped"] for paths in outputs],
         **{f"out_{name}": folder / f"{name}.csv" for name in CHECKED_TABLES},
         out_fingerprint=folder / "fingerprint.yaml",
+        out_duplicates=folder / "duplicates.csv",
     )
     return open_shards(shards), folder
 

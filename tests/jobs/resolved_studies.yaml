@@ -97,6 +97,7 @@ fundus:
     postprocess: []
     validate_every_steps: 200
 hippocampus:
+  keeps_duplicates: true
   experiments: [unet]
   explain_predictions:
     methods: [grad_cam, cam, intrinsic]
@@ -161,6 +162,7 @@ low_dose:
   split_patients: {num_folds: 2, test_fraction: 0.0}
   train_model: {has_validation_fold: false}
 luna16:
+  keeps_duplicates: true
   experiments: [luna16_detection]
   make_samples:
     shape_vox: null

@@ -98,6 +98,7 @@ rule check_samples:
         grid="<results>/check_samples/grid.csv",
         fingerprint="<results>/check_samples/fingerprint.yaml",
         shortcuts="<results>/check_samples/shortcuts.json",
+        duplicates="<results>/check_samples/duplicates.csv",
     log:
         "<logs>/check_samples/check_samples.log",
     benchmark:
@@ -113,8 +114,10 @@ rule check_samples:
         scripts=SCRIPTS,
         files=file_flags,
         code=step_code("check_samples", SOURCE_MODULE),
+        settings=as_flags(keeps_duplicates=CONFIG.keeps_duplicates),
     shell:
-        "python {params.scripts:q}/samples/check_samples.py {params.files} > {log:q} 2>&1"
+        "python {params.scripts:q}/samples/check_samples.py {params.files} {params.settings}"
+        " > {log:q} 2>&1"
 
 
 rule accept_samples:

@@ -69,6 +69,7 @@ rule train_model:
         rules.accept_samples.output.accepted,
         experiment=rules.plan_experiment.output.experiment,
         splits=rules.split_patients.output.splits,
+        duplicates=rules.check_samples.output.duplicates,
         slices=RUNS.position_slices,
         features=RUNS.features,
         start=RUNS.starting_model,

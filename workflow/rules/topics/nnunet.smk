@@ -8,6 +8,7 @@ rule train_nnunet:
         rules.accept_samples.output.accepted,
         branch(RUNS.is_native, DATA.all_shards(IMAGE_FOLDER)),
         splits=rules.split_patients.output.splits,
+        duplicates=rules.check_samples.output.duplicates,
         shards=SHARD_FILES,
         consensus_files=CONSENSUS_FILES,
         nodules=branch(RUNS.is_native, rules.select_nodules.output.nodules),

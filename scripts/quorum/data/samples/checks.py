@@ -163,27 +163,35 @@ def shortcut_checks(baseline: ShortcutBaseline) -> list[DataCheck]:
     ]
 
 
-def check_duplicates(
+def duplicates_in_several_parts(
     image_hashes: Mapping[str, PerceptualHash], part_of: Mapping[str, str]
-) -> DataCheck:
-    """Report the images that have a duplicate in another part of the split. There is no limit.
+) -> list[tuple[str, ...]]:
+    """Return the groups of duplicates that span parts of the split. All names are samples' IDs."""
+    groups = find_duplicates(image_hashes)
+    return [group for group in groups if len({part_of.get(name) for name in group}) > 1]
 
-    A published split stays as it is. Both arguments are indexed by sample ID.
-    """
+
+def check_duplicates(
+    groups: Sequence[Sequence[str]], part_of: Mapping[str, str], *, are_kept: bool
+) -> DataCheck:
+    """Report the `duplicates_in_several_parts`, and what becomes of them. There is no limit."""
     leaks = [
         " = ".join(f"{name} ({part_of.get(name)})" for name in group[:_MAX_NAMED])
-        for group in find_duplicates(image_hashes)
-        if len({part_of.get(name) for name in group}) > 1
+        for group in groups
     ]
+    detail = "no image is in two parts of the split"
     if leaks:
+        effect = (
+            "As your settings ask, they are trained on, so the scores may be too high"
+            if are_kept
+            else "A model isn't trained on patients with a duplicate of an image that scores it"
+        )
         LOG.warning(
             "warning: some images have duplicates in another part of the split (another fold, or "
-            "the test set), so a model may be scored on an image that it was trained on, and its "
-            "scores may be too high. Groups of duplicates: %d, such as %s",
-            len(leaks),
-            leaks[0],
+            "the test set). %s. Groups of duplicates: %d, such as %s",
+            *(effect, len(leaks), leaks[0]),
         )
-    detail = "; ".join(leaks[:_MAX_NAMED_DUPLICATES]) or "no image is in two parts of the split"
+        detail = f"{effect}: {'; '.join(leaks[:_MAX_NAMED_DUPLICATES])}"
     return DataCheck(
         "duplicates in several parts", ALL_SHARDS, True, float(len(leaks)), None, detail
     )

@@ -22,6 +22,7 @@ from quorum.data.samples.clicks import click_points, crop_starts
 from quorum.data.samples.mask_files import write_mask, write_probabilities_as_mask
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.assignments import Assignments
+from quorum.data.splits.leaks import read_run_splits
 from quorum.data.splits.split import TEST_PART, fold_name, run_samples, samples_of
 from quorum.images.geometry import Geometry
 from quorum.images.nifti_forms import RAS_TO_LPS
@@ -262,7 +263,12 @@ def _select(
     samples: SampleSet, results: Path, experiment: Experiment | None, fold: int, part: Part
 ) -> list[int]:
     """Return the indices of a part's samples."""
-    splits = read_table(results / "split_patients" / "splits.csv", "splits")
+    duplicates = results / "check_samples" / "duplicates.csv"
+    splits = read_run_splits(
+        results / "split_patients" / "splits.csv",
+        duplicates if duplicates.is_file() else None,
+        fold,
+    )
     if part == TEST_PART:
         return _labelled(samples, samples_of(samples, splits, [TEST_PART]), part)
     num_folds = Assignments.read(results / "split_patients" / "assignments.json").config.num_folds
