@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterable
 _INVISIBLE = re.compile("[\u00ad\u200b-\u200f\u2060\ufeff]")
 _DASH = re.compile("[\u2010-\u2015]")
 _SEPARATORS = r"[\s_.,/\\^'-]+"
+_MAX_PADDED_DIGITS = 10
 
 
 def plain_number(cell: str) -> str:
@@ -33,6 +34,23 @@ def person_key(name: str) -> str:
     text = re.sub(r"(?<!\d)0+(?=\d)", "", _folded(name))
     words = re.sub(_SEPARATORS, " ", text)
     return re.sub(r"(?<!\d) | (?!\d)", "", words) or name
+
+
+def common_spellings(name: str) -> set[str]:
+    """Return a patient's ID with the usual letter cases, separators and leading zeros.
+
+    They all have its `person_key`. This is for where only a digest of another spelling is known.
+    """
+    key = person_key(name)
+    spellings = {name}
+    for text in {key, " ".join(re.findall(r"\d+|[^\W\d_]+", name))}:
+        words = re.findall(r"\d+|[^\d ]+", text)
+        for width in range(_MAX_PADDED_DIGITS + 1):
+            # With a width of 0, the numbers stay as they are.
+            padded = [w.lstrip("0").zfill(width) if width and w.isdigit() else w for w in words]
+            spellings.update(separator.join(padded) for separator in ("", "_", "-", " ", "."))
+    same = [text for text in spellings if person_key(text) == key]
+    return {case for text in same for case in (text, text.lower(), text.upper(), text.title())}
 
 
 def usual_spellings(

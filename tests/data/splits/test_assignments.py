@@ -11,8 +11,10 @@ from quorum.core.errors import InputError
 from quorum.core.pseudonyms import Pseudonyms, patient_digest
 from quorum.core.tables import read_table
 from quorum.data.samples.listing import write_listing
+from quorum.data.samples.project_key import project_pseudonyms
 from quorum.data.samples.pseudonyms import pseudonymize
 from quorum.data.samples.sample import ListedSample
+from quorum.data.splits.assignments import Assignments
 from scripts.train.split_patients import split_patients
 
 
@@ -262,3 +264,34 @@ def test_names_that_the_earlier_model_knows_do_not_unlock_the_test_set(tmp_path,
     with pytest.raises(InputError, match="of your locked test set"):
         split(tmp_path, samples, needs_folds=False, earlier=earlier[0], seed=1)
     assert split(tmp_path, samples, seed=1) == first
+
+
+def respelled(numbers) -> list[ListedSample]:
+    """Return new images of the patients of `cases`, whose IDs are written in another way."""
+    return [ListedSample(f"new{k}", f"P-{k:03d}", {}, image_digest=f"new{k}") for k in numbers]
+
+
+@pytest.mark.parametrize("is_private", [False, True])
+def test_a_patient_keeps_their_part_under_another_spelling(tmp_path, monkeypatch, is_private):
+    monkeypatch.chdir(tmp_path)
+    key = project_pseudonyms()
+    name = key.of if is_private else str
+
+    def parts_of(samples):
+        marked = [replace(sample, is_private=is_private) for sample in samples]
+        return split(tmp_path, pseudonymize(marked, key)[0])
+
+    first, later = parts_of(cases(range(20))), parts_of(respelled(range(5, 40)))
+    assert all(later[name(f"P-{k:03d}")] == first[name(f"p{k}")] for k in range(5, 20))
+
+
+@pytest.mark.parametrize("has_record", [True, False])
+def test_fine_tuning_scores_no_training_patient_under_another_spelling(
+    tmp_path, earlier, has_record
+):
+    folder, parts = earlier
+    if not has_record:
+        Assignments(config=SplitConfig()).save(folder / "assignments.json")
+    tuned = split(tmp_path, respelled(range(40)), earlier=folder)
+    trained = {f"P-{int(patient[1:]):03d}" for patient in parts.keys() - locked(parts)}
+    assert {patient for patient, part in tuned.items() if part == "train"} == trained

@@ -16,3 +16,9 @@ def test_a_check_that_cannot_know_says_so(tmp_path):
     assert "key" in find_seen([here], [patient_digest("a")]).doubt
     assert "key" in find_seen(["a"], [patient_digest(there)]).doubt
     assert "doesn't list" in find_seen(["a"], []).doubt
+
+
+def test_a_digest_is_recognised_by_the_common_spellings_of_its_id():
+    digests = [patient_digest(name) for name in ("P10", "Lung_Case_007", "1_21", "01")]
+    same = {"p10", "P010", "p-0010", "lung-case-7", "01_021"}
+    assert find_seen([*same, "P100", "P1", "12_1", "121", "1"], digests).patient_ids == same

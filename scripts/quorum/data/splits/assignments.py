@@ -3,7 +3,7 @@
 import json
 import re
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Annotated, NamedTuple
 
@@ -13,9 +13,12 @@ from quorum.config.cohort import SplitConfig
 from quorum.core.errors import reading
 from quorum.core.files import write_text
 from quorum.core.formats import ASSIGNMENTS_FORMAT
+from quorum.data.samples.patient_ids import possible_ids
 from quorum.data.samples.sample import ListedSample
 from quorum.data.splits.split import TEST_PART, TRAINING_PART
+from quorum.folders.files.patient_names import is_serial_number
 from quorum.folders.names import plain_name
+from quorum.folders.spellings import person_key
 
 _Part = Annotated[str, StringConstraints(pattern=r"^(test|train|fold\d+)$")]
 
@@ -85,9 +88,9 @@ class Assignments(BaseModel):
     def earlier_ids(self, samples: Sequence[ListedSample]) -> dict[str, set[str]]:
         """Return the IDs that each of the samples' patients may have in this record.
 
-        A patient is known by their images' content. Failing that, they are known by their ID or a
-        case's name, unless its image now has another name, as after renumbering. They have several
-        IDs if they were several patients before.
+        A patient is known by their images' content. Failing that, they are known by their ID, in
+        any spelling, or a case's name, unless its image now has another name, as after renumbering.
+        They have several IDs if they were several patients before.
         """
         owners_by_digest = defaultdict(set)
         for case in self.cases.values():
@@ -108,6 +111,13 @@ class Assignments(BaseModel):
         taken = {case.patient_id for case in self.cases.values() if case.image_digest in present}
         for patient_id in ids_of.keys() - recognised - taken:
             ids_of[patient_id].add(patient_id)
+        new = [
+            sample for sample in samples if self.parts.keys().isdisjoint(ids_of[sample.patient_id])
+        ]
+        for patient_id, spellings in _other_spellings(
+            new, self.parts.keys() - taken - ids_of.keys()
+        ):
+            ids_of[patient_id] |= spellings
         return ids_of
 
     def parts_of(self, samples: Sequence[ListedSample]) -> dict[str, set[str]]:
@@ -163,3 +173,20 @@ class Assignments(BaseModel):
             cases=dict(sorted((self.cases | cases).items())),
             ancestors=list(ancestors),
         )
+
+
+def _other_spellings(
+    samples: Sequence[ListedSample], recorded: set[str]
+) -> Iterator[tuple[str, set[str]]]:
+    """Yield the samples' patients, each with the `recorded` IDs that are spellings of theirs."""
+    if not recorded:
+        return
+    by_key = defaultdict(set)
+    for patient_id in recorded:
+        by_key[person_key(patient_id)].add(patient_id)
+    for sample in {sample.patient_id: sample for sample in samples}.values():
+        patient_id = sample.patient_id
+        if sample.original_patient_id:
+            yield patient_id, recorded & possible_ids(patient_id, sample.original_patient_id)
+        elif not (patient_id == sample.sample_id and is_serial_number(patient_id)):
+            yield patient_id, by_key[person_key(patient_id)]

@@ -8,6 +8,7 @@ from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import record_inputs
 from quorum.core.pseudonyms import patient_digest
+from quorum.data.samples.patient_ids import is_among
 from quorum.data.samples.sample import ListedSample
 from quorum.data.splits.assignments import Assignments
 from quorum.data.splits.split import TEST_PART, TRAINING_PART
@@ -17,9 +18,8 @@ def find_seen_patients(
     listed: Sequence[ListedSample], learned: set[str], ancestors: Sequence[Assignments]
 ) -> set[str]:
     """Return the patients whose `patient_digest`, now or in an earlier study, is in `learned`."""
-    seen_by_id = {
-        sample.patient_id for sample in listed if patient_digest(sample.patient_id) in learned
-    }
+    patients = {sample.patient_id: sample.original_patient_id for sample in listed}
+    seen_by_id = {name for name, original in patients.items() if is_among(learned, name, original)}
     seen = seen_by_id | _learned_before(listed, learned, ancestors)
     if seen:
         LOG.warning(

@@ -3,7 +3,8 @@
 from collections.abc import Collection, Iterable
 from typing import NamedTuple
 
-from quorum.core.pseudonyms import key_id, patient_digest
+from quorum.core.pseudonyms import key_id
+from quorum.data.samples.patient_ids import is_among
 
 
 class SeenPatients(NamedTuple):
@@ -17,7 +18,7 @@ def find_seen(patient_ids: Iterable[str], digests: Collection[str]) -> SeenPatie
     """Return which of the patients are among a model's, given the `patient_digest` of those."""
     candidates = {str(patient_id) for patient_id in patient_ids}
     listed = set(digests)
-    seen = {patient_id for patient_id in candidates if patient_digest(patient_id) in listed}
+    seen = {patient_id for patient_id in candidates if is_among(listed, patient_id)}
     keys = {digest.rpartition(":")[0] for digest in listed} | set(map(key_id, candidates))
     if not listed:
         return SeenPatients(seen, "the model doesn't list its patients")

@@ -20,6 +20,7 @@ from quorum.core.pseudonyms import patient_digest
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import write_table
 from quorum.data.samples.shards import SampleSet
+from quorum.data.splits.seen_patients import find_seen
 from quorum.data.splits.split import TEST_PART, fold_name, run_samples
 from quorum.folders.settings import OpenQuestionError
 from quorum.inference.domain import Intensities, StructureDomain, TrainingDomain
@@ -120,7 +121,8 @@ def _check_new_structures(
     samples: SampleSet, training: Sequence[int], earlier_patients: Collection[str]
 ) -> None:
     """Ask about structures that only new patients have, and that count as absent in the others."""
-    earlier = [i for i in training if patient_digest(samples.patient_id[i]) in earlier_patients]
+    seen, _ = find_seen(samples.patient_id, earlier_patients)
+    earlier = [index for index in training if samples.patient_id[index] in seen]
     sizes_vox = samples.columns["structure_vox"]
     is_added = sizes_vox[training].any(axis=0) & ~sizes_vox[earlier].any(axis=0)
     is_taken_as_absent = samples.drawn_by[earlier].any(axis=0)

@@ -127,9 +127,11 @@ def find_overlap(
             f"the files of {num_unread} training images can't be found, so {compared} compared "
             "with the test images, and cropped copies of them may be missed"
         )
-    names = {name for case in training.values() for name in (case.name, case.patient)}
+    names = {person_key(name) for case in training.values() for name in (case.name, case.patient)}
     scored = [case for case in usable if case.name not in duplicates]
-    namesakes = [case.name for case in scored if names & {case.name, case.patient}]
+    namesakes = [
+        case.name for case in scored if names & {person_key(case.name), person_key(case.patient)}
+    ]
     if namesakes and folder.settings.names_in_parts != "different_patients":
         warnings.append(
             f"{len(namesakes)} cases or their patients have the same name as one in the training "

@@ -13,11 +13,10 @@ from quorum.core.content_digests import content_digest
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_text, write_text
 from quorum.core.paths import CONFIG, STUDIES
-from quorum.core.pseudonyms import Pseudonyms, patient_digest
 from quorum.core.walking import list_data_files
 from quorum.core.yaml_files import Block, load_yaml, merge
 from quorum.data.datasets.folder.splits_file import SplitsFile
-from quorum.data.samples.project_key import PROJECT_KEY_FILE
+from quorum.data.samples.patient_ids import is_among
 from quorum.data.samples.source import FolderSize
 from quorum.folders.description import describe_folder
 from quorum.folders.file_table import FileTable, FolderQuery
@@ -196,10 +195,8 @@ def _count_classified(query: _Query) -> int:
 
 
 def _count_new(patients: Iterable[str], known: frozenset[str], *, is_private: bool) -> int:
-    """Return how many different patients have a `patient_digest` that isn't `known`."""
-    if known and is_private and PROJECT_KEY_FILE.is_file():
-        patients = map(Pseudonyms(PROJECT_KEY_FILE).of, patients)
-    return len(set(map(patient_digest, patients)) - known)
+    """Return how many different patients have no `patient_digest` that is `known`."""
+    return sum(not is_among(known, name, name if is_private else None) for name in set(patients))
 
 
 def _choose_experiments(query: _Query, table: FileTable) -> list[str]:
