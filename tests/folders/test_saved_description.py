@@ -7,6 +7,7 @@ from dicom_factory import write_series
 from image_folders import write_brain
 from labelled_folders import ORGAN, SLICE, ct, declare, made, photo, save
 
+from quorum.core.errors import InputError
 from quorum.folders.description import describe_folder
 from quorum.folders.file_table import to_csv
 from quorum.folders.summary import final_rows, to_yaml
@@ -105,7 +106,21 @@ def test_what_inspect_offers_to_save_changes_nothing(tmp_path, layout):
     write_layout(tmp_path, layout)
     first = describe_folder(tmp_path, needs_images=None)
     assert len({case.patient for case in first.cases}) == 4
-    for name, text in ("quorum.yaml", to_yaml(first)), ("files.csv", to_csv(final_rows(first))):
-        (tmp_path / name).write_text(text, encoding="utf-8")
-        assert meaning_of(describe_folder(tmp_path, needs_images=None)) == meaning_of(first), name
-        (tmp_path / name).unlink()
+    offered = {"quorum.yaml": to_yaml(first), "files.csv": to_csv(final_rows(first))}
+    for names in ["quorum.yaml"], ["files.csv"], list(offered):
+        for name in names:
+            (tmp_path / name).write_text(offered[name], encoding="utf-8")
+        assert meaning_of(describe_folder(tmp_path, needs_images=None)) == meaning_of(first), names
+        for name in names:
+            (tmp_path / name).unlink()
+
+
+@pytest.mark.parametrize(
+    "images", ["images/patient1{case}.png", "images/{case}_slice{patient}.png"]
+)
+def test_patterns_that_contradict_the_saved_table_are_not_ignored(tmp_path, images):
+    write_layout(tmp_path, "mask folders")
+    (tmp_path / "files.csv").write_text(to_csv(final_rows(describe_folder(tmp_path))))
+    (tmp_path / "quorum.yaml").write_text(f"images: '{images}'")
+    with pytest.raises(InputError, match="say different things"):
+        describe_folder(tmp_path)

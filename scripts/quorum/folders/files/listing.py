@@ -64,11 +64,13 @@ def find_roles(query: FolderQuery) -> FileTable:
         )
     annotated = AnnotatedImages(query)
     if table := files_csv.list_files(query):
-        if query.settings.images or query.settings.masks:
+        if path := _contradicted_path(table, query):
             raise InputError(
                 f"{query.root} has both patterns and a table of files, such as {TABLE_NAME}, and "
-                "each of them says which files are images and masks",
-                "either file patterns (the settings `images` and `masks`) or a table, but not both",
+                "they say different things about its files"
+                + ("" if table.has_dicom else f", such as {path}"),
+                "file patterns (the settings `images` and `masks`) that agree with the table, or "
+                "only one of the two",
                 "move the table out of the folder, or remove `images` and `masks` from "
                 "quorum.yaml and from the command line",
             )
@@ -111,6 +113,32 @@ def list_files(query: FolderQuery) -> FileTable:
         if path not in listed
     ]
     return table
+
+
+def _contradicted_path(table: FileTable, query: FolderQuery) -> str | None:
+    """Return a file of which the patterns say something else than the table does, if any.
+
+    The table may leave files unused, and rename or join what the wildcards stand for.
+    """
+    settings = query.settings
+    if not (settings.images or settings.masks):
+        return None
+    matches = {row.path: row for row in match_patterns(query, settings)}
+    if unlisted := matches.keys() - {file_of(row.path) for row in table.rows}:
+        return min(unlisted)
+    has_patterns = {"image": settings.images, "mask": settings.masks}
+    names: dict[tuple[str, str, str], str] = {}
+    for row in table.rows:
+        if not has_patterns.get(row.role):
+            continue
+        match = matches.get(file_of(row.path))
+        if match is None or match.role != row.role:
+            return row.path
+        for field in ("patient", "reader", "structure", "channel", "category", "part", "site"):
+            value, name = getattr(match, field), getattr(row, field)
+            if value and names.setdefault((match.part, field, value), name) != name:
+                return row.path
+    return None
 
 
 def _list_boxes_or_other_labels(annotated: AnnotatedImages, query: FolderQuery) -> FileTable:
