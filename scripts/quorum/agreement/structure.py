@@ -13,6 +13,7 @@ from quorum.images.geometry import Geometry
 from quorum.images.legend import Legend
 from quorum.images.mask import Mask
 from quorum.images.orientation import upright_orientation
+from quorum.images.shape_average import combine_pair
 from quorum.metrics.masks import GridMask, MaskPair
 
 # The box has this margin, so that surfaces and pictures don't end at the masks.
@@ -133,14 +134,22 @@ class StructureMasks:
         }
 
     def volumes(self) -> dict[str, float]:
-        """Return the volume that any reader segmented, that at least half did, and that all did."""
+        """Return the volume that any reader segmented, and that all did."""
         voxel_mm3 = self.spacing_mm.prod()
-        majority = majority_of_votes(self.votes, len(self.readers))
         return {
             "volume_any_mm3": np.count_nonzero(self.votes) * voxel_mm3,
-            "volume_majority_mm3": np.count_nonzero(majority) * voxel_mm3,
             "volume_all_mm3": np.count_nonzero(self.votes == len(self.readers)) * voxel_mm3,
         }
+
+    def majority_mm3(self) -> float:
+        """Return the volume that at least half segmented or, for two readers, of `combine_pair`."""
+        if len(self.readers) == 2:
+            pair = np.stack([reader.mask for reader in self.readers.values()])
+            geometry = self.geometry.part([(side.start, side.stop) for side in self._box])
+            majority, _ = combine_pair(pair, geometry, self.coverage)
+        else:
+            majority = majority_of_votes(self.votes, len(self.readers))
+        return float(np.count_nonzero(majority) * self.spacing_mm.prod())
 
     @property
     def soft(self) -> FloatArray:

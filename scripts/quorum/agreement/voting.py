@@ -1,7 +1,7 @@
 """Count readers' votes, in masks or in an array whose bit k is reader k + 1.
 
-The fifth-reader test and the tables of volumes always count votes. The reference that a study
-chooses is made in `quorum.agreement.consensus`.
+The fifth-reader test always counts votes. The reference that a study chooses is made in
+`quorum.agreement.consensus`.
 """
 
 from collections.abc import Sequence

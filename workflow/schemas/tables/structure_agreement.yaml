@@ -7,7 +7,7 @@ columns:
   - {name: structure, dtype: string, unit: null, nullable: false, meaning: "segmented structure, as named in the data set"}
   - {name: num_readers, dtype: integer, unit: null, nullable: false, meaning: "how many readers drew the structure, each counted by their first reading; if none did it has no row"}
   - {name: volume_any_mm3, dtype: number, unit: mm³, nullable: true, meaning: "volume segmented by at least one reader; for photographs, in pixels; boxes have no volumes or Dice"}
-  - {name: volume_majority_mm3, dtype: number, unit: mm³, nullable: true, meaning: volume segmented by at least half of them}
+  - {name: volume_majority_mm3, dtype: number, unit: mm³, nullable: true, meaning: "volume segmented by at least half of them; of two readers, their default consensus"}
   - {name: volume_all_mm3, dtype: number, unit: mm³, nullable: true, meaning: volume segmented by all of them}
   - {name: pairs_dice, dtype: number, unit: null, nullable: true, meaning: "Dice between two readers, mean over the pairs with a voxel; missing if there is only one reader or nobody segmented anything"}
   - {name: others_dice, dtype: number, unit: null, nullable: true, meaning: "Dice of one reader with the majority of the others, mean over readers and both rules for ties"}

@@ -92,7 +92,10 @@ def read_some_cubes(cubes: SampleSet) -> tuple[list[Array], list[BoolArray], lis
 
 
 def _volume_rows(cubes: SampleSet, index: int, size: MaskSizes) -> list[Row]:
-    """Return a nodule's rows of the table `volumes`: one per reader, and one for their majority."""
+    """Return a nodule's rows of the table `volumes`: one per reader, and one for their majority.
+
+    Two readers have no majority. Their average is made anew on each grid, and so isn't resampled.
+    """
 
     def row(subject: str, native_mm3: float, num_voxels: int) -> Row:
         return {
@@ -110,5 +113,7 @@ def _volume_rows(cubes: SampleSet, index: int, size: MaskSizes) -> list[Row]:
         row(f"reader{reader + 1}", readers_mm3[reader], num_voxels)
         for reader, num_voxels in enumerate(size.readers_vox)
     ]
-    rows.append(row("consensus", cubes.columns["consensus_native_mm3"][index], size.majority_vox))
+    if len(size.readers_vox) != 2:
+        native_mm3 = cubes.columns["consensus_native_mm3"][index]
+        rows.append(row("consensus", native_mm3, size.majority_vox))
     return rows

@@ -14,6 +14,7 @@ from quorum.images.cropping import PlacedArray
 from quorum.images.geometry import Geometry, GridAxis, flip_array
 from quorum.images.resampling import resample_mask, voxel_volumes_mm3
 from quorum.images.scans import Raster
+from quorum.images.shape_average import combine_pair
 
 # Positions that differ by less are the same, but for rounding.
 _DECIMALS = 6
@@ -37,8 +38,12 @@ class NativeNoduleMasks:
         return np.array([float((mask * voxel_mm3).sum()) for mask in masks])
 
     def consensus_mm3(self) -> float:
-        """Return the volume of the majority's mask."""
-        mask = majority_of_bits(self.readers, self.num_readers)
+        """Return the volume of the majority's mask or, for two readers, of `combine_pair`."""
+        if self.num_readers == 2:
+            pair = np.stack([self.readers & 1, self.readers & 2]) > 0
+            mask, _ = combine_pair(pair, self.geometry, np.ones(self.readers.shape, bool))
+        else:
+            mask = majority_of_bits(self.readers, self.num_readers)
         return float((mask * voxel_volumes_mm3(self.geometry)).sum())
 
 

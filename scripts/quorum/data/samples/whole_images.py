@@ -114,6 +114,7 @@ class WholeImageMaker(SampleMaker):
         scored = score_readers(masks, ScoringRules(), {"readers": only_dice, "others": only_dice})
         return {
             **masks.volumes(),
+            "volume_majority_mm3": masks.majority_mm3(),
             "pairs_dice": scored.mean_dice("readers", masks.readers),
             "others_dice": scored.mean_dice("others", masks.readers),
         }

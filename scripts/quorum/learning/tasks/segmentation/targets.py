@@ -6,10 +6,14 @@ bit k says whether that reader labelled the structure at all.
 
 from typing import NamedTuple
 
+import numpy as np
 import torch
 from torch import Tensor
 
+from quorum.agreement.voting import reader_indices
 from quorum.config.training import Target
+from quorum.images.geometry import Geometry
+from quorum.images.shape_average import combine_pair
 from quorum.learning.training.store import LabelCrops, majority_tables
 
 _NUM_READER_HEADS = 4  # LIDC-IDRI's readers of each scan
@@ -68,11 +72,22 @@ def make_targets(
 def majority_mask(labels: LabelCrops, present: Tensor) -> Tensor:
     """Return 1 where at least half of a cube's readers drew: float32 (batch, 1, z, y, x).
 
+    Two readers are combined by `combine_pair`, as in the default consensus.
+
     Args:
         labels: The cubes' masks.
         present: One bit per reader whom the sample has: (batch,).
     """
-    return labels.look_up(majority_tables(labels.table, present)).float()
+    masks = labels.look_up(majority_tables(labels.table, present)).float()
+    for row, bits in enumerate(present.tolist()):
+        if bits.bit_count() == 2:
+            readers = labels.table[row, :, 0].numpy()[labels.values[row].cpu().numpy()]
+            pair = np.stack([readers >> reader & 1 for reader in reader_indices(bits)]) > 0
+            # A cube's voxels are isotropic, so their size doesn't matter.
+            geometry = Geometry.regular(readers.shape, (1.0, 1.0, 1.0))
+            inside, _ = combine_pair(pair, geometry, np.ones(readers.shape, bool))
+            masks[row, 0] = torch.from_numpy(inside).to(masks.device)
+    return masks
 
 
 def reader_mask(readers: Tensor, reader: Tensor) -> Tensor:
