@@ -55,8 +55,8 @@ def list_subgroups(
     personal = identifying_columns(columns, owners)
     for column in personal:
         LOG.warning(
-            "warning: the column %s has %d values, and most patients have one of their own. "
-            "That would identify them, so it forms no subgroups",
+            "warning: the column %s has %d values that could identify patients, so it forms no "
+            "subgroups",
             column,
             columns[column].nunique(),
         )

@@ -124,3 +124,10 @@ def test_a_column_identifies_patients_although_each_has_many_images():
     )
     images = pd.concat([patients] * 5, ignore_index=True)
     assert identifying_columns(images, images["surname"]) == ["surname", "record_no", "born"]
+
+
+def test_surnames_and_birthdays_identify_patients_although_several_have_the_same():
+    personal = ["last name", "patient's name", "date_of_birth", "dob", "e-mail"]
+    harmless = ["site name", "drug_name", "birth weight", "mailed"]
+    cases = pd.DataFrame({name: ["a", "a", "b", "b"] for name in personal + harmless})
+    assert identifying_columns(cases, pd.Series(range(4))) == personal

@@ -11,12 +11,20 @@ from quorum.folders.tables.columns import (
 )
 
 _HARMLESS_COLUMNS = (*CLASS_COLUMNS, *CLINICAL_COLUMNS, *SITE_COLUMNS)
+# Several patients may have the same surname or birthday, which still says who they are.
+_PERSONAL_COLUMNS = (
+    "(patient|subject|pat|pt)?s?(first|given|fore|middle|last|family|sur|full|vor|nach)?name",
+    "(patient|subject|pat|pt)?s?(dob|dateofbirth|birth(date|day)|geburts(datum|tag))",
+    "(patient|subject|home|street|email)?s?address|e?mail|(tele)?phone(no|number)?",
+)
 # ASSUME: whole numbers of five digits or more are IDs, dates or phone numbers (choice).
 _MIN_ID = 10_000
 
 
 def identifying_columns(cases: pd.DataFrame, patients: pd.Series) -> list[str]:
-    """Return the columns in which most patients have a text or an ID that no other patient has.
+    """Return the columns that say who a patient is, by their header or by their values.
+
+    Values do if most patients have a text or an ID that no other patient has.
 
     Args:
         cases: A row per case, with texts or numbers.
@@ -25,7 +33,8 @@ def identifying_columns(cases: pd.DataFrame, patients: pd.Series) -> list[str]:
     return [
         name
         for name in cases
-        if not find_column([name], _HARMLESS_COLUMNS) and _identifies(cases[name], patients)
+        if find_column([name], _PERSONAL_COLUMNS)
+        or (not find_column([name], _HARMLESS_COLUMNS) and _identifies(cases[name], patients))
     ]
 
 
