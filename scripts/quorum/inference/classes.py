@@ -12,6 +12,7 @@ from quorum.core.errors import Dropped, InputError, check_name
 from quorum.core.files import safe_file_name
 from quorum.core.tables import Row
 from quorum.folders.settings import SETTINGS_FILE
+from quorum.images.burned_in_text import cover_text
 from quorum.images.image_files import write_raster_image, write_volume
 from quorum.images.mask import Mask
 from quorum.inference.class_windows import WindowPooling, window_starts
@@ -293,7 +294,7 @@ def _describe_disagreement(model: ClassifierDescription, num_windows: int) -> st
 
 
 def _write_heat_map(folder: Path, image: NewImage, heat: FloatArray, class_name: str) -> None:
-    """Write a volume's map as NIfTI, and a 2D image's in colour on top of it."""
+    """Write a volume's map as NIfTI, and a 2D image's in colour on top of it, without its text."""
     # It is slow to import, and only heat maps need it.
     import matplotlib as mpl
 
@@ -302,7 +303,7 @@ def _write_heat_map(folder: Path, image: NewImage, heat: FloatArray, class_name:
     if image.suffix != ".png":
         write_volume(folder / f"{name}.nii.gz", heat, image.original.geometry, "heat map")
         return
-    levels = display_levels(np.nan_to_num(image.original.values))[0]
+    levels = display_levels(cover_text(np.nan_to_num(image.original.values)))[0]
     colours = mpl.colormaps["inferno"](heat[0], bytes=True)[..., :3]
     opacity = _MAX_OPACITY * heat[0, ..., None]
     blended = (1 - opacity) * levels + opacity * colours
