@@ -94,3 +94,8 @@ def test_ordinary_words_and_numbers_stay():
     describe_folder(write_patients(["1", "2", "100"]))
     message = "1 of 100 CT series in data, 0.75 mm, version 3.1.0, syntax 1.2.840.10008.1.2.4.70"
     assert conceal(message) == message
+
+
+def test_a_chinese_name_of_two_characters_is_hidden():
+    hide([Identifier("王伟", "folder", "1.2.3"), Identifier("CT", "folder", "1.2.3")])
+    assert re.match(r"folder-\w{8}/CT/1\.dcm ", conceal("王伟/CT/1.dcm"))

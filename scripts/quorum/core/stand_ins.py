@@ -22,9 +22,9 @@ _NUM_CHARACTERS = 8
 _UID = re.compile(r"(?<![\d.])(?!1\.2\.840\.10008\.)(?:2\.25\.\d{9,}|\d+(?:\.\d+){4,})")
 # Where a word starts, or a number within a word.
 _START = re.compile(r"(?<![^\W_])(?=\S)|(?<=[^\W\d_])(?=\d)")
-# ASSUME: two characters, or up to three digits, identify nobody, and mostly mean something else in
-# a sentence (choice).
-_TOO_SHORT = re.compile(r".{0,2}|\d{3}")
+# ASSUME: two ASCII characters, or up to three digits, identify nobody, and mostly mean something
+# else in a sentence (choice). Two Chinese or Korean characters are a whole name.
+_TOO_SHORT = re.compile(r".?|[ -~]{2}|\d{3}")
 _QUOTED = re.compile(r"""(?<!\w)b?('.*'|".*")""", re.DOTALL)
 
 
