@@ -46,3 +46,10 @@ def test_ids_that_only_look_like_pseudonyms_need_no_key():
     write_text(RESULTS / "list_samples/names.csv", "patient_id,original\n")
     write_text(RESULTS / "split_patients/splits.csv", "patient_id,part\nPX3BNA-K7QD2MXA4F,fold0\n")
     assert project_pseudonyms().of("4711").startswith("P")
+
+
+def test_a_key_gives_the_same_pseudonyms_as_in_version_3_1():
+    Path("old.key").write_bytes(bytes(range(32)))
+    pseudonyms = Pseudonyms(Path("old.key"))
+    assert pseudonyms.of("4711") == "P2OFUE-NVC3P6EGFW"
+    assert pseudonyms.uid("1.2.3") == "2.25.145089691861183396231624889591323225565"
