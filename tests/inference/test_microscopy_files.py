@@ -107,6 +107,15 @@ def test_training_images_get_one_order_of_channels(tmp_path, declared):
     np.testing.assert_array_equal(images, [FIELD] * 3)
 
 
+def test_a_training_image_with_other_channels_is_excluded(tmp_path):
+    for name, names in {"a": NAMES, "b": NAMES, "c": ("FITC", "Hoechst"), "d": ()}.items():
+        save_imagej(tmp_path / f"images/{name}.tif", FIELD, names)
+        save_imagej(tmp_path / f"masks/{name}.tif", FIELD[0] // 200, ["mask"], "YX")
+    folder = describe_folder(tmp_path)
+    assert [case.name for case in folder.cases] == ["a", "b", "d"]
+    assert "FITC, Hoechst, but other images have DAPI, GFP" in folder.excluded[0].dropped.detail
+
+
 def test_time_points_and_scenes_are_no_volumes(tmp_path):
     stack = np.stack([FIELD] * 3)
     save_imagej(tmp_path / "film.tif", stack, axes="TCYX")

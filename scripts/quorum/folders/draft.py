@@ -40,6 +40,7 @@ from quorum.folders.voxels.survey import (
     mask_values,
     survey_cases,
 )
+from quorum.images.channel_names import common_names, require_names
 from quorum.images.legend import UNNAMED_STRUCTURE, Channel, Legend, Structure, label_name
 from quorum.images.orientation import find_planes
 
@@ -180,12 +181,15 @@ class Draft:
                 raise
             return
 
-        def require_suv(case: FolderCase) -> FolderCase:
+        names = common_names((case.images for case in with_images), len(origin_of))
+
+        def require_same_channels(case: FolderCase) -> FolderCase:
             channels.require_suv(origin_of, self.surveys[case.name])
+            require_names(case.images, names, list(origin_of))
             return case
 
         if self.needs_images:
-            self._refine(require_suv)
+            self._refine(require_same_channels)
         in_files = {row.channel for row in self.table.with_role("image")}
         are_numbered = len(in_files) > 1 and all(map(str.isdigit, in_files))
         training = (

@@ -26,6 +26,24 @@ def are_same_names(names: Iterable[str], others: Iterable[str]) -> bool:
     return sorted(map(str.casefold, names)) == sorted(map(str.casefold, others))
 
 
+def require_names(files: Sequence[str], common: Sequence[str], channels: Sequence[Channel]) -> None:
+    """Raise `Dropped` if an image's file names its channels, but not as the data set does.
+
+    `common` is from `common_names`.
+    """
+    if not common or len(files) != 1:
+        return
+    path = Path(files[0])
+    stated = channel_names(path)
+    known = common, [channel.name for channel in channels]
+    if stated and not any(are_same_names(stated, names) for names in known):
+        raise Dropped(
+            "other channels",
+            f"{path.name} has the channels {', '.join(stated)}, but other images have "
+            f"{', '.join(common)}; if these are the same, rename them in the file",
+        )
+
+
 def in_order_of(channels: Sequence[Channel], values: Array, path: Path) -> Array:
     """Return a file's values (channel, z, y, x) in the order of a data set's channels.
 
