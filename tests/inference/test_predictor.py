@@ -520,6 +520,16 @@ def test_an_image_whose_forms_give_other_sizes_is_left_out_until_one_is_trusted(
     assert (tmp_path / "out/masks/forms.nii.gz").exists()
 
 
+def test_such_an_image_is_also_refused_from_memory(predictor, tmp_path):
+    image = nibabel.Nifti1Image(HU.T, None)
+    image.header.set_qform(np.diag([2, 2, 4, 1]), 1)
+    image.header.set_sform(np.diag([1, 1, 2, 1]), 2)
+    nibabel.save(image, path := tmp_path / "forms.nii")
+    for given in (path, nibabel.load(path), sitk.ReadImage(path)):
+        with pytest.raises(InputError, match="trusts_sform: true"):
+            predictor.predict(given)
+
+
 def test_disagreeing_forms_get_a_warning_and_the_outputs_keep_both(
     run, predictor, expected, tmp_path
 ):

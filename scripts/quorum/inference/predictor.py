@@ -19,8 +19,10 @@ from quorum.core.files import raise_for_disk_error, safe_file_name
 from quorum.core.logs import collecting_warnings
 from quorum.core.tables import make_table, write_table
 from quorum.folders.cases import CaseLabel, FolderCase
+from quorum.folders.settings import SETTINGS_FILE
 from quorum.folders.voxels.reading import to_case_image
 from quorum.images.geometry import Geometry
+from quorum.images.nifti_forms import IN_DOUBT, REPAIR_ADVICE
 from quorum.inference.card import ModelCard
 from quorum.inference.classes import HOT_REGION, ClassifiedImage, ClassifierEnsemble, Threshold
 from quorum.inference.clinical import clinical_columns
@@ -436,6 +438,13 @@ class Predictor:
     def _prepare_in_memory(
         self, in_memory: InMemoryImage, blank: FolderCase, has_spacing: bool
     ) -> list[NewImage]:
+        if in_memory.geometry.is_in_doubt:
+            raise InputError(
+                f"the image can't be used: {IN_DOUBT}",
+                "a header that gives one voxel size and orientation",
+                f"{REPAIR_ADVICE}; if the sform is, pass the file's path, and add `trusts_sform: "
+                f"true` to the file {SETTINGS_FILE} in its folder",
+            )
         # It is treated like a file of the format that its masks would get.
         is_raster_image = in_memory.axes.is_2d or (bool(in_memory.assumptions) and not has_spacing)
         case = replace(
