@@ -4,11 +4,12 @@ import itertools
 import json
 import re
 
+import numpy as np
 import pytest
 from dicom_factory import ct_dataset, write_series, write_volume
 from image_folders import make_seg
 from labelled_folders import LESION, SLICE, ct, describe, follow_advice, made, photo, save, sizes_of
-from PIL import Image
+from PIL import Image, ImageOps
 
 from quorum.core.errors import InputError
 from quorum.folders.description import describe_folder
@@ -309,6 +310,22 @@ def test_boxes_belong_to_the_upright_image_of_the_size_that_they_state(tmp_path)
     assert boxes_of(description) == {"a": [CYST]}
     assert [case.dropped.reason for case in description.excluded] == ["other size"] * 2
     assert "EXIF" in summary(description)
+
+
+@pytest.mark.parametrize("orientation", range(2, 9))
+def test_boxes_without_a_size_need_to_know_whether_their_image_was_rotated(tmp_path, orientation):
+    exif = Image.Exif()
+    exif[0x0112] = orientation
+    stored = np.zeros((32, 48), np.uint8)
+    stored[8:16, 8:24] = 255
+    Image.fromarray(stored).save(tmp_path / "a.jpg", exif=exif)
+    write(tmp_path / "boxes.csv", "case,xmin,ymin,xmax,ymax", "a,8,8,24,16")
+    with pytest.raises(InputError, match="`box_frame: upright` or `box_frame: stored`"):
+        describe(tmp_path)
+    assert boxes_of(describe(tmp_path, box_frame="upright")) == {"a": [("roi", 8, 8, 24, 16)]}
+    with Image.open(tmp_path / "a.jpg") as image:
+        bright = ImageOps.exif_transpose(image).point(lambda value: value > 128).getbbox()
+    assert boxes_of(describe(tmp_path, box_frame="stored")) == {"a": [("roi", *bright)]}
 
 
 @pytest.mark.parametrize(

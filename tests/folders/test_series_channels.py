@@ -10,7 +10,7 @@ from pet_ct import STEP_MM, TUMOUR_VALUES, TUMOUR_VOX, Examination, tumour_in, w
 from sample_steps import make_data_set
 
 from quorum.cli.inspect_folder import inspect_folder
-from quorum.core.errors import Dropped
+from quorum.core.errors import Dropped, InputError
 from quorum.data.datasets.folder import FolderSource
 from quorum.folders.added_reader import add_reader
 from quorum.folders.description import describe_folder
@@ -80,6 +80,10 @@ def test_boxes_count_the_first_series_voxels_and_say_so(tmp_path, units, cells):
     write_pet_ct(tmp_path, seg_on=None)
     table = f"case,xmin,ymin,zmin,xmax,ymax,zmax\np0,{cells}\np1,{cells}"
     (tmp_path / "boxes.csv").write_text(table)
+    if units == "voxels":
+        with pytest.raises(InputError, match="box_frame: first_channel"):
+            describe(tmp_path, images=BY_FOLDER, box_units=units)
+        (tmp_path / "quorum.yaml").write_text("box_frame: first_channel")
     description = describe(tmp_path, images=BY_FOLDER, box_units=units)
     for case in description.cases:
         ((mask,),) = (masks.values() for masks in read_masks(case, tmp_path).by_structure.values())

@@ -189,8 +189,8 @@ class ModelMasks:
             source = MaskSource(file, self.name, coding="boxes", is_model=True)
             model_case = replace(case, masks=(source,), unusable=())
             try:
-                grid = read_grid(case, open_scans(case, self.root))
-                self._placer.place(read(), file, case, grid)
+                scans = open_scans(case, self.root)
+                self._placer.place(read(), file, case, read_grid(case, scans), scans)
             except Dropped as fault:
                 model_case = model_case.without_file(file, fault)
             placed.append(model_case)

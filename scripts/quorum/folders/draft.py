@@ -60,7 +60,7 @@ class Draft:
         self.query = query
         self.annotated = AnnotatedImages(query)
         self.images = images
-        self.placer = boxes.BoxPlacer()
+        self.placer = boxes.BoxPlacer(query.settings.box_frame)
         self.needs_images = query.needs_images is not False and bool(self.table.with_role("image"))
         self.settings = query.settings
         listed = exclude_unreadable(
@@ -213,12 +213,14 @@ class Draft:
             grid = read_grid(case, image.scans, image.headers)
             for path in case.mask_files:
                 try:
-                    self.placer.place(self.annotated.read_boxes(relative[path]), path, case, grid)
+                    file = self.annotated.read_boxes(relative[path])
+                    self.placer.place(file, path, case, grid, image.scans)
                 except Dropped as fault:
                     case = case.without_file(path, fault)
             return case
 
         self._refine(place)
+        self.placer.require_known_frame()
         if self.settings.missing == "absent":
             self.cases = boxes.add_negatives(self.cases)
         self.cases = self.placer.assign(self.cases)

@@ -72,6 +72,7 @@ def _parse_entries(value: object) -> object:
 
 _Regex: TypeAlias = Annotated[str, AfterValidator(_check_regex)]
 _PatientSource: TypeAlias = Annotated[str, Field(pattern=r"^(names|cases|folder [1-9]\d?)$")]
+BoxFrame: TypeAlias = Literal["upright", "stored", "first_channel"]
 _Name: TypeAlias = Annotated[str, Field(coerce_numbers_to_str=True, strict=False)]
 _Names: TypeAlias = Annotated[tuple[_Name, ...], BeforeValidator(_parse_names)]
 _Channels: TypeAlias = Annotated[dict[str, str], BeforeValidator(_parse_channels)]
@@ -151,6 +152,12 @@ class FolderSettings(Settings):
     """What x and y are in a spreadsheet that has the boxes' widths and heights."""
     box_units: BoxUnits | None = None
     """The units in a spreadsheet of boxes. Fractions and percent refer to the image's size."""
+    box_frame: BoxFrame | None = None
+    """What the boxes' pixels count, if the files leave that open. Quorum then asks for this.
+
+    For photographs with an EXIF rotation, it is the `upright` or the `stored` image. For DICOM
+    series with different grids, `first_channel` confirms that it is the first one's.
+    """
     lesions: _Names | None = None
     """The structures that are lesions, which are counted, scored, kept or dropped one by one.
 

@@ -17,12 +17,14 @@ from quorum.folders.cases import BoxVox, FolderCase, MaskSource
 from quorum.folders.facts import Fact, joined
 from quorum.folders.masks.readers import change_masks
 from quorum.folders.parsers.boxes import Box, ImageBoxes
+from quorum.folders.settings import BoxFrame, OpenQuestionError
 from quorum.folders.voxels.grids import CaseGrid
 from quorum.images.even_slices import EvenSlices
 from quorum.images.geometry import Geometry
 from quorum.images.legend import UNNAMED_STRUCTURE, BoxUnits
+from quorum.images.scans import Scan
 from quorum.images.suffixes import LOSSY_SUFFIXES
-from quorum.images.usable_files import require_same_size
+from quorum.images.usable_files import require_same_grid, require_same_size
 from quorum.images.whole_series import uneven_slices
 
 _BoxesByClass: TypeAlias = dict[str, set[BoxVox]]
@@ -34,6 +36,18 @@ _MAX_CLASSES = 200
 _PATIENT_UNITS = ("lps_mm", "ras_mm")
 _NO_FINDING = re.compile(r"no[\W_]?(finding|lesion|tumou?r|abnormality)s?", re.IGNORECASE)
 
+# By EXIF orientation: whether the stored image is transposed, and then flipped along y and x.
+_TO_UPRIGHT = {
+    2: (False, False, True),
+    3: (False, True, True),
+    4: (False, True, False),
+    5: (True, False, False),
+    6: (True, False, True),
+    7: (True, True, True),
+    8: (True, True, False),
+}
+_UNROTATED = (False, False, False)
+
 # Each issue, and what is done about it.
 _EMPTY = ("boxes without an area", "these boxes are left out")
 _FLAT = (
@@ -44,7 +58,7 @@ _OUTSIDE = ("boxes outside their image", "these boxes are left out")
 _PLACEHOLDER = ("boxes that stand for no finding", "these boxes are left out")
 _DUPLICATE = ("duplicate boxes", "each counts once")
 _CROPPED = ("boxes partly outside their image", "these boxes are cropped")
-_ROTATED = ("images with an EXIF rotation", "their boxes are put on the upright image; check them")
+_ROTATED = ("images with an EXIF rotation", "their boxes are taken as drawn on the upright image")
 _SEVERAL_SERIES = (
     "images of several series",
     "their boxes count the voxels of the first channel; if they were drawn on another, give them "
@@ -55,11 +69,15 @@ _SEVERAL_SERIES = (
 class BoxPlacer:
     """Rounds boxes to the edges of voxels, file by file, and then gives them to their cases."""
 
-    def __init__(self) -> None:
+    def __init__(self, frame: BoxFrame | None = None) -> None:
+        self._frame = frame
+        self._shows_upright = False
         self._placed: dict[str, _BoxesByClass] = {}
         self._cases_by_issue: dict[tuple[str, str], list[str]] = defaultdict(list)
 
-    def place(self, file: ImageBoxes, path: str, case: FolderCase, grid: CaseGrid) -> None:
+    def place(
+        self, file: ImageBoxes, path: str, case: FolderCase, grid: CaseGrid, scans: Sequence[Scan]
+    ) -> None:
         """Keep those boxes of a mask's path that are in the image of its case.
 
         In a DICOM series, their coordinates count the stored slices.
@@ -70,7 +88,13 @@ class BoxPlacer:
         slices = uneven_slices(grid.scan)
         geometry = grid.scan.geometry if grid.scan and slices else grid.geometry
         depth, height, width = geometry.shape
-        stated_px = file.size_px if file.size_px and all(file.size_px) else (width, height)
+        rotation = _rotation(case.images[0])
+        is_transposed, *flips = rotation if self._frame == "stored" else _UNROTATED
+        xy_order = -1 if is_transposed else 1
+        stated_px: Sequence[int] = width, height
+        has_size = bool(file.size_px and all(file.size_px))
+        if file.size_px and has_size:
+            stated_px = file.size_px[::xy_order]
         is_2d = any(box.corners.shape[1] == 2 for box in file.boxes)
         stated = (1 if is_2d else depth, *stated_px[::-1])
         require_same_size(f"the image in {Path(path).name}", stated, "its file", geometry.shape)
@@ -81,7 +105,9 @@ class BoxPlacer:
         for name, corners in boxes:
             if not (name and (np.abs(corners) < _MAX_COORDINATE).all()):
                 raise Dropped("incomplete box", f"a box in {path} lacks its class or a coordinate")
-            edges = _to_edges(corners, file.units, geometry)
+            edges = _to_edges(corners[:, ::xy_order], file.units, geometry)
+            for axis in np.flatnonzero(flips) + 1:
+                edges[:, axis] = geometry.shape[axis] - edges[::-1, axis]
             inside = np.clip(edges, 0, geometry.shape)
             start = np.minimum(np.rint(inside[0]), np.subtract(geometry.shape, 1))
             stop = np.maximum(np.rint(inside[1]), start + 1)
@@ -101,14 +127,34 @@ class BoxPlacer:
                     self._cases_by_issue[_CROPPED].append(case.name)
         if boxes and not placed:
             raise Dropped("no usable box", f"all boxes in {path} are empty or outside the image")
-        if placed and _is_rotated(case.images[0]):
+        if placed and any(rotation) and self._frame != "stored":
             self._cases_by_issue[_ROTATED].append(case.name)
-        if placed and len(case.series_files) > 1 and file.units not in _PATIENT_UNITS:
+            # A tool that states the upright size of one sideways image shows them all upright.
+            self._shows_upright |= rotation[0] and has_size and width != height
+        if placed and file.units not in _PATIENT_UNITS and _have_other_grids(scans):
             self._cases_by_issue[_SEVERAL_SERIES].append(case.name)
         self._placed[path] = {
             name: {_on_even_slices(box, slices) if slices else box for box in class_boxes}
             for name, class_boxes in placed.items()
         }
+
+    def require_known_frame(self) -> None:
+        """Raise an `OpenQuestionError` if it is open which image the boxes were drawn on."""
+        rotated = self._cases_by_issue.get(_ROTATED)
+        if rotated and not (self._frame == "upright" or self._shows_upright):
+            raise OpenQuestionError(
+                f"{len(set(rotated))} annotated images have an EXIF rotation, such as {rotated[0]}",
+                "to be told whether your annotation tool showed them upright, as most viewers do, "
+                "or as they are stored",
+                "box_frame: upright",
+                "box_frame: stored",
+            )
+        if _SEVERAL_SERIES in self._cases_by_issue and self._frame != "first_channel":
+            raise OpenQuestionError(
+                "the boxes count voxels, but the DICOM series of a case have different grids",
+                "to be told that they were drawn on the first channel; otherwise, boxes in mm",
+                "box_frame: first_channel",
+            )
 
     def assign(self, cases: Sequence[FolderCase]) -> list[FolderCase]:
         """Return the cases with a source for each reader and class, also one without boxes.
@@ -190,8 +236,18 @@ def _on_even_slices(box: BoxVox, slices: EvenSlices) -> BoxVox:
     return ((start, max(stop, start + 1)), *in_plane)
 
 
-def _is_rotated(path: str) -> bool:
+def _rotation(path: str) -> tuple[bool, bool, bool]:
+    """Return an image's entry of `_TO_UPRIGHT`."""
     if not path.lower().endswith(LOSSY_SUFFIXES):
-        return False
+        return _UNROTATED
     with Image.open(path) as image:
-        return image.getexif().get(ExifTags.Base.Orientation) in range(2, 9)
+        return _TO_UPRIGHT.get(image.getexif().get(ExifTags.Base.Orientation, 1), _UNROTATED)
+
+
+def _have_other_grids(scans: Sequence[Scan]) -> bool:
+    try:
+        for scan in scans[1:]:
+            require_same_grid("a series", scan.geometry, "the first", scans[0].geometry)
+    except Dropped:
+        return True
+    return False
