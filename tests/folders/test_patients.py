@@ -77,6 +77,9 @@ def test_similar_ids_are_other_patients():
         "A{p}_{letter}",
         "{name}_{side}",
         "{name}_slice{k}",
+        "{name}_2019-0{k}-1{k}",
+        "{p:04}_axial_{k}",
+        "ID{p}.{k}",
     ],
 )
 def test_names_show_their_patient(form):
@@ -87,6 +90,10 @@ def test_names_show_their_patient(form):
     }
     found = patients_in_names(truth)
     assert len({(found[name], p) for name, p in truth.items()}) == len(set(found.values())) == 6
+
+
+def test_numbers_that_only_look_like_dates_join_no_patients():
+    assert not patients_in_names([f"CT_{20190100 + number}" for number in range(60)])
 
 
 @pytest.mark.parametrize("form", ["ISIC_00{p}{k}", "site{p}_img{k}", "benign ({p}{k})", "{p}{k}"])

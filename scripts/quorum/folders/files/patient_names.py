@@ -14,7 +14,7 @@ _SIDE = "left|right|od|os"
 _VIEW = (
     f"{_SIDE}|l|r|lt|rt|[lr]?(?:cc|mlo)|ap|pa|lat|eye|view|slice|sl|z|frame|patch|tile|crop|aug"
     "|flip|rot|lesion|nodule|visit|ses|session|tp?|timepoint|day|week|month|pre|post|baseline"
-    "|follow-?up|ed|es"
+    "|follow-?up|ed|es|axial|coronal|sagittal"
 )
 _IMAGE = "image|img|im|scan|series|study|exam|photo|run|phase"
 _DATE = r"(?:19|20)\d\d[_-]?[01]\d[_-]?[0-3]\d"
@@ -29,7 +29,7 @@ _AUGMENTED = re.compile(r"^(.+)\.rf\.[0-9a-f]{32}$")
 _MIN_PATIENTS_BY_PATTERN = {
     re.compile(f"({_PERSON})", re.I): 1,
     _WITH_VIEW: 2,
-    re.compile(rf"^({_SHORT_ID})(?:[_ -]|[a-z]?$)", re.I): 2,
+    re.compile(rf"^({_SHORT_ID})(?:[_ .-]|[a-z]?$)", re.I): 2,
     re.compile(rf"^(?:{_VIEW}|{_IMAGE})[_-]?\d*[_ -]({_SHORT_ID})$", re.I): 2,
     re.compile(rf"^(?:{_SIDE})[_ -](.*\d)$", re.I): 2,
     _AUGMENTED: 2,
@@ -40,6 +40,7 @@ _MIN_PATIENTS_BY_PATTERN = {
     ): MIN_UNNAMED_PATIENTS,
     re.compile(rf"^(\D+?)[_ -](?:{_SIDE}|(?:slice|visit)[_ -]?\d+)$", re.I): MIN_UNNAMED_PATIENTS,
 }
+_NAME_AND_DATE = re.compile(rf"^{_NO_GROUP}(\D+?)[_ -]{_DATE}$", re.I)
 _PERSON_IN_PATH = re.compile(rf".*(?:{_PERSON}|(?<![^/])pt?[_-]?\d+)(?![^\W_])", re.I)
 # Each folder may number its files anew, so such a name is no patient's.
 _SERIAL_NUMBER = re.compile(r"(?:image|img)?[_ -]?\(?\d{1,5}\)?", re.I)
@@ -60,6 +61,10 @@ def patients_in_names(names: Collection[str]) -> dict[str, str]:
             num_patients = _count(names, matched)
             if min_patients <= num_patients < len(names):
                 groupings.append((num_patients, matched))
+    # Only the matches count here: a few numbers after one prefix may look like dates by chance.
+    dated = {name: match[1] for name in names if (match := _NAME_AND_DATE.search(name))}
+    if MIN_UNNAMED_PATIENTS <= _count(dated, dated) < len(dated):
+        groupings.append((_count(names, dated), dated))
     # A folder may mix several ways of naming. If two fit a name, the one that joins more counts.
     patient_of: dict[str, str] = {}
     for _, matched in sorted(groupings, key=lambda grouping: grouping[0]):
