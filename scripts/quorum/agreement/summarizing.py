@@ -5,7 +5,9 @@ within a structure and run, then over structures, seeds and cases. So every case
 however many readers it has. Folds contain different cases, and are pooled.
 """
 
+import math
 from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from typing import Literal, NamedTuple, TypeAlias
 
 import pandas as pd
@@ -16,7 +18,7 @@ from quorum.agreement.presence import PRESENCE_MEASURES, SPECIFICITY, presence_o
 from quorum.agreement.scoring import CONSENSUS, LATENT, MODEL
 from quorum.core.tables import Row
 from quorum.metrics.bootstrap import Bootstrap, CohortEstimate
-from quorum.metrics.intervals import proportion
+from quorum.metrics.intervals import MIN_PATIENTS_FOR_DISTANCES, proportion
 
 BOOTSTRAP = Bootstrap()
 
@@ -66,7 +68,7 @@ def summarize_cases(
         if measure in (*_RATES, *PRESENCE_MEASURES):
             estimate = proportion(cases["value"], cases["patient_id"])
         else:
-            estimate = resampling.mean(cases["value"], cases["patient_id"], bounds_of(key.measure))
+            estimate = _estimate(resampling, key.measure, cases["value"], cases["patient_id"])
         row = key._asdict() | estimate.as_row()
         if measure in MEASURES and MEASURES[measure].is_distance:
             row["num_penalized"] = _count_cases(against(penalized, key.reference), side)
@@ -82,7 +84,7 @@ def estimate_means(
     columns = list(columns)
     cases = average_seeds(run_means(rows, columns), columns)
     return {
-        column: bootstrap.mean(cases[column], cases["patient_id"], bounds_of(column))
+        column: _estimate(bootstrap, column, cases[column], cases["patient_id"])
         for column in columns
     }
 
@@ -199,6 +201,18 @@ def split_measure(name: str) -> tuple[Side, str]:
     if name.endswith("_difference"):
         return "difference", name.removesuffix("_difference")
     return "model", name
+
+
+def _estimate(
+    bootstrap: Bootstrap, name: str, values: pd.Series, patients: pd.Series
+) -> CohortEstimate:
+    """Return a measure's mean. That of a distance has no interval if it may miss rare failures."""
+    mean = bootstrap.mean(values, patients, bounds_of(name))
+    side, measure = split_measure(name)
+    is_distance = side != "difference" and measure in MEASURES and MEASURES[measure].is_distance
+    if is_distance and mean.num_patients < MIN_PATIENTS_FOR_DISTANCES:
+        return replace(mean, low=math.nan, high=math.nan)
+    return mean
 
 
 def _among(names: Iterable[str], table: pd.DataFrame) -> list[str]:
