@@ -91,7 +91,7 @@ class BoxPlacer:
         rotation = _rotation(case.images[0])
         is_transposed, *flips = rotation if self._frame == "stored" else _UNROTATED
         xy_order = -1 if is_transposed else 1
-        stated_px: Sequence[int] = width, height
+        stated_px: Sequence[float] = width, height
         has_size = bool(file.size_px and all(file.size_px))
         if file.size_px and has_size:
             stated_px = file.size_px[::xy_order]
