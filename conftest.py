@@ -45,6 +45,8 @@ QUICK_TESTS = [
 ]
 # The slowest comes first.
 INTEGRATION_FOLDERS = ("slurm", "whole_runs", "workflow", "docs", "faults", "browser")
+EXTENSIONS = ROOT / "workflow" / "extensions"
+CT_READER = EXTENSIONS / "ct_reader"
 MARK_OF_WHOLE_FILE = re.compile(
     r"^pytestmark = \[?pytest\.mark\.(integration|slow)\b", re.MULTILINE
 )
@@ -91,7 +93,8 @@ def may_be_quick(path: Path) -> bool:
 def is_integration(path: Path) -> bool:
     """Return whether all tests of a file are integration tests."""
     is_in_folder = path.parent.name in INTEGRATION_FOLDERS
-    is_of_extension = path.is_relative_to(ROOT / "workflow" / "extensions")
+    # The CT reader's tests carry their own marks, so that CI runs its fast ones.
+    is_of_extension = path.is_relative_to(EXTENSIONS) and not path.is_relative_to(CT_READER)
     return (is_in_folder or is_of_extension) and path.stem != "test_tiny_run"
 
 

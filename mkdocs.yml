@@ -33,7 +33,7 @@ plugins:
   - mkdocstrings:
       handlers:
         python:
-          paths: [scripts]
+          paths: [scripts, workflow/extensions/ct_reader]
           options:
             members_order: source
             show_root_heading: true
@@ -118,7 +118,7 @@ nav:
   - Extensions:
       - extensions/network_zoo.md
       - extensions/self_supervised.md
-      - extensions/pretrained_models.md
+      - extensions/ct_reader.md
       - extensions/lidc_papers.md
       - extensions/medmnist.md
       - extensions/other_modalities.md

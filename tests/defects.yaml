@@ -179,7 +179,7 @@
   file: scripts/quorum/results/prediction/networks.py
   old: values.flip(axes) if axes else values
   new: values
-  tests: [tests/cli/test_predict_nodules.py::test_position_clinical_data_and_crf_are_applied_as_in_evaluation]
+  tests: [workflow/extensions/ct_reader/tests/prediction/test_predict_nodules.py::test_position_clinical_data_and_crf_are_applied_as_in_evaluation]
 
 - name: Everything outside the predicted mask is scored as nodule
   file: scripts/quorum/results/prediction/prediction_files.py
@@ -353,7 +353,7 @@
   tests: ["tests/workflow/test_studies.py::test_a_studys_networks_fit_its_crops[ladder]"]
 
 - name: "Studies: from_pretrained is scored on patients that its start has learned from"
-  file: workflow/extensions/pretrained_models/config/studies/from_pretrained.yaml
+  file: workflow/extensions/ct_reader/config/studies/from_pretrained.yaml
   old: 'held_out_in: results/studies/pretrained/split_patients/splits.csv'
   new: 'held_out_in: null'
   tests: [tests/workflow/test_studies.py::test_from_pretrained_uses_only_patients_that_its_starting_weights_held_out]

@@ -17,4 +17,4 @@ plan_shards:
 
 experiments: []
 external_models:
-  pretrained: scripts/quorum/screening/pretrained/segmentation.pt
+  pretrained: workflow/extensions/ct_reader/pretrained/segmentation.pt

@@ -2,7 +2,7 @@ r"""Segment all of a study's nodules with a model that another study trained.
 
 Example:
     python scripts/evaluate/predict_external.py \
-        --models scripts/quorum/screening/pretrained/segmentation.pt \
+        --models workflow/extensions/ct_reader/pretrained/segmentation.pt \
         --shards results/studies/nlst501/make_samples/*.h5 \
         --name pretrained \
         --out-predictions out/all.h5
@@ -26,7 +26,7 @@ from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.seen_patients import find_seen
 from quorum.data.splits.split import ALL_PARTS
 from quorum.learning.training.model_files import TrainedModel, load_model
-from quorum.results.export.screening_models import require_suitable
+from quorum.results.export.chest_models import require_suitable
 from quorum.results.prediction.predict import NoduleSegmenter
 from quorum.results.prediction.prediction_files import (
     ENSEMBLE,

@@ -13,7 +13,7 @@ The public names:
 import importlib
 import os
 import sys
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from quorum.agreement.comparing import compare
@@ -21,7 +21,6 @@ if TYPE_CHECKING:
     from quorum.data.splits.dataset import SampleDataset
     from quorum.learning.training.model_files import load_model
     from quorum.results.new_images.predictors import load_predictor
-    from quorum.screening.reading import read_scan
 
 __version__ = "3.2.0.dev0"
 __all__ = ["InputError", "SampleDataset", "compare", "load_model", "load_predictor", "read_scan"]
@@ -32,8 +31,8 @@ _MODULE_BY_NAME = {
     "compare": "quorum.agreement.comparing",
     "load_model": "quorum.learning.training.model_files",
     "load_predictor": "quorum.results.new_images.predictors",
-    "read_scan": "quorum.screening.reading",
 }
+_NAMES_FROM_EXTENSIONS = ("read_scan",)
 
 # Otherwise, ONNX Runtime reports its use to Microsoft. It reads the variable when it starts.
 os.environ.setdefault("ORT_DISABLE_TELEMETRY", "1")
@@ -44,8 +43,12 @@ if sys.platform == "darwin":
     os.environ.setdefault("PYTORCH_ENABLE_MPS_FALLBACK", "1")
 
 
-def __getattr__(name: str) -> object:
+def __getattr__(name: str) -> Any:
     """Import a public name when it is first used: torch takes seconds, and most jobs need none."""
+    if name in _NAMES_FROM_EXTENSIONS:
+        from quorum.core.entry_points import load_object
+
+        return load_object(name)
     if name not in _MODULE_BY_NAME:
         raise AttributeError(f"module 'quorum' has no attribute {name!r}")
     return getattr(importlib.import_module(_MODULE_BY_NAME[name]), name)

@@ -7,7 +7,7 @@ import pytest
 from cohort_factory import write_chest_series
 from workflow_copy import ROOT, call
 
-from quorum.cli import SUBCOMMANDS
+from quorum.cli import subcommands
 
 pytestmark = pytest.mark.integration
 
@@ -45,9 +45,11 @@ def run_without(modules: list[str], code: str, folder) -> subprocess.CompletedPr
     [(None, NOT_IN_PLAIN_INSTALL), ("public", NOT_IN_PLAIN_INSTALL), ("train", EXPORT_MODULES)],
 )
 def test_the_commands_of_an_extra_load_without_the_other_extras(tmp_path, extra, missing):
-    names = [command.function for command in SUBCOMMANDS.values() if command.extra == extra]
+    names = [command.function for command in subcommands().values() if command.extra == extra]
     assert names
-    code = f"import pkgutil\nfor name in {names}: pkgutil.resolve_name(name)"
+    # Listing the commands makes the extensions' packages importable.
+    code = "import pkgutil, quorum.cli; quorum.cli.subcommands()\n"
+    code += f"for name in {names}: pkgutil.resolve_name(name)"
     run_without(missing, code, tmp_path)
 
 

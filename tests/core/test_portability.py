@@ -10,12 +10,13 @@ import sys
 from collections.abc import Iterator
 
 from quorum.core.code_digest import import_closure
+from quorum.core.extensions import extension_files
 from quorum.core.files import is_file_name, write_text
 from quorum.core.paths import PROJECT
 
 ROOT = PROJECT
 SCRIPTS = ROOT / "scripts"
-CT_READING_STEPS = [f"quorum.cli.{name}" for name in ("read_scan", "predict")]
+CT_READING_STEPS = ["quorum_ct_reader.read_scan", "quorum_ct_reader.process", "quorum.cli.predict"]
 # From "Availability" in Python's documentation; conda-forge's builds lack some on Linux too.
 # Both are regular expressions: what precedes a name, and the names.
 ONLY_LINUX = {
@@ -97,7 +98,7 @@ def test_the_search_finds_a_system_specific_call_unless_its_function_checks_the_
 
 
 def test_no_script_uses_a_linux_only_feature():
-    for path in SCRIPTS.rglob("*.py"):
+    for path in [*SCRIPTS.rglob("*.py"), *extension_files("quorum_ct_reader/**/*.py")]:
         assert not _unguarded_uses(path.read_text(encoding="utf-8"), ONLY_LINUX), path
 
 

@@ -8,7 +8,7 @@ import yaml
 from guides import DOCS
 from workflow_copy import ROOT, call
 
-from quorum.cli import SUBCOMMANDS
+from quorum.cli import subcommands
 from quorum.jobs.call import study_paths
 from quorum.study_config import StudyConfig
 
@@ -62,13 +62,13 @@ def test_the_site_loads_nothing_from_a_network(site):
 def test_the_commands_that_documents_name_exist():
     makefile = (ROOT / "Makefile").read_text(encoding="utf-8")
     targets = set(re.findall(r"^([a-z-]+):", makefile, re.M))
-    subcommands = {name.split()[0] for name in SUBCOMMANDS}
+    commands = {name.split()[0] for name in subcommands()}
     # A command starts a line, or follows a backtick, a prompt or a comment's indentation.
     start = r"(?:^|`|\$ |#   )"
     for path in DOCUMENTS:
         text = path.read_text(encoding="utf-8")
         assert set(re.findall(rf"{start}make ([a-z-]+)", text, re.M)) <= targets, path
-        assert set(re.findall(rf"{start}quorum ([a-z]+)", text, re.M)) <= subcommands, path
+        assert set(re.findall(rf"{start}quorum ([a-z]+)", text, re.M)) <= commands, path
         # The guides create the studies clinic and boxes themselves.
         assert set(re.findall(r"--study ([a-z0-9_]+)", text)) <= {*study_paths(), "clinic", "boxes"}
 

@@ -7,12 +7,6 @@ from needs import ROOT
 
 from quorum.core.extensions import extension_files
 
-SIDE_TOPIC_PATHS = (
-    "tests/screening",
-    "tests/cli/test_read_scan.py",
-    "tests/browser/test_scan_report.py",
-    "workflow/extensions",
-)
 # Some of the pipeline's tests try every network, task or study, as their parameter `name`.
 _NAMES_IN_EXTENSIONS = [
     path.stem
@@ -31,4 +25,4 @@ def is_side_topic(test: pytest.Item) -> bool:
     name = test.callspec.params.get("name") if hasattr(test, "callspec") else None
     if name in _NAMES_IN_EXTENSIONS and not _NAMES_IN_CI.fullmatch(name):
         return True
-    return any(test.path.is_relative_to(ROOT / path) for path in SIDE_TOPIC_PATHS)
+    return test.path.is_relative_to(ROOT / "workflow" / "extensions")

@@ -221,7 +221,7 @@ networks:
     validate_every_steps: 200
 nlst501:
   experiments: []
-  external_models: {pretrained: scripts/quorum/screening/pretrained/segmentation.pt}
+  external_models: {pretrained: workflow/extensions/ct_reader/pretrained/segmentation.pt}
   pathvars: {results: results/studies/nlst501}
   plan_shards: {num_shards: 24}
   source: {disk_budget_gb: 20.0, kind: nlst501}

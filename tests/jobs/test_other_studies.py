@@ -34,7 +34,7 @@ def sources_of(*settings: str, study: str | None = None) -> dict:
     ("started_by", "command"),
     [
         ("quorum", "quorum train --study pretrained_detector && quorum train --study pretrained`"),
-        ("snakemake", r"snakemake --cores all --configfile \S*models/config/studies/pretrained_de"),
+        ("snakemake", r"snakemake --cores all --configfile \S*reader/config/studies/pretrained_de"),
     ],
 )
 def test_missing_results_name_the_studies_to_run_first(started_by, command, monkeypatch):

@@ -45,7 +45,7 @@ from quorum.learning.training.task import Calibration
 from quorum.results.evaluation import analysis_plan
 from quorum.results.prediction.explanations.files import ExplanationAttributes, write_explanations
 from quorum.results.prediction.prediction_files import PredictionAttributes, PredictionsWriter
-from quorum.screening.models.metadata import Metadata
+from quorum_ct_reader.models.metadata import Metadata
 
 Content = dict[str, list[str]]
 """Lines that describe each part of a format, such as one network."""
@@ -102,10 +102,11 @@ def _document(kind: type) -> Callable[[Path], Content]:
 
 
 def _subclasses(base: type) -> Content:
-    """Return the keys of the package's subclasses; tests and extensions may define others."""
+    """Return the keys of the subclasses in a class's own package; others may define more."""
+    package = base.__module__.partition(".")[0]
     content = {}
     for kind in base.__subclasses__():
-        if kind.__module__.startswith("quorum.") and ".migrations." not in kind.__module__:
+        if kind.__module__.startswith(f"{package}.") and ".migrations." not in kind.__module__:
             content |= {kind.__name__: _sorted_keys(kind)} | _subclasses(kind)
     return content
 

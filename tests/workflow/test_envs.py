@@ -46,9 +46,10 @@ GPU_LIBRARIES = ("nvidia-", "cuda-", "triton")
 # Required by highdicom, but unused, and without wheels from Python 3.14 on.
 LEFT_OUT = {"pyjpegls"} if sys.version_info >= (3, 14) else set()
 PACKAGE = ROOT / "scripts" / "quorum"
+CT_READER = ROOT / "workflow/extensions/ct_reader/quorum_ct_reader"
 SOURCE_FILES = [*PACKAGE.rglob("*.py"), *ROOT.glob("workflow/extensions/*/quorum_*/**/*.py")]
 # Files that may need what `make env-export` installs.
-EXPORTS = [PACKAGE / "results" / "export", *PACKAGE.glob("cli/export_*.py")]
+EXPORTS = [PACKAGE / "results" / "export", CT_READER / "export", *PACKAGE.glob("cli/export_*.py")]
 
 
 def normalized(name: str) -> str:
@@ -162,7 +163,7 @@ def packages_available_to(path) -> set[str]:
         packages |= required("requirements-export")
     if "quorum_radiomics" in path.parts:
         packages |= required("requirements-radiomics")
-    if not path.is_relative_to(PACKAGE):
+    if not path.is_relative_to(PACKAGE) and not path.is_relative_to(CT_READER):
         packages |= required(EXTENSIONS_LIST)
     if "quorum_federated" in path.parts:
         packages |= FLOWER_PACKAGES
@@ -191,7 +192,11 @@ def test_every_package_that_the_code_imports_is_required():
 
 def test_what_is_required_is_used():
     # A package of pretrained weights isn't imported, but named in an experiment's file.
-    paths = (*PACKAGE.rglob("*.py"), *(ROOT / "config" / "experiments").rglob("*.yaml"))
+    paths = (
+        *PACKAGE.rglob("*.py"),
+        *CT_READER.rglob("*.py"),
+        *(ROOT / "config" / "experiments").rglob("*.yaml"),
+    )
     source = "".join(path.read_text() for path in paths)
     modules = {normalized(name): module for module, name in DISTRIBUTIONS.items()}
     modules["pydantic"] = "pydantic"  # not pydantic_core, which is in the same package
@@ -263,7 +268,10 @@ def test_an_installed_study_finds_the_pretrained_model_that_it_names(installed, 
     command = (sys.executable, installed / "bin" / "quorum", "train", "--study", "nlst501", "-n")
     result = call(tmp_path, *command, PYTHONPATH=str(installed))
     assert result.returncode == 0, result.stdout
-    assert str(installed / "quorum/screening/pretrained/segmentation.pt") in result.stdout
+    assert (
+        str(installed / "quorum/_project/workflow/extensions/ct_reader/pretrained/segmentation.pt")
+        in result.stdout
+    )
 
 
 @pytest.mark.release

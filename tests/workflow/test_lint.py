@@ -20,9 +20,9 @@ def test_the_core_imports_no_extension():
     assert [path for path in files if any(name in path.read_text() for name in packages)] == []
 
 
-def test_ci_keeps_a_test_of_the_ct_reader_its_page_and_every_extension():
+def test_ci_keeps_a_test_of_every_extension_and_of_the_ct_readers_page():
     extensions = [readme.parent for readme in ROOT.glob("workflow/extensions/*/README.md")]
-    for folder in [ROOT / "tests/screening", ROOT / "tests/browser", *extensions]:
+    for folder in [*extensions, *ROOT.glob("workflow/extensions/*/tests/browser")]:
         tests = "".join(path.read_text() for path in folder.rglob("test_*.py"))
         assert "pytest.mark.keep_in_ci" in tests, folder
 

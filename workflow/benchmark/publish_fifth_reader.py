@@ -15,9 +15,9 @@ from publish_recipes import describe_training
 from summarize import ENDPOINT_TITLES, FIFTH_READER, NEW_PATIENTS
 
 from quorum.agreement.fifth_reader.endpoints import ENDPOINTS, ScoredCases, read_cases
-from quorum.core.paths import PRETRAINED
 from quorum.core.tables import read_table, read_tables
 from quorum.data.splits.split import TEST_PART
+from quorum.learning.training.model_files import pretrained_path
 from quorum.results.evaluation.analysis_plan import read_frozen_plan
 from quorum.results.evaluation.fifth_reader import StructureTest
 
@@ -52,7 +52,8 @@ def main() -> None:
     (test,) = StructureTest.all_of(votes, plan)
 
     # The recipe was developed on the patients that the pretrained models learned from.
-    known = read_table(PRETRAINED / "patients.csv", "pretrained_patients")["patient_id"]
+    patients = pretrained_path("segmentation").with_name("patients.csv")
+    known = read_table(patients, "pretrained_patients")["patient_id"]
     (new_test,) = StructureTest.all_of(votes[~votes["patient_id"].isin(known)], plan)
     new_rows, _ = new_test.judge(obstacle="this subgroup is not part of the analysis plan")
 

@@ -17,7 +17,7 @@ _PROJECT = Path(__file__).resolve().parents[2]
 _PAGE_BY_DOCUMENT = {
     "CHANGELOG.md": "changelog.md",
     "CONTRIBUTING.md": "contributing.md",
-    "scripts/quorum/screening/pretrained/card.md": "model-card.md",
+    "workflow/extensions/ct_reader/pretrained/card.md": "model-card.md",
     "workflow/profiles/README.md": "guides/cloud.md",
     **{
         readme.relative_to(_PROJECT).as_posix(): f"extensions/{readme.parent.name}.md"

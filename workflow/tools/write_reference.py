@@ -18,7 +18,7 @@ from pydantic.json_schema import GenerateJsonSchema, models_json_schema
 from pydantic_core.core_schema import ModelSchema
 
 from quorum.agreement.measures import MEASURES, Measure
-from quorum.cli import SUBCOMMANDS, Subcommand
+from quorum.cli import Subcommand, subcommands
 from quorum.config.augmentation import UserTransform
 from quorum.config.experiment import experiment_paths
 from quorum.config.losses import LOSSES, Loss
@@ -382,13 +382,13 @@ def commands_page() -> str:
     """Return the page of the subcommands of `quorum`, with all their flags."""
     overview = [
         (f"[`quorum {name}`](#quorum-{name.replace(' ', '-')})", subcommand.summary)
-        for name, subcommand in SUBCOMMANDS.items()
+        for name, subcommand in subcommands().items()
     ]
     parts = [
         "`--help` prints the same for each command. `False` after a switch turns it off.",
         _table(("Command", "Purpose"), overview),
     ]
-    for name, subcommand in SUBCOMMANDS.items():
+    for name, subcommand in subcommands().items():
         parts += [f"## quorum {name}", *_command_section(subcommand)]
     return _page("Commands", parts)
 

@@ -1,20 +1,15 @@
 """The command `quorum`. A subcommand is a typed function; its flags follow from its signature."""
 
 import argparse
-import gc
-import os
 import pkgutil
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from quorum import __version__
 from quorum.core.cpus import limit_threads
-from quorum.core.errors import InputError
-from quorum.core.memory import reuse_freed_memory
-
-# Nearly all are libraries' tables, so searching them for garbage would be in vain.
-_NUM_OBJECTS_IN_A_READING = 2_000_000
+from quorum.core.entry_points import ENTRY_POINTS_FILE, entry_points
+from quorum.core.errors import InputError, one_line_errors, reading
 
 
 @dataclass(frozen=True)
@@ -27,6 +22,7 @@ class Subcommand:
         extra: The extra of the package that installs what it needs, if any.
         passes_flags_on: Whether unknown flags go to the parameter `snakemake_flags`.
         first_flag: The flag that can be left out if its value comes first.
+        prepare: A function that sets up the process before `function` is imported, if any.
     """
 
     summary: str
@@ -34,6 +30,7 @@ class Subcommand:
     extra: str | None = None
     passes_flags_on: bool = False
     first_flag: str | None = None
+    prepare: str | None = None
 
     def complete(self, flags: list[str]) -> list[str]:
         """Return the arguments, with `first_flag` put in front if they start with a bare value.
@@ -45,17 +42,11 @@ class Subcommand:
         return flags
 
 
-SUBCOMMANDS = {
+_OWN_SUBCOMMANDS = {
     "compare": Subcommand(
         "measure how well readers agree, and test any model against them",
         "quorum.cli.compare:compare_folder",
         first_flag="--folder",
-    ),
-    "read": Subcommand(
-        "find and segment the nodules in a chest CT, and rate their malignancy",
-        "quorum.cli.read_scan:read_scan",
-        extra="public",
-        first_flag="--image",
     ),
     "predict": Subcommand(
         "apply your trained models to new images",
@@ -136,26 +127,51 @@ SUBCOMMANDS = {
 }
 
 
+def subcommands() -> dict[str, Subcommand]:
+    """Return the package's subcommands by name, and then those that extensions add.
+
+    Raises:
+        InputError: If an extension's folder is missing, or it declares a command wrongly.
+    """
+    commands = dict(_OWN_SUBCOMMANDS)
+    for name, fields in entry_points("commands").items():
+        with reading(
+            f"an extension's command {name!r}",
+            "a table with the keys summary and function",
+            f"correct it in the extension's {ENTRY_POINTS_FILE}",
+            TypeError,
+        ):
+            commands.setdefault(name, Subcommand(**fields))
+    return commands
+
+
 def main(argv: Sequence[str] | None = None) -> None:
     """Run the subcommand that the command line names."""
     limit_threads()
     argv = list(sys.argv[1:] if argv is None else argv)
-    for name, subcommand in SUBCOMMANDS.items():
-        name_parts = name.split()
-        if argv[: len(name_parts)] == name_parts:
-            _run(name, subcommand.complete(argv[len(name_parts) :]))
-            return
-    _show_overview(argv)
+    commands = _OWN_SUBCOMMANDS
+    # A fault in an extension mustn't stop the package's own commands, such as `quorum doctor`.
+    if _named_command(commands, argv) is None:
+        with one_line_errors():
+            commands = subcommands()
+    if name := _named_command(commands, argv):
+        _run(name, commands[name], commands[name].complete(argv[len(name.split()) :]))
+    else:
+        _show_overview(commands, argv)
 
 
-def _run(name: str, flags: list[str]) -> None:
+def _named_command(commands: Mapping[str, Subcommand], argv: list[str]) -> str | None:
+    """Return the name of the command that the arguments start with, if any."""
+    return next((name for name in commands if argv[: len(name.split())] == name.split()), None)
+
+
+def _run(name: str, subcommand: Subcommand, flags: list[str]) -> None:
     """Run the subcommand `name` with its flags."""
     from quorum.core.command_line import as_command, parse_flags
 
     with as_command():
-        if name == "read":
-            _tune_process_for_reading()
-        subcommand = SUBCOMMANDS[name]
+        if subcommand.prepare:
+            pkgutil.resolve_name(subcommand.prepare)()
         try:
             function = pkgutil.resolve_name(subcommand.function)
             rest = "snakemake_flags" if subcommand.passes_flags_on else None
@@ -169,17 +185,9 @@ def _run(name: str, flags: list[str]) -> None:
             ) from error
 
 
-def _tune_process_for_reading() -> None:
-    """Save CPU time by settings of the whole process. Call it before NumPy is imported."""
-    reuse_freed_memory()
-    gc.set_threshold(_NUM_OBJECTS_IN_A_READING)
-    # The matrices are small, and after each product, OpenBLAS's threads would spin on every core.
-    os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
-
-
-def _show_overview(argv: list[str]) -> None:
+def _show_overview(commands: Mapping[str, Subcommand], argv: list[str]) -> None:
     """Print the list of commands. If `argv` names an unknown one, exit with an error."""
-    listing = [f"  {name:<18}{subcommand.summary}" for name, subcommand in SUBCOMMANDS.items()]
+    listing = [f"  {name:<18}{subcommand.summary}" for name, subcommand in commands.items()]
     parser = argparse.ArgumentParser(
         prog="quorum",
         usage="quorum COMMAND [--help] ...",
@@ -192,6 +200,6 @@ def _show_overview(argv: list[str]) -> None:
     parser.print_help()
     command = " ".join(argument for argument in unknown[:2] if not argument.startswith("-"))
     # A group, such as `export`, is the first word of several commands. It may be asked for help.
-    is_group = any(name.startswith(f"{command} ") for name in SUBCOMMANDS)
+    is_group = any(name.startswith(f"{command} ") for name in commands)
     if command and not (is_group and "--help" in argv):
         parser.exit(2, f"\nerror: {command!r} is not a command; choose one of those above.\n")

@@ -11,8 +11,8 @@ from quorum.core.output_folders import fill_folder
 from quorum.learning.training.model_files import load_model
 from quorum.learning.training.records import RunRecord, load_record
 from quorum.results.export.bundle import write_bundle
+from quorum.results.export.chest_models import require_suitable
 from quorum.results.export.results_folder import ResultsFolder
-from quorum.results.export.screening_models import require_suitable
 
 
 def export_model(

@@ -13,12 +13,8 @@ from quorum.core.terminal import say
 from quorum.core.user_code import allow_classes
 from quorum.learning.training.model_files import TrainedModel, load_model
 from quorum.learning.training.saved_models import find_model_files
+from quorum.results.export.chest_models import chest_exporter, why_unsuitable
 from quorum.results.export.ensembles import export_ensemble, is_for_ct_reader
-from quorum.results.export.screening_models import (
-    export_screening_model,
-    metadata_class,
-    why_unsuitable,
-)
 from quorum.results.prediction.ensembles import (
     group_runs,
     is_same_experiment,
@@ -85,10 +81,10 @@ def _export(models: list[Path], folder: Path) -> Iterator[tuple[Path, str]]:
                         reason,
                     )
                     continue
-            role = metadata_class(model).role
+            role = chest_exporter().role(model)
             if role not in by_role:
                 by_role[role] = model
-                yield export_screening_model(model, folder), f"from {path}"
+                yield chest_exporter().export(model, folder), f"from {path}"
             if not is_same_experiment(model.run, by_role[role].run):
                 LOG.info("skipped %s for %s.onnx, which has a model", path, role)
             elif is_applicable and not _may_lack_role(model):

@@ -24,6 +24,7 @@ from typing import NamedTuple, TypeAlias
 
 from quorum.core import code_summary
 from quorum.core.code_summary import ANYTHING, DATA_FILES, ON_IMPORT, FileSummary
+from quorum.core.entry_points import ENTRY_POINTS_FILE
 from quorum.core.errors import InputError
 from quorum.core.extensions import EXTENSIONS_VARIABLE, find_extensions
 from quorum.core.files import atomic_file, sha256_file, sha256_text
@@ -78,7 +79,14 @@ def code_digest(*modules: Module) -> str:
 @functools.cache
 def package_digest() -> str:
     """Return 16 hexadecimal digits that change with any edit of Quorum. It parses no file."""
-    sources = b"".join(map(Path.read_bytes, sorted(PACKAGE.rglob("*.py"))))
+    # Commands also run the code of extensions that have entry points.
+    offering = (
+        extension.package_folder
+        for extension in find_extensions()
+        if (extension.folder / ENTRY_POINTS_FILE).is_file()
+    )
+    files = [path for folder in (PACKAGE, *offering) for path in sorted(folder.rglob("*.py"))]
+    sources = b"".join(map(Path.read_bytes, files))
     return hashlib.sha256(sources).hexdigest()[:16]
 
 

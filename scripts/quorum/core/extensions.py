@@ -6,6 +6,7 @@ Each folder in `workflow/extensions` is one, and so is each folder that the envi
     my_topic/
         README.md
         quorum_my_topic/     a Python package, with plugins in networks/, tasks/, datasets/, ...
+        entry_points.toml    its commands; see `quorum.core.entry_points`
         rules.smk            included by the Snakefile
         scripts/             one script per rule, or per command of its own
         config/              studies/, experiments/ and papers/

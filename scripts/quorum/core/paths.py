@@ -18,10 +18,6 @@ WORKFLOW = PROJECT / "workflow"
 SCHEMAS = WORKFLOW / "schemas"
 THEME = WORKFLOW / "theme"
 
-PAGE = PACKAGE / "screening" / "page"
-PRETRAINED = PACKAGE / "screening" / "pretrained"
-"""The pretrained models and their card."""
-
 STUDIES = Path("results", "studies")
 """In the working directory: by default, each study has its results in a folder of this one."""
 
@@ -32,14 +28,8 @@ def find_config_file(path: str) -> Path:
 
 
 def find_own_files(pattern: str) -> list[Path]:
-    """Return Quorum's own files that match a pattern, which is relative to the repository's root.
-
-    An installed wheel has the files of `scripts/quorum` in `PACKAGE`, and all others in `PROJECT`.
-    """
-    is_in_package = pattern.startswith("scripts/quorum/")
-    root = PACKAGE if is_in_package else PROJECT
-    matches = glob.glob(pattern.removeprefix("scripts/quorum/"), root_dir=root)
-    return [root / match for match in matches]
+    """Return Quorum's own files that match a pattern, which is relative to `PROJECT`."""
+    return [PROJECT / match for match in glob.glob(pattern, root_dir=PROJECT)]
 
 
 def portable_path(path: Path, directory: Path = Path()) -> str:

@@ -20,6 +20,7 @@ from pydantic_core import to_jsonable_python
 from quorum import __version__
 from quorum.core.code_digest import code_digest, package_digest
 from quorum.core.content_digests import DigestCache
+from quorum.core.extensions import extension_files
 from quorum.core.files import sha256_file, sha256_text
 from quorum.core.paths import PACKAGE
 from quorum.core.settings import Settings
@@ -156,7 +157,8 @@ class _Call:
         """What the step's outputs record: its input files' digests, and its other arguments."""
         flags: dict[str, JsonValue] = {}
         input_sha256: dict[str, str] = {}
-        is_job = not self.script.is_relative_to(PACKAGE)
+        packages = [PACKAGE, *extension_files("quorum_*")]
+        is_job = not any(self.script.is_relative_to(package) for package in packages)
         for name, value in sorted(self.arguments.items()):
             # A cluster's profile sets threads and hardware, and they don't change the result.
             if name.startswith("out_") or name in ("threads", "hardware"):

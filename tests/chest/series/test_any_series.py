@@ -26,7 +26,7 @@ from quorum.core.arrays import FloatArray
 from quorum.core.errors import Dropped, InputError
 from quorum.images.local_files import read_index
 from quorum.images.scans import Scan, ScanIndex
-from quorum.screening.lungs.extent import limitations_of, lungs_of
+from quorum_ct_reader.lungs.extent import limitations_of, lungs_of
 
 pytestmark = pytest.mark.integration
 

@@ -13,8 +13,8 @@ from quorum.data.samples.source import DATASETS
 from quorum.images.geometry import Geometry, whole_geometry
 from quorum.images.image_files import write_volume
 from quorum.learning.tasks.detection.candidates import blob_map
-from quorum.screening.candidates import nodules as finder
-from quorum.screening.models.loading import load_models
+from quorum_ct_reader.candidates import nodules as finder
+from quorum_ct_reader.models.loading import load_models
 
 SPACING_MM = (2.0, 2.0, 2.0)
 

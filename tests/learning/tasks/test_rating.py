@@ -16,7 +16,7 @@ from quorum.learning.tasks.rating.ordinal import shares_over
 from quorum.learning.tasks.rating.scores import reader_diameters
 from quorum.metrics.bootstrap import Bootstrap, Estimate
 from quorum.metrics.classification import weighted_auc
-from quorum.screening.measurements.similar_nodules import most_similar
+from quorum_ct_reader.measurements.similar_nodules import most_similar
 
 
 @pytest.fixture(scope="module")

@@ -23,7 +23,7 @@ from quorum.learning.training.model_files import (
     load_models,
     pretrained_path,
 )
-from quorum.results.export.screening_models import require_suitable
+from quorum.results.export.chest_models import require_suitable
 
 SETTINGS = "run/experiment/settings"
 BIAS = "weights/model.0.conv.unit0.conv.bias"

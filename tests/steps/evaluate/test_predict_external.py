@@ -4,6 +4,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
+from pretrained_models import load_pretrained_model
 from shard_factory import make_shard
 
 from quorum.config.evaluation import PredictionConfig
@@ -11,17 +12,23 @@ from quorum.core.errors import InputError
 from quorum.core.files import sha256_text
 from quorum.core.tables import write_table
 from quorum.jobs.study import Study
-from quorum.learning.training.model_files import load_model, pretrained_path
+from quorum.learning.training.model_files import load_model
 from quorum.results.prediction.prediction_files import Predictions
 from scripts.evaluate.predict_external import predict_external
 
-PRETRAINED = load_model(pretrained_path("segmentation"))
+
+@pytest.fixture(scope="module")
+def segmenter():
+    return load_pretrained_model("segmentation")
 
 
 def leakage_of(folder: Path, model: Path) -> str | None:
     """Predict two nodules of the patient TEST-0000; return what prevents a verdict."""
     shard = make_shard(
-        folder / "shard.h5", num_samples=2, shape=PRETRAINED.settings.crop_vox, data_kind="scan"
+        folder / "shard.h5",
+        num_samples=2,
+        shape=load_model(model).settings.crop_vox,
+        data_kind="scan",
     )
     predict_external(
         models=[model],
@@ -33,14 +40,14 @@ def leakage_of(folder: Path, model: Path) -> str | None:
     return Predictions(folder / "all.h5").attributes.get("leakage")
 
 
-def test_a_model_that_lists_one_of_the_patients_is_flagged(tmp_path):
-    replace(PRETRAINED, patients=(sha256_text("TEST-0000"),)).save(tmp_path / "model.pt")
+def test_a_model_that_lists_one_of_the_patients_is_flagged(segmenter, tmp_path):
+    replace(segmenter, patients=(sha256_text("TEST-0000"),)).save(tmp_path / "model.pt")
     assert leakage_of(tmp_path, tmp_path / "model.pt") == "the model saw 1 of the test patients"
 
 
-def test_a_model_that_lists_no_patients_gets_them_from_its_studys_splits(tmp_path):
+def test_a_model_that_lists_no_patients_gets_them_from_its_studys_splits(segmenter, tmp_path):
     model = tmp_path / "results/train_model/unet/fold0_seed0/model.pt"
-    replace(PRETRAINED, patients=()).save(model)
+    replace(segmenter, patients=()).save(model)
     assert "isn't known which patients" in leakage_of(tmp_path, model)
 
     patient = {"patient_id": "TEST-0000", "num_samples": 1, "part": "fold1", "site": None}
@@ -48,9 +55,9 @@ def test_a_model_that_lists_no_patients_gets_them_from_its_studys_splits(tmp_pat
     assert "saw 1 of" in leakage_of(tmp_path, model)
 
 
-def test_a_model_of_another_voxel_size_is_refused(tmp_path):
-    run = PRETRAINED.run.replace(spacing_zyx_mm=(2, 2, 2))
-    replace(PRETRAINED, run=run).save(tmp_path / "model.pt")
+def test_a_model_of_another_voxel_size_is_refused(segmenter, tmp_path):
+    run = segmenter.run.replace(spacing_zyx_mm=(2, 2, 2))
+    replace(segmenter, run=run).save(tmp_path / "model.pt")
     with pytest.raises(InputError, match=r"set make_samples\.spacing_mm .* to the model's"):
         leakage_of(tmp_path, tmp_path / "model.pt")
 

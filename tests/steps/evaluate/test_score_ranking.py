@@ -6,11 +6,11 @@ import itertools
 import numpy as np
 import pandas as pd
 import pytest
+from pretrained_models import load_pretrained_model
 
 from quorum.config.evaluation import BootstrapConfig
 from quorum.core.tables import read_table, write_table
 from quorum.learning.tasks.detection.calibration import DetectionCalibration
-from quorum.learning.training.model_files import load_model, pretrained_path
 from quorum.metrics.bootstrap import Bootstrap
 from quorum.metrics.ranks import risk_coverage_curve
 from quorum.results.evaluation.ranking import compare_rankings, describe_ranking
@@ -110,7 +110,7 @@ def test_ratings_are_judged_by_their_distance_from_the_readers_mean(tmp_path):
 
 
 def test_detectors_are_judged_by_the_f1_of_their_joint_marks_in_whole_scans(tmp_path):
-    detector = load_model(pretrained_path("detection"))
+    detector = load_pretrained_model("detection")
     # A score of 0.27 becomes the threshold.
     calibration = DetectionCalibration(intercept=1, min_probability=0.5)
     models = [tmp_path / "0.pt", tmp_path / "1.pt"]

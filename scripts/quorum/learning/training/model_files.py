@@ -22,10 +22,10 @@ from quorum.config.training import TrainingConfig
 from quorum.config.user_class import UserClass
 from quorum.core.data_kinds import check_model_suits
 from quorum.core.errors import InputError, reading
+from quorum.core.extensions import extension_files
 from quorum.core.files import atomic_file
 from quorum.core.formats import MODEL_FORMAT, VERSION_KEY
 from quorum.core.logs import LOG
-from quorum.core.paths import PRETRAINED
 from quorum.core.registry import UnknownPlugin
 from quorum.core.settings import Settings
 from quorum.core.user_code import CHANGED_CODE_VARIABLE, find_changed, read_user_code
@@ -295,8 +295,19 @@ def load_models(
 
 
 def pretrained_path(task: str) -> Path:
-    """Return the file of Quorum's pretrained model for one of `PRETRAINED_TASKS`."""
-    return PRETRAINED / f"{task}.pt"
+    """Return the file of Quorum's pretrained model for one of `PRETRAINED_TASKS`.
+
+    Raises:
+        InputError: If no extension has it.
+    """
+    paths = extension_files(f"pretrained/{task}.pt")
+    if not paths:
+        raise InputError(
+            f"there is no pretrained model for the task {task}",
+            "the pretrained models, which come with the extension ct_reader",
+            "restore the folder workflow/extensions, or install Quorum again",
+        )
+    return paths[0]
 
 
 class _LinspaceOnCpu(TorchFunctionMode):

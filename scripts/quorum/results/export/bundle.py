@@ -20,7 +20,7 @@ from quorum.learning.tasks.segmentation.calibration import NoduleCalibration
 from quorum.learning.tasks.segmentation.nodules import flip_sets
 from quorum.learning.tasks.segmentation.targets import num_heads
 from quorum.learning.training.model_files import TrainedModel
-from quorum.results.export.screening_models import export_screening_model
+from quorum.results.export.chest_models import chest_exporter
 from quorum.results.report.cards import card_templates
 
 INFERENCE_CONFIG = "configs/inference.json"
@@ -56,7 +56,7 @@ def write_bundle(model: TrainedModel, folder: Path) -> None:
         torch.save(weights, stream)
 
     try:
-        export_screening_model(model, models_folder)
+        chest_exporter().export(model, models_folder)
     except DiskError:
         raise
     except InputError as error:

@@ -18,13 +18,8 @@ from quorum.inference.description import ModelDescription
 from quorum.learning.networks import NUM_POSITION_CHANNELS, HasClassMap
 from quorum.learning.training.model_files import TrainedModel
 from quorum.results.evaluation.ensemble_cards import make_card
+from quorum.results.export.chest_models import chest_exporter, export_error
 from quorum.results.export.onnx import trace_onnx
-from quorum.results.export.screening_models import (
-    ScreeningGraph,
-    example_images,
-    export_error,
-    model_metadata,
-)
 from quorum.results.prediction.describing import (
     describe_classifier,
     describe_point_segmenter,
@@ -91,7 +86,7 @@ def export_ensemble(ensemble: Ensemble, folder: Path) -> Path:
 
 
 def is_for_ct_reader(model: TrainedModel) -> bool:
-    """Return whether a model is for nodules, and has a role in `quorum.screening`."""
+    """Return whether a model is for nodules, and has a role in the CT reader."""
     return is_for_nodules(model) and kind_of(model) != "classes" and not is_for_own_cubes(model)
 
 
@@ -141,10 +136,11 @@ class _ChestGraph(RunGraph):
 
     def __init__(self, model: TrainedModel, ensemble: ModelDescription) -> None:
         super().__init__(model.run, ensemble)
-        self.network = ScreeningGraph(model)
+        self.network = chest_exporter().graph(model)
 
     def forward(self, image: Tensor) -> Tensor:
-        return self.network.forward(self.with_encoded_clinical(image))
+        output: Tensor = self.network.forward(self.with_encoded_clinical(image))
+        return output
 
 
 def _mean(tensors: list[Tensor]) -> Tensor:
@@ -158,7 +154,7 @@ def _example_inputs(ensemble: Ensemble) -> list[Tensor]:
     run = ensemble.run
     generator = torch.Generator().manual_seed(0)
     if is_for_ct_reader(ensemble.models[0]):
-        images = list(example_images(ensemble.models[0]))
+        images = list(chest_exporter().example_images(ensemble.models[0]))
     else:
         windows = list_windows(run.settings.intensity_window)
         noise = torch.empty(2, 1, run.num_channels, *run.settings.crop_vox)
@@ -184,7 +180,7 @@ def _metadata(ensemble: Ensemble, graph: bytes) -> dict[str, str]:
     models = ensemble.models
     is_at_point = segments_cubes(models[0])
     if is_for_ct_reader(models[0]) and not is_at_point:
-        runs = [model_metadata(model).to_dict() for model in models]
+        runs = [chest_exporter().metadata(model).to_dict() for model in models]
         return {"runs": json.dumps(runs), "clinical": json.dumps(_describe(ensemble).clinical)}
     if is_for_nodules(models[0]) and not is_at_point:
         return {"classifier": describe_classifier(models).model_dump_json()}

@@ -5,6 +5,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
+from quorum.core.entry_points import load_object
 from quorum.core.errors import DropReason, InputError
 from quorum.core.logs import LOG
 from quorum.folders.cases import FolderCase
@@ -160,11 +161,10 @@ def _for_chest_cts(
     ensembles: "Sequence[Ensemble]", files: Sequence[Path], outputs: Outputs, threads: int
 ) -> LoadedModels:
     from quorum.results.evaluation.ensemble_cards import make_card
-    from quorum.results.new_images.nodules import NodulePredictor
 
     has_classifier = any(ensemble.kind == "classes" for ensemble in ensembles)
     _require_models_for(outputs, has_segmenter=False, has_classifier=has_classifier)
-    predictor = NodulePredictor(ensembles, outputs, threads)
+    predictor = load_object("chest_ct_predictor")(ensembles, outputs, threads)
     shown = [
         ShownEnsemble(
             ensemble.name,

@@ -1,0 +1,1 @@
+"""What `quorum predict` does with trained models of nodules. This needs PyTorch."""

@@ -1,0 +1,1 @@
+"""The tasks that only the CT reader's networks learn."""
