@@ -11,7 +11,7 @@ from quorum.core.errors import Dropped, InputError
 from quorum.core.walking import warn_of_unreadable
 from quorum.folders.cases import FolderCase
 from quorum.folders.described import FolderDescription
-from quorum.folders.draft import Draft
+from quorum.folders.draft import FolderDraft
 from quorum.folders.file_table import FolderQuery
 from quorum.folders.files import trials
 from quorum.folders.files.formats import annotations
@@ -104,7 +104,7 @@ def _describe_or_advise(query: FolderQuery, threads: int) -> FolderDescription:
 
 
 def _describe(query: FolderQuery, images: ImageSurveyor, threads: int) -> FolderDescription:
-    draft = Draft(query, images)
+    draft = FolderDraft(query, images)
     has_pairs = draft.table.with_role("image") and draft.table.with_role("mask")
     if draft.table.is_guessed and not has_pairs:
         annotations.refuse_foreign_format(query)
@@ -157,7 +157,7 @@ def _trial(query: FolderQuery, images: ImageSurveyor, message: str) -> trials.Tr
     words = set(re.findall(r"[^\s,]+", message))
 
     def describe_some(more: FolderSettings) -> trials.Outcome:
-        draft = Draft(replace(query, settings=query.settings.overridden_by(more)), images)
+        draft = FolderDraft(replace(query, settings=query.settings.overridden_by(more)), images)
         named = [
             case
             for case in draft.cases
@@ -193,7 +193,7 @@ def _mask_content(case: FolderCase) -> tuple[int, int]:
     return len(case.mask_files), min((file.stat().st_size for file in files), default=0)
 
 
-def _header_warnings(draft: Draft) -> list[str]:
+def _header_warnings(draft: FolderDraft) -> list[str]:
     surveys = draft.surveys.values()
     images = {path: conflict for survey in surveys for path, conflict in survey.conflicts.items()}
     warnings = conflict_warnings(images, mask_values(surveys))

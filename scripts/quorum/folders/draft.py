@@ -52,7 +52,7 @@ _MAX_NAME_LENGTH = 500
 _NUM_CASES_FOR_GRID = 50
 
 
-class Draft:
+class FolderDraft:
     """A description in the making. Each decision refines `cases`, and notes its origin."""
 
     def __init__(self, query: FolderQuery, images: ImageSurveyor) -> None:

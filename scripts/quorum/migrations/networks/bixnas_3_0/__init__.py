@@ -13,7 +13,7 @@ SkipTable: TypeAlias = tuple[tuple[tuple[NonNegativeInt, ...], ...], ...]
 SkipKind: TypeAlias = Literal["decoder_skips", "encoder_skips"]
 
 
-class Skip(NamedTuple):
+class _Skip(NamedTuple):
     """One skip connection: the entry `source` of the setting `kind[iteration][target]`."""
 
     kind: SkipKind
@@ -46,13 +46,13 @@ class FormerBiXNetConfig(NetworkConfig):
         """Return both tables of skips by their keys."""
         return {"decoder_skips": self.decoder_skips, "encoder_skips": self.encoder_skips}
 
-    def skips(self) -> list[Skip]:
+    def skips(self) -> list[_Skip]:
         """Return all its skips, in the order of the tables."""
-        skips: list[Skip] = []
+        skips: list[_Skip] = []
         for kind, table in self.skip_tables().items():
             for iteration, sources_per_target in enumerate(table):
                 for target, sources in enumerate(sources_per_target):
-                    skips.extend(Skip(kind, iteration, target, source) for source in sources)
+                    skips.extend(_Skip(kind, iteration, target, source) for source in sources)
         return skips
 
     @override

@@ -7,7 +7,7 @@ from typing_extensions import override
 
 from quorum.learning.networks.blocks.convolution import Layers, chain_blocks
 from quorum.learning.networks.blocks.tensors import resize_to
-from quorum.migrations.networks.bixnas_3_0 import FormerBiXNetConfig, Skip, SkipKind
+from quorum.migrations.networks.bixnas_3_0 import FormerBiXNetConfig, SkipKind, _Skip
 
 
 class FormerBiXNet(nn.Module):
@@ -85,7 +85,7 @@ class FormerBiXNet(nn.Module):
         sources = self.config.skip_tables()[kind][iteration][target]
         total = features
         for source in sources:
-            skip = Skip(kind, iteration, target, source)
+            skip = _Skip(kind, iteration, target, source)
             projected = self._projections(kind)[_projection_name(skip)](levels[source])
             total = total + resize_to(projected, features.shape[2:])
         return total / (1 + len(sources))
@@ -99,5 +99,5 @@ def create(config: FormerBiXNetConfig, num_inputs: int, num_outputs: int) -> For
     return FormerBiXNet(config, num_inputs, num_outputs)
 
 
-def _projection_name(skip: Skip) -> str:
+def _projection_name(skip: _Skip) -> str:
     return f"{skip.source}_{skip.target}"
