@@ -7,13 +7,15 @@ import argparse
 import json
 import re
 import shutil
-from collections.abc import Iterable, Mapping, Sequence
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from xml.etree import ElementTree
 
 import nibabel
 import numpy as np
 import pandas as pd
+import yaml
 from metastases import lay_out_metastases
 from PIL import Image
 from sarcomas import lay_out_pet, lay_out_pet_ct
@@ -26,6 +28,7 @@ from quorum.folders.voxels.duplicates import find_duplicates, perceptual_hash
 NUM_FOLDS = 5
 HELD_OUT_FOLD = 2
 ISBI_NUM_TRAINING_SLICES = 20
+LGG_UNSEEN_HOSPITALS = ("CS", "FG")
 TRANSUNET_TEST_CASES = (0, 1, 2, 3, 7, 11, 14, 18, 21, 24, 25, 27)
 BTCV_ORGANS = (
     "spleen right_kidney left_kidney gallbladder oesophagus liver stomach aorta vena_cava "
@@ -50,6 +53,7 @@ def main() -> None:
         "isbi": _isbi,
         "kvasir": _kvasir,
         "lgg": _lgg,
+        "lgg_sites": _lgg_sites,
         "metastases": lay_out_metastases,
         "monuseg": _monuseg,
         "sarcomas-pet": lay_out_pet,
@@ -119,7 +123,30 @@ def _brains(sources: Path, out: Path) -> None:
 
 
 def _lgg(sources: Path, out: Path) -> None:
-    """Stack each patient's slices. They state no spacing, so it is estimated."""
+    for hospital, case, channels, mask in _read_lgg(sources):
+        _write_volumes(out, case, channels, mask, is_held_out=hospital in LGG_UNSEEN_HOSPITALS)
+    _write_dataset_json(out, ["T1", "FLAIR", "T1c"], ["tumour"])
+
+
+def _lgg_sites(sources: Path, out: Path) -> None:
+    """FLAIR at the four hospitals that have several patients, of whom every fourth is held out."""
+    num_patients: Counter[str] = Counter()
+    for hospital, case, (_, flair, _), mask in _read_lgg(sources):
+        if hospital == "EZ":
+            continue
+        num_patients[hospital] += 1
+        part = "held_out" if num_patients[hospital] % 4 == 0 else f"training/{hospital}"
+        nibabel.save(flair, _folder(out, part, "images") / f"{case}.nii.gz")
+        nibabel.save(mask, _folder(out, part, "masks") / f"{case}.nii.gz")
+    _write_description(
+        out, images="{site}/images/{case}.nii.gz", masks="{site}/masks/{case}.nii.gz"
+    )
+
+
+def _read_lgg(
+    sources: Path,
+) -> Iterator[tuple[str, str, list[nibabel.Nifti1Image], nibabel.Nifti1Image]]:
+    """Yield each hospital, case, T1, FLAIR and T1c, and mask. The spacing is estimated."""
     for folder in _find(sources, "lgg/TCGA*"):
         num_slices = len(_find(folder, "*_mask.tif"))
         stems = [folder / f"{folder.name}_{number + 1}" for number in range(num_slices)]
@@ -129,9 +156,7 @@ def _lgg(sources: Path, out: Path) -> None:
         channels = [nibabel.Nifti1Image(sequence, affine) for sequence in sequences]
         mask = nibabel.Nifti1Image(tumour.astype(np.uint8), affine)
         _, hospital, patient, _ = folder.name.split("_")
-        is_held_out = hospital in ("CS", "FG")
-        _write_volumes(out, hospital + patient, channels, mask, is_held_out=is_held_out)
-    _write_dataset_json(out, ["T1", "FLAIR", "T1c"], ["tumour"])
+        yield hospital, hospital + patient, channels, mask
 
 
 def _kvasir(sources: Path, out: Path) -> None:
@@ -269,6 +294,10 @@ def _write_dataset_json(out: Path, channels: Sequence[str], structures: Sequence
     labels = {name: value for value, name in enumerate(["background", *structures])}
     description = {"channel_names": dict(enumerate(channels)), "labels": labels}
     (out / "training/dataset.json").write_text(json.dumps(description))
+
+
+def _write_description(out: Path, **settings: object) -> None:
+    (out / "training/quorum.yaml").write_text(yaml.safe_dump(settings))
 
 
 def _nnunet_fold(names: Sequence[str]) -> set[str]:

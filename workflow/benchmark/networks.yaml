@@ -28,6 +28,16 @@ sets:
     measure: Dice
     sources:
       drishti_gs: Training and Test of https://cvit.iiit.ac.in/projects/mip/drishti-gs/mip-dataset2/Home.php
+  lgg_sites:
+    title: LGG, gliomas in FLAIR, at four hospitals
+    measure: Dice
+    # Differential privacy allows nothing to be chosen from the data, so no budget applies to all runs.
+    config:
+      - "make_samples={spacing_mm: [5, 1.8, 1.8]}"
+      - "split_patients={site: site}"
+      - "train_model={budget: null}"
+    sources:
+      lgg: the folder kaggle_3m of https://www.kaggle.com/datasets/mateuszbuda/lgg-mri-segmentation
 
 # The first runs, with a budget of 1, by set. Each is an experiment: `null` for the bundled one of that
 # name, or else its settings.
@@ -111,3 +121,29 @@ pairs:
   busi_classes:
     xprotonet_longer: {recipe_of: xprotonet, crop_vox: &whole [1, 160, 192], max_steps: 600}
     xprotonet_longer_baseline: {recipe_of: xprotonet_baseline, crop_vox: *whole, max_steps: 600}
+
+# The extension `federated`: four hospitals together, apart, and each alone. All are scored on a quarter of
+# each hospital's patients.
+sites:
+  lgg_sites:
+    sites_together: {budget: 0.3}
+    sites_apart: {budget: 0.3, strategy: {name: federated, rounds: 40}}
+    largest_site_alone: {budget: 0.3, training_samples: {site: DU}}
+    smallest_site_alone: {budget: 0.3, training_samples: {site: FG}}
+    sites_with_privacy: &private
+      strategy: {name: private, epsilon: 8, delta: 0.001}
+      has_validation_fold: true
+      # The noise grows with the number of weights, and shrinks with the patients in a batch.
+      network: {name: strided_unet, dimensions: 2, channels: [8, 16, 32], strides: [2, 2], num_res_units: 0}
+      crop_vox: [4, 128, 128]
+      training_crop_vox: [4, 64, 64]
+      max_shift_vox: [4, 20, 20]
+      intensity_window: [0, 1000]
+      losses: {cross_entropy: 1, batch_dice: 1}
+      batch_size: 24
+      max_steps: 150
+      validate_every_steps: 150
+      optimizer: {name: adamw, learning_rate: 0.01}
+      schedule: {name: polynomial, warmup_steps: 10}
+      ema_decay: 0
+    sites_without_privacy: {<<: *private, strategy: {name: private, epsilon: null}}

@@ -28,6 +28,7 @@ def main() -> None:
 
     # Without an experiment of its own, the study always chooses the same resolution.
     settings = ["pathvars={results: results}", "run_folds=[]", "experiments=[]"]
+    settings += NETWORK_SETS[data_set].get("config", [])
     flags = ["--data", data / "training", "--cores", "1", "--config", *settings]
     run_timed(study, "samples", "train", "folds", *flags)
     model = Path("results/train_model", name, RUN, "model.pt")
