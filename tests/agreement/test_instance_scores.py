@@ -161,7 +161,9 @@ def test_a_minority_and_ignored_voxels_count_neither_way():
     readers = [[agreed, of_one, hidden], [agreed, hidden], [hidden]]
     scores = score([(readers, predicted)], "boxes", coverage=coverage)
     assert scores.lesions["outcome"].tolist() == ["found"]
-    assert scores.images.loc[0, ["num_ignored", "num_of_minority"]].tolist() == [2, 1]
+    columns = ["num_disputed", "num_ignored", "num_of_minority"]
+    assert scores.images.loc[0, columns].tolist() == [1, 1, 1]
+    assert values(scores)["count_error"] == 1, "only ignored voxels are outside the count"
     assert values(scores)["ap"] == 1
     assert len(scores.beside_readers()) == 2
 

@@ -53,7 +53,7 @@ def test_each_lesion_and_false_positive_is_listed_with_its_place():
     assert places == [("found", 4.5), ("found", 21), ("missed", 31), ("false_positive", 51)]
     assert rows[0]["diameter_mm"] == pytest.approx(12.41)
     assert (counts.num_specks, counts.num_predicted_specks) == (1, 1)
-    assert (counts.num_predicted, counts.num_ignored) == (3, 1)
+    assert (counts.num_predicted, counts.num_disputed, counts.num_ignored) == (3, 1, 0)
 
 
 def test_a_huge_mask_finds_nothing():
@@ -84,11 +84,12 @@ def test_ignored_voxels_make_no_false_positive_and_no_miss():
 
 
 @pytest.mark.parametrize("starts", [(0, 20), (0, 20, 40)])
-def test_a_lesion_of_a_minority_counts_neither_way(starts):
+def test_a_lesion_of_a_minority_only_changes_the_count(starts):
     readers = {"ann": cubes(0, 20, 40), "bob": cubes(0, 20), "eve": cubes(0)}
     scores = score_patients(readers, [PredictedObject(cubes(x), "roi", 0.9) for x in starts])
     measures = scores.measures()
-    assert [estimate.value for estimate in measures.values()] == [1, 0, 0, 0]
+    surplus = len(starts) - 2
+    assert [estimate.value for estimate in measures.values()] == [1, 0, surplus, surplus]
     assert "minority of the readers marked (10)" in describe_scores(scores, "")
     assert scores.beside_readers().fillna("model").to_numpy().tolist()[:3] == [
         ["ann", 1, 1],

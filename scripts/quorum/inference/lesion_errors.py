@@ -7,7 +7,7 @@ from dataclasses import dataclass
 import numpy as np
 from markupsafe import Markup
 
-from quorum.agreement.lesion_scores.instances import IGNORED, InstanceMatch
+from quorum.agreement.lesion_scores.instances import DISPUTED, IGNORED, InstanceMatch
 from quorum.agreement.lesion_scores.scoring import CENTER_COLUMNS, FALSE_POSITIVE, FOUND, MISSED
 from quorum.core.arrays import Array, FloatArray
 from quorum.folders.cases import FolderCase
@@ -33,7 +33,14 @@ _SIDE_DIAMETERS = 3
 _MIN_SIDE_VOX = 32
 
 _YELLOW, _BLUE, _RED = map(structure_color, range(3))
-_COLOR_BY_OUTCOME = {IGNORED: "#ffffff", FOUND: _YELLOW, MISSED: _BLUE, FALSE_POSITIVE: _RED}
+_WHITE = "#ffffff"
+_COLOR_BY_OUTCOME = {
+    IGNORED: _WHITE,
+    DISPUTED: _WHITE,
+    FOUND: _YELLOW,
+    MISSED: _BLUE,
+    FALSE_POSITIVE: _RED,
+}
 
 
 @dataclass(frozen=True, eq=False)

@@ -11,8 +11,9 @@ columns:
   - {name: num_lesions, dtype: integer, meaning: "lesions of the reference that at least half of the readers marked"}
   - {name: num_found, dtype: integer, meaning: "those that the mask finds"}
   - {name: num_false_positives, dtype: integer, meaning: "the mask's lesions where no reader marked one"}
-  - {name: num_predicted, dtype: integer, meaning: "the mask's lesions, except the ignored ones"}
-  - {name: num_ignored, dtype: integer, meaning: "the mask's lesions on ignored voxels, on a speck, or on a lesion of a minority"}
+  - {name: num_predicted, dtype: integer, meaning: "the mask's lesions, except the disputed and the ignored ones"}
+  - {name: num_disputed, dtype: integer, nullable: true, may_be_absent: true, meaning: "the mask's lesions on a speck, or on a lesion of a minority; they are no false positives, but part of its count"}
+  - {name: num_ignored, dtype: integer, meaning: "the mask's lesions on ignored voxels"}
   - {name: num_of_minority, dtype: integer, meaning: "lesions that fewer than half of the readers marked"}
   - {name: num_specks, dtype: integer, meaning: "components of the reference that are too small for lesions"}
   - {name: num_predicted_specks, dtype: integer, meaning: "such components of the mask"}

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pandas as pd
 
-from quorum.agreement.lesion_scores.summary import LesionScores
+from quorum.agreement.lesion_scores.summary import LesionScores, count_errors
 from quorum.pages import charts
 from quorum.pages.figures import RenderedChart
 from quorum.pages.formatting import format_count, format_number
@@ -40,7 +40,8 @@ _NOT_COUNTED = {
     "num_of_minority": "{noun}s that only a minority of the readers marked",
     "num_specks": "specks in the reference",
     "num_predicted_specks": "predicted specks",
-    "num_ignored": "predictions on ignored voxels, or on marks that don’t count",
+    "num_disputed": "predictions on a minority’s {noun}s or on specks",
+    "num_ignored": "predictions on ignored voxels",
 }
 # Larger errors of the count share a bar. Among instances or boxes they are common, and get dots.
 _MAX_COUNT_ERROR = 5
@@ -158,7 +159,7 @@ def _draw_froc(scores: LesionScores, name: str) -> RenderedChart:
 
 def _draw_count_errors(scores: LesionScores, name: str) -> RenderedChart:
     images = scores.images
-    errors = images["num_predicted"] - images["num_lesions"]
+    errors = count_errors(images)
     title = f"Error of the count of {scores.noun}s"
     if scores.kind and errors.abs().max() > _MAX_COUNT_ERROR:
         return charts.scatter(

@@ -35,7 +35,9 @@ from quorum.images.mask import Mask
 from quorum.metrics.objects import COCO_IOUS_PERCENT, VOLUME_IOU_PERCENT
 
 IGNORED = "ignored"
-"""The outcome of a kept prediction that counts neither way."""
+"""The outcome of a kept prediction that is mostly on ignored voxels."""
+DISPUTED = "disputed"
+"""That of one on a minority's object. It is neither found nor false, but the count has it."""
 OF_MINORITY = "of_minority"
 """That of an object which fewer than half of the readers marked."""
 
@@ -81,7 +83,8 @@ class InstanceScorer:
             key: The columns that name the image in every row.
         """
         matches = self.match(predicted)
-        rows = [self._row(each) for each in matches if each.outcome not in (IGNORED, OF_MINORITY)]
+        unlisted = (IGNORED, DISPUTED, OF_MINORITY)
+        rows = [self._row(each) for each in matches if each.outcome not in unlisted]
         counts = [row | {"is_model": True, "left_out": None} for row in self.count(matches)]
         for reader, instances in self.readers.items() if len(self.readers) > 1 else ():
             marked = [PredictedObject(each.mask, each.structure, math.nan) for each in instances]
@@ -105,11 +108,10 @@ class InstanceScorer:
         partners = _match_greedily(kept_first, ious, self._min_iou)
 
         unmatched = [index for index in kept_first if index not in partners]
-        ignored = {index for index in unmatched if self._is_ignored(predicted[index].mask)}
-        ignored.update(
-            _match_greedily(unmatched, self._ious(predicted, of_minority), self._min_iou)
-        )
-        counted = [index for index in ranked if index not in ignored]
+        disputed = _match_greedily(unmatched, self._ious(predicted, of_minority), self._min_iou)
+        ignored = [index for index in unmatched if self._is_ignored(predicted[index].mask)]
+        set_aside = dict.fromkeys(disputed, DISPUTED) | dict.fromkeys(ignored, IGNORED)
+        counted = [index for index in ranked if index not in set_aside]
         hits = {
             percent: _match_greedily(counted, ious, percent / 100) for percent in self._percents
         }
@@ -121,10 +123,10 @@ class InstanceScorer:
             if index in partners:
                 reference, iou = required[partners[index]], ious[index][partners[index]]
                 outcome = MISSED if each.is_dropped else FOUND
-            elif index in ignored:
+            elif index in set_aside:
                 if each.is_dropped:
                     continue
-                outcome = IGNORED
+                outcome = set_aside[index]
             hit_at = [percent for percent in hits if index in hits[percent]]
             matches.append(InstanceMatch(outcome, each.structure, reference, each, iou, hit_at))
         taken = {required[number] for number in partners.values()}
@@ -144,6 +146,7 @@ class InstanceScorer:
                 num_found=outcomes[FOUND],
                 num_false_positives=outcomes[FALSE_POSITIVE],
                 num_predicted=outcomes[FOUND] + outcomes[FALSE_POSITIVE],
+                num_disputed=outcomes[DISPUTED],
                 num_ignored=outcomes[IGNORED],
                 num_of_minority=outcomes[OF_MINORITY],
                 num_specks=0,

@@ -41,6 +41,7 @@ class LesionCounts(NamedTuple):
     num_found: int
     num_false_positives: int
     num_predicted: int
+    num_disputed: int
     num_ignored: int
     num_of_minority: int
     num_specks: int
@@ -107,6 +108,7 @@ class LesionScorer:
         finds: list[list[tuple[PredictedObject, int]]] = [[] for _ in marked]
         false_rows = []
         num_predicted = 0
+        num_disputed = 0
         num_ignored = 0
         for candidate in _candidates(kept, predicted):
             covered = covered_part(candidate.mask, self.coverage)
@@ -118,9 +120,14 @@ class LesionScorer:
             if is_false:
                 outcome = DROPPED if candidate.is_dropped else FALSE_POSITIVE
                 false_rows.append(make_row(outcome, candidate.confidence, [candidate.mask]))
-            is_counted = is_false or any(is_required[number - 1] for number in found_vox)
-            num_predicted += is_counted and not candidate.is_dropped
-            num_ignored += not is_counted and not candidate.is_dropped
+            if candidate.is_dropped:
+                continue
+            if is_false or any(is_required[number - 1] for number in found_vox):
+                num_predicted += 1
+            elif found_vox:
+                num_disputed += 1
+            else:
+                num_ignored += 1
 
         rows = [
             make_row(*_outcome(lesion, its_finds), [lesion.marks[k] for k in lesion.readers])
@@ -134,6 +141,7 @@ class LesionScorer:
             num_found=outcomes[FOUND],
             num_false_positives=outcomes[FALSE_POSITIVE],
             num_predicted=num_predicted,
+            num_disputed=num_disputed,
             num_ignored=num_ignored,
             num_of_minority=len(marked) - len(rows) - num_specks,
             num_specks=num_specks,

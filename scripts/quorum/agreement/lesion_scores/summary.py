@@ -105,7 +105,7 @@ class LesionScores:
         of. A count's error is the model's minus the true one, as a mean over the images.
         """
         images = self.images
-        errors = images["num_predicted"] - images["num_lesions"]
+        errors = count_errors(images)
         return {
             **(self._class_means(images) if self.kind else {}),
             OBJECT_SENSITIVITY if self.kind else SENSITIVITY: _sensitivity(images),
@@ -206,6 +206,11 @@ class LesionScores:
             name: CohortEstimate(each.value, each.low, each.high, num_samples, num_patients)
             for name, each in estimates.items()
         }
+
+
+def count_errors(images: pd.DataFrame) -> pd.Series:
+    """Return the model's count minus the reference's in each of `LesionScores.images`."""
+    return images["num_predicted"] + images["num_disputed"] - images["num_lesions"]
 
 
 def _sum_by_image(counts: pd.DataFrame) -> pd.DataFrame:
