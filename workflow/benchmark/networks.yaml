@@ -134,7 +134,7 @@ sites:
       strategy: {name: private, epsilon: 8, delta: 0.001}
       has_validation_fold: true
       # The noise grows with the number of weights, and shrinks with the patients in a batch.
-      network: {name: strided_unet, dimensions: 2, channels: [8, 16, 32], strides: [2, 2], num_res_units: 0}
+      network: {name: strided_unet, channels: [8, 16, 32], strides: [[1, 2, 2], [1, 2, 2]], num_res_units: 0}
       crop_vox: [4, 128, 128]
       training_crop_vox: [4, 64, 64]
       max_shift_vox: [4, 20, 20]
