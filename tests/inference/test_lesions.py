@@ -213,7 +213,8 @@ def test_the_folder_lists_what_python_gives(tmp_path):
     sizes = read_table(out / "structures.csv", "segmented_images").query("structure == 'tumour'")
     counts = sizes[["num_lesions", "num_dropped_lesions", "num_specks", "removed_voxels"]]
     assert counts.to_numpy().tolist() == [[0, 0, 0, 0], [2, 1, 1, 126]]
-    assert (out / "index.html").read_text().count("<li><svg") == 3
+    num_images, num_close_ups = 2, 3
+    assert (out / "index.html").read_text().count("<figure") == num_images + num_close_ups
 
 
 def test_structures_with_a_file_each_have_instances_with_the_same_names(tmp_path):

@@ -22,8 +22,8 @@ from quorum.images.orientation import upright_orientation
 from quorum.inference.postprocessing import describe_confidence
 from quorum.inference.results import CloseUp
 from quorum.pages.formatting import Record
+from quorum.pages.parts import Gallery, Paragraph, Part
 from quorum.pages.pictures import structure_color
-from quorum.pages.templating import render_fragment
 
 MAX_ERRORS = 8
 """A page shows this many misses, and as many false positives."""
@@ -173,15 +173,19 @@ def worst_errors(lesions: Iterable[Record]) -> list[Record]:
 
 def error_gallery(
     close_ups: Sequence[tuple[str, CloseUp]], scope: str = "", kind: ObjectKind | None = None
-) -> Markup:
-    """Return close-ups as HTML, each with its image's name. `scope` says where they were sought."""
+) -> list[Part]:
+    """Return close-ups, each with its image's name. `scope` says where they were sought."""
     if not close_ups:
-        return Markup()
-    return render_fragment(
-        "lesion_errors.html.j2",
-        close_ups=close_ups,
-        limit=MAX_ERRORS,
-        scope=scope,
-        colors=describe_colors(kind),
-        has_objects=bool(kind),
-    )
+        return []
+    note = f"Up to {MAX_ERRORS} of each{scope}. {describe_colors(kind)}"
+    if kind:
+        note += " Only the objects that overlap the error are outlined."
+    cases = []
+    for name, error in close_ups:
+        confidence = f"{'dropped at ' if error.is_dropped else ''}confidence {error.confidence}"
+        cases.append(error.shown([confidence, name] if error.confidence else [name]))
+    return [
+        Markup("<h3>The largest misses and the most confident false positives</h3>"),
+        Paragraph(note, "note"),
+        Gallery(cases, width_rem=9, style="scored close-ups"),
+    ]

@@ -10,7 +10,6 @@ from typing import NamedTuple
 from markupsafe import Markup
 
 from quorum.core.errors import DropReason
-from quorum.core.files import write_text
 from quorum.folders.cases import FolderCase
 from quorum.folders.preview.planes import Outline, contour_colors, draw_planes
 from quorum.folders.voxels.reading import CaseImage
@@ -18,11 +17,23 @@ from quorum.images.display import Display
 from quorum.images.legend import Legend, Structure
 from quorum.images.mask import Mask
 from quorum.inference.results import MAX_DROPPED_CLOSE_UPS, MAX_KEPT_CLOSE_UPS, CaseResult
-from quorum.pages.templating import index_template, read_style
+from quorum.inference.structure_table import StructureTable
+from quorum.pages.formatting import format_count
+from quorum.pages.page import Page
+from quorum.pages.parts import (
+    CasePicture,
+    Gallery,
+    PageSection,
+    Paragraph,
+    Part,
+    excluded_section,
+    link_tables,
+)
+from quorum.pages.templating import render_texts
 
 NO_DETECTION = "this model segments a lesion at each point that it is given, but doesn't detect any"
 
-_TEMPLATES = Path(__file__).parent / "templates"
+_TEXTS = Path(__file__).parent / "templates" / "texts.html.j2"
 
 
 class ShownEnsemble(NamedTuple):
@@ -76,23 +87,73 @@ class ReviewPage:
 
     def write(self, folder: Path, excluded: Mapping[str, DropReason], files: Sequence[str]) -> None:
         """Write index.html into a folder, with links to some files."""
-        template = index_template(_TEMPLATES)
-        page = template.render(
-            style=read_style() + read_style("gallery.css"),
-            ensembles=self._ensembles,
-            cases=self.cases,
-            files=files,
-            has_nodules=self._ensembles[0].is_for_nodules,
-            no_detection=NO_DETECTION if self._ensembles[0].needs_points else "",
+        ensembles = self._ensembles
+        is_ranked = any(case.expected_quality is not None for case in self.cases)
+        has_warnings = any(case.warnings for case in self.cases)
+        texts = render_texts(
+            _TEXTS,
+            ensembles=ensembles,
+            has_objects=self._has_objects,
+            has_nodules=ensembles[0].is_for_nodules,
+            no_detection=NO_DETECTION if ensembles[0].needs_points else "",
             excluded=excluded,
             max_kept=MAX_KEPT_CLOSE_UPS,
             max_dropped=MAX_DROPPED_CLOSE_UPS,
-            colors=contour_colors(self._legend),
-            is_ranked=any(case.expected_quality is not None for case in self.cases),
-            has_warnings=any(case.warnings for case in self.cases),
-            is_3d=any(len(case.pictures) > 1 for case in self.cases),
+            is_ranked=is_ranked,
+            has_warnings=has_warnings,
+            has_close_ups=any(case.close_ups for case in self.cases),
         )
-        write_text(folder / "index.html", page)
+        title = "Those with warnings first" if has_warnings else "By name"
+        if is_ranked:
+            title = "The most uncertain first"
+        reasons = [(name, *why) for name, why in excluded.items()]
+        sections = [
+            PageSection(title, [texts["order"], self._gallery()]),
+            excluded_section("Excluded", "image", reasons),
+        ]
+        scales = dict.fromkeys(ensemble.scale for ensemble in ensembles)
+        page = Page(
+            f"Predictions for {format_count(len(self.cases), 'image')}",
+            texts["lead"],
+            sections,
+            header=[*scales, Paragraph(link_tables(files))],
+            # Earlier images' pictures come from the output folder, which is untrusted.
+            is_sealed=True,
+        )
+        page.write(folder)
+
+    @property
+    def _has_objects(self) -> bool:
+        return self._ensembles[0].kind == "objects"
+
+    def _gallery(self) -> Gallery:
+        colors = contour_colors(self._legend)
+        cases = [self._show(case, colors) for case in self.cases]
+        if self._ensembles[0].is_for_nodules:
+            return Gallery(cases, 40, colors, style="findings")
+        has_removals = any(row.removed for case in self.cases for row in case.structures)
+        return Gallery(cases, 28 if self._has_objects else 22 if has_removals else 15, colors)
+
+    def _show(self, case: CaseResult, colors: Mapping[str, str]) -> CasePicture:
+        parts: list[Part] = [case.channels and f"channels: {case.channels}"]
+        if case.structures:
+            table = StructureTable(case.structures, colors, self._has_objects)
+            parts += table.parts(is_3d=len(case.pictures) > 1)
+        if case.close_ups:
+            close_ups = [
+                each.shown([each.confidence + (" · dropped" if each.is_dropped else "")])
+                for each in case.close_ups
+            ]
+            parts.append(Gallery(close_ups, width_rem=6.5, style="close-ups"))
+        quality = case.expected_quality
+        return CasePicture(
+            case.name,
+            list(map(Markup, case.pictures)),
+            gist="" if quality is None else f"expected quality {quality:.2f}",
+            remarks=case.remarks,
+            warnings=case.warnings,
+            parts=parts,
+        )
 
 
 def draw_contours(

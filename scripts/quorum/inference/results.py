@@ -9,6 +9,7 @@ from quorum.core.tables import Row
 from quorum.core.yaml_files import Block
 from quorum.images.instances import PredictedObject
 from quorum.images.mask import Mask
+from quorum.pages.parts import CasePicture
 
 POINTS_TABLE = "predicted_points"
 
@@ -39,6 +40,10 @@ class CloseUp(NamedTuple):
     size: str
     confidence: str
     is_dropped: bool
+
+    def shown(self, remarks: Sequence[str]) -> CasePicture:
+        """Return it as a part of a page."""
+        return CasePicture(self.label, [Markup(self.picture)], self.size, remarks)
 
 
 class StructureRow(NamedTuple):

@@ -86,6 +86,7 @@ class RenderedChart:
         width: In CSS pixels.
         height: In CSS pixels.
         has_links: Whether parts of it link to a page of the report.
+        note: Shown below it.
     """
 
     name: str
@@ -95,6 +96,7 @@ class RenderedChart:
     width: float
     height: float
     has_links: bool = False
+    note: str = ""
 
     def inline(self) -> Markup:
         """Return the SVG element for a page."""

@@ -8,10 +8,11 @@ from pathlib import Path
 import jinja2
 from markupsafe import Markup
 
+from quorum import __version__
 from quorum.core.many_structures import MAX_LISTED, NUM_WORST
 from quorum.core.paths import THEME
 from quorum.core.terminal import printable, printable_lines
-from quorum.pages.formatting import format_number
+from quorum.pages.formatting import format_count, format_number, slug
 
 _STYLE_SHEETS = ("report.css", "contours.css", "charts.css")
 _TAG_START = re.compile(r"<(?=[A-Za-z/!?])")
@@ -21,13 +22,14 @@ _LINK_DEFINITION = re.compile(r"^(\s*\[[^]]*)\]:")
 def open_templates(
     folders: Path | Sequence[Path], *, is_html: bool, **filters: Callable[..., object]
 ) -> jinja2.Environment:
-    """Return the templates of some folders, with the filter `number` and any further ones.
+    """Return the templates of some folders, and of `workflow/theme`, with any further filters.
 
     An undefined name is an error. Names come from files, so every value that isn't `Markup` is
     escaped: in HTML, and in templates named `*.md.j2`. There, table cells need the filter `cell`.
     """
+    own_folders = [folders] if isinstance(folders, Path) else folders
     templates = jinja2.Environment(
-        loader=jinja2.FileSystemLoader(folders),
+        loader=jinja2.FileSystemLoader([*own_folders, THEME]),
         autoescape=is_html,
         finalize=_printable_value if is_html else _markdown_value,
         undefined=jinja2.StrictUndefined,
@@ -35,19 +37,24 @@ def open_templates(
         lstrip_blocks=True,
     )
     templates.globals.update(MAX_LISTED=MAX_LISTED, NUM_WORST=NUM_WORST)
-    templates.filters.update(number=format_number, cell=_markdown_cell, **filters)
+    templates.globals.update(version=__version__, read_style=read_style)
+    # The variables of parts.html.j2.
+    templates.globals.update(assets="", warning="", is_interactive=False)
+    templates.filters.update(number=format_number, counted=format_count, slug=slug)
+    templates.filters.update(cell=_markdown_cell, **filters)
     return templates
 
 
-@functools.cache
-def index_template(folder: Path) -> jinja2.Template:
-    """Return a folder's index.html.j2, compiled only once."""
-    return open_templates(folder, is_html=True).get_template("index.html.j2")
+def render_texts(path: Path, **values: object) -> dict[str, Markup]:
+    """Return the running texts of a page, by name: each `{% set name %}` block of a template."""
+    template = _html_templates(path.parent).get_template(path.name)
+    variables = vars(template.make_module(values))
+    return {name: text.strip() for name, text in variables.items() if isinstance(text, Markup)}
 
 
 def render_fragment(template: str, **values: object) -> Markup:
     """Return a small template of `workflow/theme`, such as that of a picture, filled in."""
-    return Markup(_fragment_templates().get_template(template).render(values))
+    return Markup(_html_templates(THEME).get_template(template).render(values))
 
 
 @functools.cache
@@ -78,5 +85,5 @@ def _markdown_cell(value: object) -> str:
 
 # Cached, because a report renders thousands of fragments.
 @functools.cache
-def _fragment_templates() -> jinja2.Environment:
-    return open_templates(THEME, is_html=True)
+def _html_templates(folder: Path) -> jinja2.Environment:
+    return open_templates(folder, is_html=True)

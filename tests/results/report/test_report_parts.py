@@ -15,12 +15,13 @@ from matplotlib.textpath import TextPath
 from quorum.metrics.bootstrap import Estimate
 from quorum.pages import charts, figures, pictures
 from quorum.pages.formatting import enough_digits, format_interval
+from quorum.pages.tables import Heading
 from quorum.pages.templating import read_style
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.sections.checks import volume_errors
 from quorum.results.report.sections.provenance import Reproducibility, find_assumptions, rule_costs
 from quorum.results.report.sections.training import bin_means
-from quorum.results.report.tables import Heading, make_table
+from quorum.results.report.tables import make_table
 
 SVG = "{http://www.w3.org/2000/svg}"
 
@@ -131,7 +132,7 @@ def test_a_table_shows_labels_and_rounded_values_but_its_csv_keeps_raw_ones():
     headings = [Heading("measure", "measure"), Heading("value", "value", interval=("low", "high"))]
     table = make_table("t", "caption", rows, headings)
     assert [table.text(rows[0], c) for c in table.columns] == ["HD95, mm", "0.333 (0.100 to 0.500)"]
-    lines = list(csv.reader(io.StringIO(table.csv_text("scan"))))
+    lines = list(csv.reader(io.StringIO(table.csv_text(data_kind="scan"))))
     assert lines[1] == ["hd95_mm", str(1 / 3), "0.1", "0.5", "scan"]
 
 

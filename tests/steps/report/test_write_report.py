@@ -217,7 +217,7 @@ def test_a_classifiers_accuracy_is_shown_beside_that_of_a_constant_answer(digit_
 
 
 def test_wrongly_classified_samples_come_first(digit_pages):
-    sample_ids = re.findall(r'<article class="card" id="sample-([^"]*)"', digit_pages["samples"])
+    sample_ids = re.findall(r'<figure class="card" id="sample-([^"]*)"', digit_pages["samples"])
     assert set(sample_ids[:2]) == {"digit0", "digit1"}
 
 

@@ -1,7 +1,7 @@
 """What the page, the write-up and the console say of a comparison."""
 
 from collections.abc import Mapping
-from typing import NamedTuple
+from dataclasses import replace
 
 import pandas as pd
 
@@ -27,6 +27,7 @@ from quorum.pages.formatting import (
     format_number,
     python_rows,
 )
+from quorum.pages.tables import Table
 
 ALL_CASES = "all cases"
 
@@ -50,14 +51,6 @@ _LESION_HEADINGS = {
 }
 _OBJECT_MEASURES = {"f1": "F1", "mean_iou": "mean IoU", "panoptic_quality": "panoptic quality"}
 _NUM_SHOWN_LESIONS = 5
-
-
-class PaperTable(NamedTuple):
-    """A table as a paper prints it: its file's name, its caption, and its texts by heading."""
-
-    name: str
-    caption: str
-    rows: list[dict[str, str]]
 
 
 class StructureSection:
@@ -147,32 +140,35 @@ class StructureSection:
             if rows[0]["num_cases"]
         ]
         if self.power:
-            figures.append(charts.power_curve(f"{self.key}-power", self.power))
+            curve = charts.power_curve(f"{self.key}-power", self.power)
+            note = f"{self.sample_size_advice()} This is predicted from the readers’ masks alone."
+            figures.append(replace(curve, note=note))
         pairs = self._rows(comparison.pairs).dropna(subset="dice")
         if pairs.empty:
             return figures
         masks = self._rows(comparison.masks)
-        figures += charts.reader_charts(self.key, pairs, masks, colors, self.units)
+        for chart in charts.reader_charts(self.key, pairs, masks, colors, self.units):
+            needs_note = chart.name.endswith(("-pairs", "-bias"))
+            figures.append(replace(chart, note=chart.description) if needs_note else chart)
         if len(sides := self._rows(comparison.sides)):
             figures.append(charts.distance_by_side(f"{self.key}-sides", sides, self.units))
         return figures
 
-    def tables(self) -> list[PaperTable]:
-        """Return the tables that have rows."""
+    def tables(self, colors: Mapping[str, str] | None = None) -> list[Table]:
+        """Return the tables that have rows, with the `colors` of the readers and models."""
+        key = self.key
         tables = [
-            PaperTable(f"{self.key}-models", "Fifth-reader test", self._test_rows()),
-            PaperTable(f"{self.key}-sensitivity", "Sensitivity analyses", self._part_rows()),
-            PaperTable(
-                f"{self.key}-subgroups", "Readers’ agreement by subgroup", self._subgroup_rows()
+            Table.of_texts(f"{key}-models", "Fifth-reader test", self._test_rows(), colors),
+            Table.of_texts(f"{key}-sensitivity", "Sensitivity analyses", self._part_rows(), colors),
+            Table.of_texts(
+                f"{key}-subgroups", "Readers’ agreement by subgroup", self._subgroup_rows()
             ),
-            PaperTable(
-                f"{self.key}-agreement", "Agreement between readers", self._agreement_rows()
+            Table.of_texts(f"{key}-agreement", "Agreement between readers", self._agreement_rows()),
+            Table.of_texts(
+                f"{key}-readers", "Each reader against the others", self._reader_rows(), colors
             ),
-            PaperTable(
-                f"{self.key}-readers", "Each reader against the others", self._reader_rows()
-            ),
-            PaperTable(
-                f"{self.key}-lesions", "Largest lesions that were missed", self._lesion_rows()
+            Table.of_texts(
+                f"{key}-lesions", "Largest lesions that were missed", self._lesion_rows()
             ),
         ]
         return [table for table in tables if table.rows]
@@ -351,7 +347,7 @@ def object_sentences(comparison: ReaderComparison) -> list[str]:
     return sentences
 
 
-def objects_table(comparison: ReaderComparison) -> PaperTable:
+def objects_table(comparison: ReaderComparison) -> Table:
     """Return the agreement on instances or boxes of each pair, and in each subgroup."""
     objects = comparison.objects
     measures = {name: label for name, label in _OBJECT_MEASURES.items() if objects[name].count()}
@@ -368,7 +364,7 @@ def objects_table(comparison: ReaderComparison) -> PaperTable:
         }
         for row in python_rows(objects.dropna(subset=["reader_b", "subgroup"], how="all"))
     ]
-    return PaperTable("objects", f"Agreement on {comparison.object_kind}", rows)
+    return Table.of_texts("objects", f"Agreement on {comparison.object_kind}", rows)
 
 
 def rating_scales(comparison: ReaderComparison) -> dict[str, str]:
@@ -376,7 +372,7 @@ def rating_scales(comparison: ReaderComparison) -> dict[str, str]:
     return dict(zip(comparison.ratings["rating"], comparison.ratings["scale"], strict=True))
 
 
-def ratings_table(comparison: ReaderComparison) -> PaperTable:
+def ratings_table(comparison: ReaderComparison) -> Table:
     """Return the agreement on classes and ratings."""
     rows = [
         {
@@ -391,7 +387,7 @@ def ratings_table(comparison: ReaderComparison) -> PaperTable:
         }
         for row in python_rows(comparison.ratings)
     ]
-    return PaperTable("ratings", "Agreement on classes and ratings", rows)
+    return Table.of_texts("ratings", "Agreement on classes and ratings", rows)
 
 
 def _by_model(tests: pd.DataFrame) -> dict[str, list[Record]]:

@@ -5,15 +5,14 @@ import functools
 import shutil
 from collections.abc import Iterator, Mapping
 from pathlib import Path
-from typing import NamedTuple
 
 import jinja2
 import pandas as pd
 
-from quorum import __version__
 from quorum.agreement.folder import ComparedFolder, compared_methods
 from quorum.agreement.objects import CaseObjects
 from quorum.agreement.page import COMPARISON_TEMPLATES, contours
+from quorum.agreement.page.layout import WorstCase, result_sections
 from quorum.agreement.page.sections import (
     object_sentences,
     objects_table,
@@ -29,22 +28,15 @@ from quorum.agreement.summarizing import BOOTSTRAP
 from quorum.agreement.tables import ReaderComparison
 from quorum.agreement.two_readers import describe_pairs
 from quorum.core.files import write_text
-from quorum.core.tables import csv_text
 from quorum.folders.names import natural_order
 from quorum.metrics.bootstrap import MIN_PATIENTS
-from quorum.pages.formatting import format_count, python_rows
+from quorum.pages.formatting import format_number, python_rows
+from quorum.pages.page import Page
+from quorum.pages.parts import CasePicture, PageSection, excluded_section
 from quorum.pages.private_names import PrivateNames
-from quorum.pages.templating import open_templates, read_style
+from quorum.pages.templating import open_templates, render_texts
 
 _READERS = "between readers"
-
-
-class _CasePicture(NamedTuple):
-    case: str
-    structure: str
-    path: str
-    scores: dict[str, float]
-    """The mean Dice or F1 between the readers, and that of each model with them."""
 
 
 def write_page(
@@ -66,32 +58,24 @@ def write_page(
     private_names = _number_cases(comparison)
     sections = structure_sections(_with_pseudonyms(comparison, private_names))
     figures = {section.name: section.figures(colors) for section in sections}
-    ratings = ratings_table(comparison)
-    objects = objects_table(comparison)
-
-    tables = [table for table in (objects, ratings) if table.rows]
-    for section in sections:
-        tables += section.tables()
-        for figure in figures[section.name]:
-            write_text(folder / "figures" / f"{figure.name}.svg", figure.for_print())
-    for table in tables:
-        write_text(folder / "tables" / f"{table.name}.csv", csv_text(pd.DataFrame(table.rows)))
-
-    worst = _rank_cases(comparison).head(config.num_pictures)
+    worst = []
+    if source:
+        ranked = _rank_cases(comparison).head(config.num_pictures)
+        worst = list(_write_pictures(ranked, comparison, source, private_names, colors, folder))
+    num_cases = comparison.cases["case"].nunique()
+    gallery = [case.picture for case in worst] if num_cases > 1 or not sections else []
+    facts = "\n".join(source.facts) if source else ""
     values = {
-        "version": __version__,
-        "style": read_style(),
         "config": config,
         "defaults": ComparisonConfig(),
         "bootstrap": BOOTSTRAP,
         "min_patients": MIN_PATIENTS,
         "consensus_methods": compared_methods(config),
         "two_readers": describe_pairs(comparison.cases) if len(comparison.masks) else "",
-        "names": private_names,
         "readers": readers,
         "models": models,
         "colors": colors,
-        "num_cases": comparison.cases["case"].nunique(),
+        "num_cases": num_cases,
         "num_patients": comparison.cases["patient_id"].nunique(),
         "readers_per_case": sorted(set(comparison.cases["num_readers"])),
         "has_test": len(comparison.fifth_reader) > 0,
@@ -100,22 +84,38 @@ def write_page(
         "has_repeats": len(comparison.repeats) > 0,
         "overall_verdicts": overall_verdicts(comparison),
         "scales": rating_scales(comparison),
-        "description": source.facts if source else (),
+        "description": private_names.withhold(facts, "description of the folder"),
         "sections": sections,
-        "has_several_structures": comparison.cases["structure"].nunique() > 1,
         "figures": figures,
+        "worst": worst,
         "object_kind": comparison.object_kind,
         "object_sentences": object_sentences(comparison),
-        "objects": objects,
-        "ratings": ratings,
-        "pictures": list(_write_pictures(worst, source, colors, folder)) if source else [],
+        "objects": objects_table(comparison),
+        "ratings": ratings_table(comparison),
+        "has_gallery": bool(gallery),
         "skipped": python_rows(comparison.skipped),
         "table_names": list(comparison.filled_tables()),
     }
-    for name in ("index.html", "methods.md", "checklist_grras.md"):
-        templates = _templates(is_html=name.endswith(".html"))
-        write_text(folder / name, templates.get_template(f"{name}.j2").render(values))
-    private_names.write_script(folder)
+    texts = render_texts(COMPARISON_TEMPLATES / "texts.html.j2", **values)
+    skipped = comparison.skipped[["name", "reason", "detail"]].fillna("").itertuples(index=False)
+    page = Page(
+        "Agreement of models and readers" if models else "Agreement between readers",
+        texts["lead"],
+        [
+            *result_sections(comparison, sections, figures, worst, colors),
+            PageSection("Worst cases first", gallery, "cases"),
+            excluded_section("Skipped", "name", skipped, private_names),
+            PageSection("Definitions", [texts["definitions"]], "definitions"),
+            PageSection("Files", [texts["files"]], "files"),
+        ],
+        header=[texts["color_key"]],
+        names=private_names,
+        has_downloads=True,
+    )
+    page.write(folder)
+    for name in ("methods.md", "checklist_grras.md"):
+        template = _templates(is_html=False).get_template(f"{name}.j2")
+        write_text(folder / name, template.render(values))
     shutil.copyfile(COMPARISON_TEMPLATES / "references.bib", folder / "references.bib")
 
 
@@ -138,7 +138,7 @@ def _with_pseudonyms(comparison: ReaderComparison, names: PrivateNames) -> Reade
 # Cached, because compiling a template takes longer than filling it in.
 @functools.cache
 def _templates(*, is_html: bool) -> jinja2.Environment:
-    return open_templates(COMPARISON_TEMPLATES, is_html=is_html, counted=format_count)
+    return open_templates(COMPARISON_TEMPLATES, is_html=is_html)
 
 
 def _rank_cases(comparison: ReaderComparison) -> pd.DataFrame:
@@ -162,8 +162,16 @@ def _rank_cases(comparison: ReaderComparison) -> pd.DataFrame:
 
 
 def _write_pictures(
-    worst: pd.DataFrame, source: ComparedFolder, colors: Mapping[str, str], folder: Path
-) -> Iterator[_CasePicture]:
+    worst: pd.DataFrame,
+    comparison: ReaderComparison,
+    source: ComparedFolder,
+    names: PrivateNames,
+    colors: Mapping[str, str],
+    folder: Path,
+) -> Iterator[WorstCase]:
+    """Yield the cases of `_rank_cases`, and write their pictures."""
+    has_several_structures = comparison.cases["structure"].nunique() > 1
+    measure = "F1" if comparison.object_kind else "Dice"
     cases = source.read_with_images(name for name, _ in worst.index)
     for rank, ((_, structure), scores) in enumerate(worst.iterrows(), start=1):
         case, masks, image = next(cases)
@@ -172,7 +180,7 @@ def _write_pictures(
             marked = source.objects(case, masks)
             views = contours.draw_objects(marked, structure, case, image, masks.geometry, colors)
             template = "objects.svg.j2"
-            values: dict[str, object] = {"views": views, "style": read_style("contours.css")}
+            values: dict[str, object] = {"views": views}
         else:
             marked = source.structure_masks(case, masks, structure)
             template = "case.svg.j2"
@@ -187,4 +195,7 @@ def _write_pictures(
         values |= {"side": contours.PANEL_PX, "legend": legend, "models": list(marked.models)}
         path = f"figures/case{rank:02d}.svg"
         write_text(folder / path, _templates(is_html=True).get_template(template).render(values))
-        yield _CasePicture(case.name, structure, path, scores.dropna().to_dict())
+        title = names.of(case.name) + (f", {structure}" if has_several_structures else "")
+        listed = [f"{name} {format_number(score)}" for name, score in scores.dropna().items()]
+        gist = f"{measure}: {', '.join(listed)}"
+        yield WorstCase(structure, CasePicture(title, gist=gist, file=path))

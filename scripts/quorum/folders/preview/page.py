@@ -2,7 +2,6 @@
 
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import NamedTuple
 
 import numpy as np
 from markupsafe import Markup
@@ -12,29 +11,24 @@ from quorum.core.logs import progress
 from quorum.folders.cases import FolderCase
 from quorum.folders.described import FolderDescription
 from quorum.folders.names import shared_folders
-from quorum.folders.preview.outliers import MaskStatistics, StatisticsByStructure
+from quorum.folders.preview.outliers import StatisticsByStructure
 from quorum.folders.preview.planes import contour_colors, draw_case, has_own_colors
 from quorum.folders.summary import list_facts
-from quorum.pages.templating import index_template, read_style
+from quorum.pages.formatting import MISSING, Record, capitalize
+from quorum.pages.page import Page
+from quorum.pages.parts import Bullets, CasePicture, Gallery, PageSection, Part, excluded_section
+from quorum.pages.tables import Table
 
-_TEMPLATES = Path(__file__).parent / "templates"
 _MM3_PER_ML = 1000
-
-
-class _StructureRow(NamedTuple):
-    name: str
-    num_present: int
-    num_empty: int
-    num_unlabelled: int
-    num_objects: int
-    sizes: list[str]
-    """The smallest, the median and the largest."""
-
-
-class _ShownCase(NamedTuple):
-    title: str
-    remarks: Sequence[str]
-    pictures: Sequence[Markup]
+_LEAD = Markup(
+    'Training and comparing read it like this. To correct anything, copy <a href="quorum.yaml">'
+    'quorum.yaml</a> into the folder and edit it. <a href="files.csv">files.csv</a> has the role '
+    "of every file."
+)
+_OUTSIDE = (
+    "A link or a table leads to these files. Check that they are meant to be read before you "
+    "share this page."
+)
 
 
 def render_page(
@@ -44,71 +38,132 @@ def render_page(
     max_cases: int,
 ) -> str:
     """Return the page as HTML, showing `max_cases` unusual cases and as many ordinary ones."""
-    cases = {case.name: case for case in description.cases}
-    ordinary = [name for name in cases if name not in outliers]
-    evenly_spread = np.linspace(0, len(ordinary) - 1, min(max_cases, len(ordinary))).astype(int)
-    unusual = list(outliers)
+    facts = list_facts(description)
+    warnings = [f"{fact.value} ({fact.origin})" for fact in facts if fact.topic == "warning"]
+    properties = [
+        {"property": fact.topic, "value": fact.value, "source": fact.origin}
+        for fact in facts
+        if fact.topic != "warning"
+    ]
+    tables = [Table.of_texts("", "Description", properties)]
+    if statistics_of:
+        tables.append(_structures_table(description, statistics_of))
+    excluded = [
+        (case.name, case.dropped.reason, case.dropped.detail.replace(f"{description.root}/", ""))
+        for case in description.excluded
+    ]
+    sections = [
+        PageSection("Warnings", [Bullets(warnings)] if warnings else []),
+        _outside_section(description),
+        PageSection("Description", tables),
+        excluded_section("Excluded cases", "case", excluded),
+        _unusual_section(description, outliers, max_cases),
+        _ordinary_section(description, outliers, max_cases),
+    ]
+    lead = _LEAD + (" This page shows patients’ IDs." if description.is_private else "")
+    return Page(f"The folder {description.root.resolve().name}", lead, sections).html()
 
-    def show(names: Sequence[str]) -> list[_ShownCase]:
-        return [
-            _show(cases[name], outliers.get(name, ()), description.root)
-            for name in progress(names, "pictures")
-        ]
 
-    is_3d = any(1 not in survey.shape_vox for survey in description.surveys.values())
-    unit = "voxels" if is_3d else "pixels"
-    if description.has_spacing:
-        unit = "ml" if is_3d else "mm²"
-    kind = description.legend.object_kind
-    if kind == "boxes":
-        unit = "mm" if description.has_spacing else unit
-    template = index_template(_TEMPLATES)
-    return template.render(
-        style=read_style() + read_style("gallery.css"),
-        name=description.root.resolve().name,
-        description=description,
-        facts=list_facts(description),
-        structures=[
-            _row(name, by_case, len(cases), unit) for name, by_case in statistics_of.items()
+def _outside_section(description: FolderDescription) -> PageSection:
+    rows = [{"name": name, "real path": path} for name, path in description.outside.items()]
+    table = Table.of_texts("", "Files outside the folder", rows)
+    return PageSection("Warning: files outside the folder", [_OUTSIDE, table] if rows else [])
+
+
+def _unusual_section(
+    description: FolderDescription, outliers: Mapping[str, Sequence[str]], max_cases: int
+) -> PageSection:
+    by_name = {case.name: case for case in description.cases}
+    cases = [by_name[name] for name in outliers]
+    parts: list[Part] = [_gallery(description, cases[:max_cases], outliers)] if cases else []
+    if rows := [
+        {"case": _title(case), "what is unusual": "; ".join(outliers[case.name])}
+        for case in cases[max_cases:]
+    ]:
+        parts.append(Table.of_texts("", "More unusual cases", rows))
+    return PageSection(f"Unusual cases: {len(cases)}", parts)
+
+
+def _ordinary_section(
+    description: FolderDescription, outliers: Mapping[str, Sequence[str]], max_cases: int
+) -> PageSection:
+    cases = [case for case in description.cases if case.name not in outliers]
+    evenly_spread = np.linspace(0, len(cases) - 1, min(max_cases, len(cases))).astype(int)
+    shown = [cases[index] for index in evenly_spread]
+    title = f"{'Other cases' if outliers else 'Cases'}: {len(shown)} of {len(cases)}"
+    return PageSection(title, [_gallery(description, shown, {})] if shown else [])
+
+
+def _gallery(
+    description: FolderDescription,
+    cases: Sequence[FolderCase],
+    remarks: Mapping[str, Sequence[str]],
+) -> Gallery:
+    legend = description.legend
+    has_no_key = has_own_colors(legend) and len(description.readers) == 1
+    return Gallery(
+        [
+            _show(case, remarks.get(case.name, ()), description.root)
+            for case in progress(cases, "pictures")
         ],
-        unit=unit,
-        is_3d=is_3d,
-        kind=kind,
-        colors={}
-        if has_own_colors(description.legend) and len(description.readers) == 1
-        else contour_colors(description.legend),
-        unusual_cases=show(unusual[:max_cases]),
-        more_unusual_cases=[(_title(cases[name]), outliers[name]) for name in unusual[max_cases:]],
-        ordinary_cases=show([ordinary[index] for index in evenly_spread]),
-        num_ordinary=len(ordinary),
+        width_rem=22 if legend.object_kind else 15,
+        colors={} if has_no_key else contour_colors(legend),
     )
 
 
-def _row(
-    name: str, by_case: Mapping[str, MaskStatistics], num_cases: int, unit: str
-) -> _StructureRow:
-    divisor = _MM3_PER_ML if unit == "ml" else 1
-    sizes = [mask.size for mask in by_case.values() if mask.size]
-    object_sizes = [size for mask in by_case.values() for size in mask.object_sizes]
-    texts = ["–"] * 3
-    if sizes:
-        quantiles = np.percentile(object_sizes or sizes, [0, 50, 100]) / divisor
-        texts = [f"{size:,.0f}" if size >= 100 else f"{size:.3g}" for size in quantiles]
-    return _StructureRow(
-        name,
-        len(sizes),
-        len(by_case) - len(sizes),
-        num_cases - len(by_case),
-        len(object_sizes),
-        texts,
-    )
+def _structures_table(
+    description: FolderDescription, statistics_of: StatisticsByStructure
+) -> Table:
+    kind = description.legend.object_kind
+    unit = _size_unit(description)
+    smallest = f"smallest, {unit}"
+    if kind:
+        smallest = f"{'longest side' if kind == 'boxes' else 'size'}, {unit}: smallest"
+    rows = []
+    for name, by_case in statistics_of.items():
+        sizes = [mask.size for mask in by_case.values() if mask.size]
+        object_sizes = [size for mask in by_case.values() for size in mask.object_sizes]
+        num_empty = len(by_case) - len(sizes)
+        row: Record = {
+            "structure": name,
+            "cases with it": len(sizes),
+            "empty": num_empty,
+            "unlabelled": len(description.cases) - len(by_case),
+        }
+        if kind:
+            row = {
+                "class": name,
+                kind: len(object_sizes),
+                "cases with any": len(sizes),
+                "without": num_empty,
+            }
+        quantiles = _format_quantiles(object_sizes or sizes, unit)
+        rows.append(row | dict(zip((smallest, "median", "largest"), quantiles, strict=True)))
+    return Table.of_texts("structures", capitalize(kind or "structures"), rows)
 
 
-def _show(case: FolderCase, remarks: Sequence[str], root: Path) -> _ShownCase:
+def _size_unit(description: FolderDescription) -> str:
+    is_3d = any(1 not in survey.shape_vox for survey in description.surveys.values())
+    if not description.has_spacing:
+        return "voxels" if is_3d else "pixels"
+    if description.legend.object_kind == "boxes":
+        return "mm"
+    return "ml" if is_3d else "mm²"
+
+
+def _format_quantiles(sizes: Sequence[float], unit: str) -> list[str]:
+    """Return the smallest, the median and the largest."""
+    if not sizes:
+        return [MISSING] * 3
+    quantiles = np.percentile(sizes, [0, 50, 100]) / (_MM3_PER_ML if unit == "ml" else 1)
+    return [f"{size:,.0f}" if size >= 100 else f"{size:.3g}" for size in quantiles]
+
+
+def _show(case: FolderCase, remarks: Sequence[str], root: Path) -> CasePicture:
     try:
-        return _ShownCase(_title(case), remarks, draw_case(case, root))
+        return CasePicture(_title(case), draw_case(case, root), remarks=remarks)
     except (Dropped, InputError) as error:
-        return _ShownCase(_title(case), [*remarks, str(error)], [])
+        return CasePicture(_title(case), remarks=[*remarks, str(error)])
 
 
 def _title(case: FolderCase) -> str:

@@ -29,7 +29,6 @@ from quorum.agreement.measures import MEASURES
 from quorum.agreement.presence import PRESENCE_MEASURES
 from quorum.agreement.scoring import CONSENSUS
 from quorum.core.errors import DropReason
-from quorum.core.files import write_text
 from quorum.core.many_structures import MAX_LISTED, list_scores, shown_structures
 from quorum.core.tables import make_table, write_table
 from quorum.folders.described import FolderDescription
@@ -63,22 +62,45 @@ from quorum.inference.results import CaseResult
 from quorum.metrics.intervals import why_no_interval
 from quorum.pages.formatting import (
     Record,
+    capitalize,
     enough_digits,
     format_count,
     format_interval,
     python_rows,
 )
+from quorum.pages.page import Page
+from quorum.pages.parts import (
+    CasePicture,
+    Gallery,
+    Grid,
+    PageSection,
+    Paragraph,
+    Part,
+    excluded_section,
+    link_tables,
+)
 from quorum.pages.private_names import PrivateNames
 from quorum.pages.result_table import measure_name, result_lines
-from quorum.pages.templating import index_template, read_style
+from quorum.pages.tables import Table
 
-_TEMPLATES = Path(__file__).parent / "templates"
 _SUMMARY_FILE = "summary.csv"
 _VERDICT_FILE = "fifth_reader.csv"
 _THRESHOLDS_FILE = "thresholds.csv"
 _FLATTERS = (
     "A threshold that is chosen on these cases flatters the model on them. "
     "Confirm it on other patients."
+)
+_HOW_TO_USE_THRESHOLDS = Markup(
+    "A class is predicted if its probability reaches the threshold. To use one, pass it to "
+    "<code>quorum predict</code> as <code>--threshold</code>. <strong>{}</strong>"
+)
+_HOW_TO_READ = (
+    "The internal figures are from the model’s card: its own study’s held-out patients, if it had "
+    "any. Each figure counts the patients that it rests on (n): a sensitivity, for example, only "
+    "the positive ones. In brackets are 95 % intervals over patients."
+)
+_REAL_NAMES = (
+    "Unlike this page, the other files have the cases’ real names, so don’t share the whole folder."
 )
 # The console gives only these, and the page all.
 _MAIN_MEASURES = (
@@ -194,54 +216,86 @@ class ExternalTestPage(ReviewPage):
             write_table(tests, folder / _VERDICT_FILE, "compared_fifth_reader")
             files = [_VERDICT_FILE, *files]
             self._verdicts = Statement.by_structure(tests["name"].iloc[0], python_rows(tests))
-        thresholds = None
         if self.thresholds is not None:
             write_table(self.thresholds, folder / _THRESHOLDS_FILE, THRESHOLDS)
             files = [_THRESHOLDS_FILE, *files]
-            thresholds = format_thresholds(self.thresholds).to_dict("split")
         names = PrivateNames.numbered(
             [*(case.name for case in self._folder.cases), *excluded]
             + [case.patient for case in self._folder.cases]
         )
-        template = index_template(_TEMPLATES)
-        page = template.render(
-            style=read_style() + read_style("gallery.css"),
-            names=names,
-            num_scored=len(self.cases),
-            warnings=self._warnings,
-            notes=self._notes,
-            scales=describe_scales(self._predictor.models),
-            tables=[
-                (title, self._table(rows).to_dict("split"), _dice_by_structure(rows))
-                for title, rows in self._by_model()
-            ],
-            list_scores=list_scores,
-            verdicts=self._verdicts,
-            thresholds=thresholds,
-            lesions=[
-                (
-                    describe_scores(scores, name),
-                    draw_charts(scores, f"lesions{number}", name, self._unit),
-                )
-                for number, (name, scores) in enumerate(self._lesions.by_structure().items())
-            ],
-            lesion_rules=describe_rules(self._lesions),
-            noun=self._lesions.noun,
-            object_kind=self._lesions.kind,
-            colors=describe_colors(self._lesions.kind),
-            gallery=self._gallery(names),
-            flatters=_FLATTERS,
-            why_no_interval=why_no_interval(
-                has_classes=not all(_is_of_segmenter(rows) for _, rows in self._by_model())
+        sections = [
+            *(self._measures_section(title, rows) for title, rows in self._by_model()),
+            *(
+                PageSection(f"Fifth-reader test of {structure}", [verdict.html()])
+                for structure, verdict in self._verdicts.items()
             ),
-            shown=[(case, self._caption(case)) for case in self.cases[: self._max_pictured]],
-            has_masks=any(STRUCTURE_SCORES in case.rows for case in self.cases),
-            is_3d=any(len(case.pictures) > 1 for case in self.cases),
-            excluded=excluded,
-            files=[_SUMMARY_FILE, *files],
-        )
-        write_text(folder / "index.html", page)
-        names.write_script(folder)
+            self._lesions_section(names),
+            self._thresholds_section(),
+            self._cases_section(names),
+            excluded_section(
+                "Not scored", "image", [(name, *why) for name, why in excluded.items()], names
+            ),
+        ]
+        title = f"External test on {format_count(len(self.cases), 'image')}"
+        header = self._header(names, [_SUMMARY_FILE, *files])
+        Page(title, _lead(len(excluded)), sections, header, names).write(folder)
+
+    def _header(self, names: PrivateNames, files: Sequence[str]) -> list[Part]:
+        warning = Markup("<strong>Warning:</strong> {}.")
+        return [
+            *(Paragraph(warning.format(names.in_text(text))) for text in self._warnings),
+            *(f"Note: {names.in_text(note)}." for note in self._notes),
+            Paragraph(link_tables(files) + f" {_REAL_NAMES}"),
+            *describe_scales(self._predictor.models),
+        ]
+
+    def _measures_section(self, title: str, rows: pd.DataFrame) -> PageSection:
+        dice = _dice_by_structure(rows)
+        has_classes = not all(_is_of_segmenter(rows) for _, rows in self._by_model())
+        parts: list[Part] = [
+            f"Dice: {list_scores(dice)}." if len(dice) > MAX_LISTED else "",
+            f"{_HOW_TO_READ} {why_no_interval(has_classes=has_classes)}",
+            Table.of_texts("", f"Measures of the {title}", self._table(rows)),
+        ]
+        return PageSection(f"The {title}", parts)
+
+    def _lesions_section(self, names: PrivateNames) -> PageSection:
+        parts: list[Part] = []
+        for number, (name, scores) in enumerate(self._lesions.by_structure().items()):
+            figures = draw_charts(scores, f"lesions{number}", name, self._unit)
+            parts += [describe_scores(scores, name), Grid(figures)]
+        if parts:
+            parts = [Paragraph(describe_rules(self._lesions), "note"), *parts, *self._errors(names)]
+        return PageSection(f"{capitalize(self._lesions.noun)}s found and missed", parts)
+
+    def _thresholds_section(self) -> PageSection:
+        parts: list[Part] = []
+        if self.thresholds is not None:
+            table = format_thresholds(self.thresholds)
+            parts = [
+                Paragraph(_HOW_TO_USE_THRESHOLDS.format(_FLATTERS)),
+                Table.of_texts("", "Measures at several thresholds", table),
+            ]
+        return PageSection("Sensitivity and specificity at several thresholds", parts)
+
+    def _cases_section(self, names: PrivateNames) -> PageSection:
+        kind = self._lesions.kind
+        key = ""
+        if kind:
+            key = describe_colors(kind)
+        elif any(STRUCTURE_SCORES in case.rows for case in self.cases):
+            key = f"Each image shows the structure with its lowest Dice. {describe_colors(None)}"
+        cases = [
+            CasePicture(
+                case.name,
+                list(map(Markup, case.pictures)),
+                remarks=self._caption(case),
+                warnings=case.warnings,
+            ).with_pseudonyms(names)
+            for case in self.cases[: self._max_pictured]
+        ]
+        gallery = Gallery(cases, width_rem=30 if kind else 15, style="scored")
+        return PageSection("The worst cases first", [key, gallery])
 
     @property
     def _unit(self) -> str:
@@ -257,7 +311,7 @@ class ExternalTestPage(ReviewPage):
         name = self._predictor.models[0].name
         return make_table([row | {"name": name} for row in rows], "compared_fifth_reader")
 
-    def _gallery(self, names: PrivateNames) -> Markup:
+    def _errors(self, names: PrivateNames) -> list[Part]:
         """Return the worst lesions of the cases that have pictures."""
         errors = [
             row | {"close_up": close_up._replace(picture=names.in_picture(close_up.picture))}
@@ -349,6 +403,14 @@ class ExternalTestPage(ReviewPage):
                 if row["is_dropped"] and shown.confidence is not None
             ]
         return lines
+
+
+def _lead(num_excluded: int) -> Markup:
+    link = f'<a href="#excluded">Not scored: {num_excluded}</a>. ' if num_excluded else ""
+    return Markup(
+        f"Unless a note says otherwise, each model keeps its own thresholds. {link}"
+        "For research only."
+    )
 
 
 def _is_of_segmenter(summary: pd.DataFrame) -> bool:

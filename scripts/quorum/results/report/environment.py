@@ -5,9 +5,8 @@ import re
 import jinja2
 from markupsafe import Markup, escape
 
-from quorum import __version__
 from quorum.core import advice
-from quorum.pages.formatting import capitalize, slug
+from quorum.pages.formatting import capitalize
 from quorum.pages.templating import open_templates
 from quorum.results.report import ASSETS
 from quorum.results.report.folders import REPORT_TEMPLATES, report_template_folders
@@ -16,9 +15,9 @@ from quorum.results.report.folders import REPORT_TEMPLATES, report_template_fold
 def report_templates() -> jinja2.Environment:
     """Return the report's templates, with those of the extensions."""
     templates = open_templates(
-        report_template_folders(), is_html=True, bold=_bold, slug=slug, sentence=capitalize
+        report_template_folders(), is_html=True, bold=_bold, sentence=capitalize
     )
-    templates.globals.update(version=__version__, assets=ASSETS, advice=advice)
+    templates.globals.update(assets=ASSETS, is_interactive=True, advice=advice)
     return templates
 
 

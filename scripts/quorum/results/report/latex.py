@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 
 from quorum.pages.formatting import NO_BREAK_SPACE
-from quorum.results.report.tables import Cell, ReportTable
+from quorum.pages.tables import Cell, Table
 
 _MAX_UPRIGHT_COLUMNS = 9
 # What has a meaning in LaTeX, or is missing from the default font of pdfLaTeX.
@@ -26,7 +26,7 @@ _ESCAPES = str.maketrans(
 )
 
 
-def latex_table(table: ReportTable, caption: str) -> str:
+def latex_table(table: Table, caption: str) -> str:
     """Return a floating table with the cells as the page shows them. A wide one shrinks to fit."""
     columns = table.shown_columns
     alignment = "".join("r" if column.is_number else "l" for column in columns)

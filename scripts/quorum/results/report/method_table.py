@@ -7,9 +7,10 @@ import pandas as pd
 from quorum.agreement.presence import PRESENCE_MEASURES, SPECIFICITY
 from quorum.core.many_structures import MAX_LISTED
 from quorum.pages.formatting import Record, format_count, python_rows
+from quorum.pages.tables import Heading, Table
 from quorum.results.evaluation.paired_tests import MODEL_TEST
 from quorum.results.report.inputs import ReportInputs
-from quorum.results.report.tables import Heading, ReportTable, make_table
+from quorum.results.report.tables import make_table
 
 _ALL_STRUCTURES = "whole"
 _REDUCED_NOTE = (
@@ -19,7 +20,7 @@ _REDUCED_NOTE = (
 MAX_NAMED_STRUCTURES = 3
 
 
-def method_table(inputs: ReportInputs, reference: str) -> ReportTable | None:
+def method_table(inputs: ReportInputs, reference: str) -> Table | None:
     """Return a row for each of the `compared_methods`; None if there are none.
 
     `reference` is a phrase for the masks that they are scored against.

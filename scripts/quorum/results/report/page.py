@@ -3,6 +3,7 @@
 import math
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
+from typing import NamedTuple
 
 import jinja2
 from markupsafe import Markup
@@ -12,6 +13,7 @@ from quorum.core.many_structures import name_structures
 from quorum.core.tables import csv_text
 from quorum.inference.lesion_errors import describe_colors
 from quorum.pages.formatting import capitalize, format_count, python_rows
+from quorum.pages.parts import PageSection
 from quorum.pages.templating import read_style
 from quorum.results.report import ASSETS, SECTIONS
 from quorum.results.report.environment import read_asset, report_templates
@@ -30,14 +32,9 @@ _SMALL_IMAGE_VOX = 48  # images up to this size are shown small, with visible pi
 _FRONT_PAGE = "index"
 
 
-@dataclass(frozen=True)
-class _RenderedSection:
-    name: str
-    title: str
-    gist: str
-    body: Markup
+class _PlacedSection(NamedTuple):
+    section: PageSection
     pages: Mapping[str, int]
-    is_folded: bool
 
 
 @dataclass(frozen=True)
@@ -45,7 +42,7 @@ class _Page:
     name: str
     title: str
     description: str
-    sections: list[_RenderedSection]
+    sections: list[PageSection]
 
     @property
     def heading(self) -> str:
@@ -86,7 +83,7 @@ def report_files(inputs: ReportInputs) -> Iterator[File]:
 
 def _asset_files(content: Content, data_kind: str) -> Iterator[File]:
     for table in content.tables:
-        yield File(f"{ASSETS}/tables/{table.name}.csv", table.csv_text(data_kind))
+        yield File(f"{ASSETS}/tables/{table.name}.csv", table.csv_text(data_kind=data_kind))
     for figure in content.figures:
         yield File(f"{ASSETS}/figures/{figure.name}.svg", figure.standalone(data_kind))
     for file in content.files:
@@ -95,7 +92,7 @@ def _asset_files(content: Content, data_kind: str) -> Iterator[File]:
 
 def _render_section(
     templates: jinja2.Environment, name: str, section: Section, content: Content, data_kind: str
-) -> _RenderedSection:
+) -> _PlacedSection:
     """Return a section as HTML, from its own template if it has one, with links to its tables."""
     shown_tables = [table.name for table in content.tables]
     sources = dict.fromkeys([*section.required_tables, *section.optional_tables, *shown_tables])
@@ -108,12 +105,17 @@ def _render_section(
         warning=label_of(data_kind).tag,
         downloads={table: table.replace("_", " ") for table in sources if table in section.tables},
     )
-    title = content.title or section.title
-    pages = content.pages or section.pages
-    return _RenderedSection(name, title, content.gist, Markup(body), pages, section.is_folded)
+    shown = PageSection(
+        content.title or section.title,
+        [Markup(body)],
+        name,
+        fold="closed" if section.is_folded else "open",
+        gist=content.gist,
+    )
+    return _PlacedSection(shown, content.pages or section.pages)
 
 
-def _arrange_pages(inputs: ReportInputs, sections: list[_RenderedSection]) -> list[_Page]:
+def _arrange_pages(inputs: ReportInputs, sections: list[_PlacedSection]) -> list[_Page]:
     """Return the pages that have a section: those of labels.yaml, then any others."""
     used_names = {_FRONT_PAGE}.union(*(section.pages for section in sections))
     names = [name for name in LABELS.pages if name in used_names]
@@ -121,8 +123,9 @@ def _arrange_pages(inputs: ReportInputs, sections: list[_RenderedSection]) -> li
     pages = []
     for name in names:
         label = LABELS.pages.get(name) or PageLabel(title=capitalize(name.replace("_", " ")))
-        page_sections = [section for section in sections if name in section.pages]
-        page_sections.sort(key=lambda section: section.pages[name])
+        placed = [section for section in sections if name in section.pages]
+        placed.sort(key=lambda section: section.pages[name])
+        page_sections = [section for section, _ in placed]
         pages.append(_Page(name, label.title, inputs.terms.fill(label.description), page_sections))
     return pages
 

@@ -25,9 +25,10 @@ import pandas as pd
 
 from quorum.pages.figures import RenderedChart
 from quorum.pages.formatting import Record
+from quorum.pages.tables import Table
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.labels import LIDC_TERMS
-from quorum.results.report.tables import ReportTable, labelled_table
+from quorum.results.report.tables import labelled_table
 
 
 class File(NamedTuple):
@@ -53,7 +54,7 @@ class Content:
     """
 
     gist: str = ""
-    tables: Sequence[ReportTable] = ()
+    tables: Sequence[Table] = ()
     figures: Sequence[RenderedChart] = ()
     values: Mapping[str, object] = field(default_factory=dict)
     files: Iterable[File] = ()
@@ -96,6 +97,6 @@ class Section(ABC):
 
     def table(
         self, name: str, rows: pd.DataFrame | Sequence[Record], **placeholders: object
-    ) -> ReportTable:
+    ) -> Table:
         """Return a table with the caption and headings of an entry in `tables.yaml`."""
         return labelled_table(name, rows, self.terms, **placeholders)

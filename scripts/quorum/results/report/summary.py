@@ -15,8 +15,8 @@ import pandas as pd
 from quorum.metrics.bootstrap import Estimate
 from quorum.pages.figures import RenderedChart
 from quorum.pages.formatting import Record, capitalize, python_value
+from quorum.pages.tables import Heading, Table
 from quorum.results.report.inputs import ReportInputs
-from quorum.results.report.tables import Heading, ReportTable
 
 
 @dataclass(frozen=True)
@@ -86,7 +86,7 @@ class MainResult:
     caution: str = ""
     by_structure: str = ""
     lists_other_measures: bool = False
-    methods: ReportTable | None = None
+    methods: Table | None = None
     is_beside_reader: bool = False
     has_classes: bool = False
 

@@ -16,13 +16,14 @@ from quorum.pages import charts
 from quorum.pages.figures import GREY, RenderedChart
 from quorum.pages.formatting import Record, capitalize, format_interval, python_value
 from quorum.pages.result_table import result_lines
+from quorum.pages.tables import Heading, Table
 from quorum.results.report import RESULT_LINES, SECTIONS, SUMMARIES
 from quorum.results.report.latex import latex_table
 from quorum.results.report.section import Content, File, Section
 from quorum.results.report.sections.differences import describe_differences
 from quorum.results.report.sections.training_fit import TrainingFit
 from quorum.results.report.summary import MainResult, ResultRow
-from quorum.results.report.tables import Heading, ReportTable, make_table
+from quorum.results.report.tables import make_table
 
 _VALUE = "value (95 % CI)"
 # ASSUME: with fewer scored patients, more data is the likeliest remedy (choice).
@@ -44,7 +45,7 @@ class RenderedResult:
     """
 
     result: MainResult
-    table: ReportTable
+    table: Table
     figure: RenderedChart
     counts: str
     caveats: list[str]
@@ -52,14 +53,14 @@ class RenderedResult:
     warning: str
 
     @property
-    def shown_tables(self) -> list[ReportTable]:
+    def shown_tables(self) -> list[Table]:
         """The tables of the page, the LaTeX files and the cards."""
         methods = self.result.methods
         if methods is None:
             return [self.table]
         return [self.table, methods] if self.result.is_beside_reader else [methods]
 
-    def latex(self, table: ReportTable, tag: str) -> str:
+    def latex(self, table: Table, tag: str) -> str:
         """Return one of the `shown_tables` as LaTeX. `tag` marks images that aren't real."""
         parts = [tag, table.caption]
         if self.counts and table is self.shown_tables[0]:

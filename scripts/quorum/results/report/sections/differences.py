@@ -2,10 +2,11 @@
 
 import pandas as pd
 
+from quorum.pages.tables import Heading, Table
 from quorum.results.report import SECTIONS
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.section import Content, Section
-from quorum.results.report.tables import Heading, ReportTable, make_table
+from quorum.results.report.tables import make_table
 
 # The differences that stand beside the scores, each with a regular expression for its settings.
 _MAIN_SETTINGS = {
@@ -87,7 +88,7 @@ def _describe_losses(values: pd.DataFrame, experiment: str) -> str:
     return " + ".join(terms) or "only what all share"
 
 
-def _side_by_side(task: str, rows: pd.DataFrame) -> ReportTable:
+def _side_by_side(task: str, rows: pd.DataFrame) -> Table:
     # Without the prefix, an experiment could be taken for a column whose values have labels.
     values = rows.pivot(index="setting", columns="experiment", values="value").add_prefix("in_")
     headings = [Heading(f"in_{name}", name) for name in rows["experiment"].unique()]

@@ -12,10 +12,10 @@ from quorum.images.display import LUNG, Display
 from quorum.learning.tasks.detection.measures import COORDINATES_MM, of_first_run
 from quorum.pages import pictures
 from quorum.pages.formatting import Record, format_number, python_rows
+from quorum.pages.tables import Table
 from quorum.results.report import SECTIONS
 from quorum.results.report.sample_pictures import sample_classes, shown_slices
 from quorum.results.report.section import Content, Section
-from quorum.results.report.tables import ReportTable
 
 _NUM_PICTURES = 6
 _NUM_ROWS = 40
@@ -34,7 +34,7 @@ class _Gallery(NamedTuple):
 
 class _TaskFailures(NamedTuple):
     gist: str
-    tables: Sequence[ReportTable] = ()
+    tables: Sequence[Table] = ()
     galleries: Sequence[_Gallery] = ()
 
 
@@ -124,7 +124,7 @@ class FailureGalleries(Section):
         experiment = self.inputs.main_experiment(rows["experiment"])
         return experiment, of_first_run(rows[rows["experiment"] == experiment])
 
-    def _pictured_table(self, name: str, rows: pd.DataFrame, experiment: str) -> ReportTable:
+    def _pictured_table(self, name: str, rows: pd.DataFrame, experiment: str) -> Table:
         table = self.table(name, rows.head(_NUM_ROWS), model=self.inputs.display_name(experiment))
         return dataclasses.replace(table, opens_samples=True, num_pictures=_NUM_PICTURES)
 

@@ -1,9 +1,10 @@
 """Results that no other section shows, such as those of a task without a section of its own."""
 
 from quorum.core.table_schemas import load_schema
+from quorum.pages.tables import Heading, Table
 from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section
-from quorum.results.report.tables import Heading, ReportTable, make_table
+from quorum.results.report.tables import make_table
 
 _NUM_SHOWN_ROWS = 100
 
@@ -27,7 +28,7 @@ class OtherResults(Section):
         ]
         return Content(tables=tables) if tables else None
 
-    def _plain_table(self, schema: str) -> ReportTable:
+    def _plain_table(self, schema: str) -> Table:
         """Return the first rows of the table `schema`, with an interval in one column."""
         rows = self.inputs.ordered(schema).head(_NUM_SHOWN_ROWS)
         headings = {column: Heading(column, self.terms.column_label(column)) for column in rows}

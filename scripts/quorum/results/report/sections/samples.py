@@ -18,11 +18,12 @@ from quorum.data.samples.fields import COMMON_FIELDS
 from quorum.learning.tasks.detection.measures import of_first_run
 from quorum.pages import pictures
 from quorum.pages.formatting import Record, slug
+from quorum.pages.tables import Heading, Table
 from quorum.results.report import SECTIONS
 from quorum.results.report.environment import report_templates
 from quorum.results.report.sample_pictures import draw_sample, sample_classes
 from quorum.results.report.section import Content, File, Section
-from quorum.results.report.tables import Heading, ReportTable, make_table
+from quorum.results.report.tables import make_table
 from quorum.results.report.viewer import viewable_samples, viewer_files
 
 _NUM_CARDS_IN_PAGE = 12
@@ -111,7 +112,7 @@ class Gallery(Section):
             return "fit"
         return f"{self.terms.sample_measure.lower()}_{self.inputs.shown_experiment}"
 
-    def _sample_table(self) -> ReportTable:
+    def _sample_table(self) -> Table:
         """Return one row per sample with all that is known of it, the worst results first.
 
         After `_MAX_ROWS` rows, it only has the samples that other sections link to.
@@ -206,7 +207,7 @@ class Gallery(Section):
         return frame.sort_values(keys, ascending=ascending, ignore_index=True)
 
     def _draw_cards(
-        self, table: ReportTable, rows: Sequence[Record], viewable: Collection[str]
+        self, table: Table, rows: Sequence[Record], viewable: Collection[str]
     ) -> Iterator[_Card]:
         """Yield each row's card as HTML, with the files from which the page loads it later."""
         index_of = self.inputs.require_samples().index_of

@@ -11,6 +11,7 @@ from quorum.metrics.bootstrap import MIN_PATIENTS
 from quorum.pages import charts
 from quorum.pages.figures import RenderedChart
 from quorum.pages.formatting import format_percent
+from quorum.pages.tables import Heading
 from quorum.results.report import SUMMARIES
 from quorum.results.report.labels import Terms
 from quorum.results.report.summary import (
@@ -20,7 +21,6 @@ from quorum.results.report.summary import (
     estimate_in,
     other_experiments,
 )
-from quorum.results.report.tables import Heading
 
 _BLOB_DETECTOR = "a simple blob detector"
 _CURVE_LABELS = {

@@ -6,9 +6,10 @@ import numpy as np
 import pandas as pd
 
 from quorum.pages.formatting import Record, python_rows
+from quorum.pages.tables import Heading, Table
 from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section
-from quorum.results.report.tables import Heading, ReportTable, make_table
+from quorum.results.report.tables import make_table
 from quorum.results.report.task_measures import AUROC, SUSPICION_AUROC
 
 # Masks are compared with the reader left out instead.
@@ -54,7 +55,7 @@ class Sites(Section):
     def _of_trained_experiments(self, table: pd.DataFrame) -> pd.DataFrame:
         return table[table["experiment"].isin(self.tables["runs"]["experiment"])]
 
-    def _measure_tables(self) -> list[ReportTable]:
+    def _measure_tables(self) -> list[Table]:
         """Return a list with one table, of each classifier's or rating network's AUROC by site.
 
         The list is empty if the study has no such networks.
@@ -79,7 +80,7 @@ class Sites(Section):
                 rows.append(row)
         return [self.table("sites-measures", rows)] if rows else []
 
-    def _dice_tables(self) -> list[ReportTable]:
+    def _dice_tables(self) -> list[Table]:
         """Return two tables by site: each model's Dice minus a reader's, and the Dice of both.
 
         The list is empty if the study has no Dice by site.
@@ -101,7 +102,7 @@ class Sites(Section):
         }
         return [self._difference_table(groups, labels), self._mean_table(groups, labels)]
 
-    def _difference_table(self, groups: pd.DataFrame, labels: dict[str, str]) -> ReportTable:
+    def _difference_table(self, groups: pd.DataFrame, labels: dict[str, str]) -> Table:
         """Return each model's Dice minus that of the reader left out, with a column per site.
 
         Args:
@@ -122,7 +123,7 @@ class Sites(Section):
         caption = f"Dice, model minus {self.terms.reader} (95 % CI)"
         return make_table("sites", caption, rows, headings, terms=self.terms)
 
-    def _mean_table(self, groups: pd.DataFrame, labels: dict[str, str]) -> ReportTable:
+    def _mean_table(self, groups: pd.DataFrame, labels: dict[str, str]) -> Table:
         """Return each model's mean Dice by site, with a last row for the reader who was left out.
 
         The arguments are those of `_difference_table`.

@@ -3,9 +3,9 @@
 import pandas as pd
 
 from quorum.pages.formatting import python_rows
+from quorum.pages.tables import Heading
 from quorum.results.report import SUMMARIES
 from quorum.results.report.summary import MainResult, ResultRow, Summary, without_interval
-from quorum.results.report.tables import Heading
 
 _WEIGHTS = (
     Heading("first_weight", "weight of a"),

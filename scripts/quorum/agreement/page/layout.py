@@ -1,0 +1,89 @@
+"""Arrange a comparison's sentences, figures, tables and pictures as the sections of its page."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from markupsafe import Markup
+
+from quorum.agreement.page.sections import (
+    StructureSection,
+    object_sentences,
+    objects_table,
+    overall_verdicts,
+    rating_scales,
+    ratings_table,
+)
+from quorum.agreement.tables import ReaderComparison
+from quorum.pages.figures import RenderedChart
+from quorum.pages.parts import Bullets, CasePicture, Grid, PageSection, Paragraph, Part
+
+# Of more structures, only the first starts unfolded.
+_MAX_UNFOLDED = 3
+_HEADLINE = Markup('<div class="verdict"><p class="headline">{}</p></div>')
+_SEE_POWER = Markup('{} See <a href="#figure-{}-power">how many patients are needed</a>.')
+
+
+class WorstCase(NamedTuple):
+    """The picture of a structure in one of the cases with the least agreement."""
+
+    structure: str
+    picture: CasePicture
+
+
+def result_sections(
+    comparison: ReaderComparison,
+    structures: Sequence[StructureSection],
+    figures: Mapping[str, Sequence[RenderedChart]],
+    worst: Sequence[WorstCase],
+    colors: Mapping[str, str],
+) -> list[PageSection]:
+    """Return the verdicts, and then the agreement on objects, on each structure and on ratings."""
+    headlines: list[Part] = [_HEADLINE.format(text) for text in overall_verdicts(comparison)]
+    verdicts = headlines or [part for structure in structures for part in _verdicts(structure)]
+    sections = [PageSection("", verdicts), _objects_section(comparison)]
+    prefix = "Worst case: " if comparison.cases["case"].nunique() > 1 else ""
+    for number, structure in enumerate(structures):
+        pictures = [case.picture for case in worst if case.structure == structure.name]
+        parts: list[Part] = [
+            *(_verdicts(structure) if headlines else ()),
+            Paragraph(structure.headline(), "answer"),
+            *(Paragraph(sentence, "callout") for sentence in structure.model_scores()),
+            *(replace(picture, title=prefix + picture.title) for picture in pictures[:1]),
+            Grid(figures[structure.name], structure.tables(colors)),
+        ]
+        is_open = number == 0 or len(structures) <= _MAX_UNFOLDED
+        sections.append(
+            PageSection(
+                structure.title,
+                parts,
+                fold="open" if is_open else "closed",
+                gist=structure.headline(),
+            )
+        )
+    return [*sections, _ratings_section(comparison)]
+
+
+def _verdicts(structure: StructureSection) -> list[Part]:
+    parts: list[Part] = []
+    for statement in structure.statements.values():
+        parts.append(statement.html())
+        if statement.lacks_patients and structure.power:
+            advice = _SEE_POWER.format(structure.sample_size_advice(), structure.key)
+            parts.append(Paragraph(advice))
+    return parts
+
+
+def _objects_section(comparison: ReaderComparison) -> PageSection:
+    if not comparison.object_kind:
+        return PageSection("", [])
+    answer, *sentences = object_sentences(comparison)
+    table = objects_table(comparison)
+    parts: list[Part] = [Paragraph(answer, "answer"), Bullets(sentences)]
+    return PageSection("", [*parts, table] if table.rows else parts, "objects")
+
+
+def _ratings_section(comparison: ReaderComparison) -> PageSection:
+    table = ratings_table(comparison)
+    scales = [f"{name} was read as {scale}." for name, scale in rating_scales(comparison).items()]
+    return PageSection("", [table, Bullets(scales)] if table.rows else [], "ratings")
