@@ -37,7 +37,7 @@ RANDOM_TASKS = ("generation", "adversarial", "features", "rating_features")
 PLAIN = {"batch_size": 2, "intensity": {"noise_std": 0.0}, "speed": {"precision": "fp32"}}
 FAST = {"batch_size": 16, "speed": {"precision": "bf16"}}
 MATRIX_SIDE = 8192
-# NVIDIA's GPUs round the inputs of convolutions to three digits (TF32).
+# A GPU's convolutions use other algorithms, which round differently.
 NETWORK_TOLERANCE = 0.02
 GPU_RULES = ("train_model", "predict_samples", "explain_predictions")
 

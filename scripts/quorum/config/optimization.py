@@ -61,7 +61,7 @@ class SpeedConfig(Settings):
     """The precision of the network's layers; weights and losses stay in fp32.
 
     `auto` takes `bf16` where the hardware has it, and `fp16` on older GPUs such as the T4.
-    A trained classifier is always scored in fp32.
+    A trained classifier is always scored in fp32. A GPU never replaces fp32 by TF32.
     """
     is_channels_last: Literal["auto"] | bool = "auto"
     """Whether to use the channels-last memory layout.
@@ -69,7 +69,7 @@ class SpeedConfig(Settings):
     `auto`: on a CPU; and on an NVIDIA GPU in 16 bits, if the network's normalisation is by batch.
     """
     is_compiled: Literal["auto"] | bool = "auto"
-    """Whether to use `torch.compile`, which takes about a minute before the first step.
+    """Whether to use `torch.compile` for the network and the loss's softmax. It takes a minute.
 
     `auto`: on a GPU, if `is_deterministic` is off, and the remaining steps are measured to save
     more time than the compiling takes.

@@ -250,7 +250,11 @@ class TrainingConfig(AugmentationSettings):
     speed: SpeedConfig = SpeedConfig()
     """Settings for speed."""
     is_deterministic: bool = False
-    """Whether to use only deterministic algorithms, which are slower."""
+    """Whether to use only deterministic algorithms, which are slower.
+
+    On a GPU, PyTorch has none for a few operations, such as deformable attention's `grid_sample`.
+    A network that uses one is refused in its first step.
+    """
 
     auto: tuple[str, ...] = ()
     """Which of `AUTO_KEYS` were given as `auto`. They hold defaults until they are chosen."""

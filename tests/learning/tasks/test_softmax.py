@@ -1,5 +1,7 @@
 """The losses of structures that exclude each other, against PyTorch's and against one-hot masks."""
 
+from unittest import mock
+
 import pytest
 import torch
 from loss_values import softmax_loss, total_loss
@@ -97,3 +99,25 @@ def test_slabs_change_neither_the_loss_nor_its_gradient(monkeypatch, has_reader)
     whole = results()
     monkeypatch.setattr(softmax, "_MAX_WHOLE_VALUES", 0)
     torch.testing.assert_close(results(), whole, rtol=1e-5, atol=1e-8)
+
+
+@pytest.mark.slow
+def test_the_softmax_compiles_to_one_graph_with_the_same_loss_and_gradient(monkeypatch):
+    # This backend traces as the usual one does, but needs no compiler.
+    compiled = torch.compile(
+        softmax._summarize_logits, dynamic=True, fullgraph=True, backend="aot_eager"
+    )
+    spy = mock.Mock(wraps=compiled)
+    monkeypatch.setattr(softmax, "_compiled_summarize_logits", lambda: spy)
+    classes = torch.randint(3, (2, 1, 2, 4, 4))
+    is_labelled = torch.tensor([[True, True, False], [True] * 3])
+    labels = ClassLabels(classes, torch.ones(classes.shape), is_labelled)
+    logits = torch.randn(2, 3, 2, 4, 4, requires_grad=True)
+
+    def loss_and_gradient(**options):
+        losses = parse_losses(CROSS_ENTROPY | {"dice": 1})
+        loss = CategoricalBatch(logits, labels).loss(losses, [logits], 0.2, **options).total
+        return loss, torch.autograd.grad(loss, logits)
+
+    torch.testing.assert_close(loss_and_gradient(is_compiled=True), loss_and_gradient())
+    assert spy.call_count == 1

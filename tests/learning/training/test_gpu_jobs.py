@@ -41,6 +41,14 @@ def assert_same_losses(out: Path, expected_out: Path) -> None:
     assert history_of(out)["loss"].tolist() == pytest.approx(expected, rel=1e-3)
 
 
+def test_choosing_a_gpu_turns_off_tf32(monkeypatch):
+    monkeypatch.setattr(torch.backends.cudnn, "allow_tf32", True)
+    with simulated_gpu():
+        devices.choose_device()
+    assert not torch.backends.cudnn.allow_tf32
+    assert not torch.backends.cuda.matmul.allow_tf32
+
+
 def make_on_gpu(_) -> torch.Tensor:
     """Return a tensor on the simulated GPU."""
     return torch.ones(2, device="meta")

@@ -257,7 +257,7 @@ def test_a_jobs_memory_counts_what_it_holds_already(cohort, monkeypatch):
     [
         pytest.param("quorum.learning.tasks.segmentation.task.crop_batch", id="in a step"),
         pytest.param(
-            "quorum.learning.training.loop.Trainer._move_average", id="beside the weights"
+            "quorum.learning.training.loop.WeightAverage.update_parameters", id="beside the weights"
         ),
         pytest.param(
             "quorum.learning.tasks.segmentation.task.NoduleTask.validate", id="in a validation"
@@ -327,3 +327,16 @@ def test_the_hosts_memory_is_not_mistaken_for_the_gpus():
         memory.explaining_out_of_memory("cuda", "while loading", "give it more"),
     ):
         raise MemoryError
+
+
+def test_a_timed_step_leaves_out_the_reading(cohort, monkeypatch):
+    trainer = make_trainer(cohort)
+    clock = SimpleNamespace(now_s=0.0)
+    monkeypatch.setattr(trial_steps, "time", SimpleNamespace(perf_counter=lambda: clock.now_s))
+
+    def taking(duration_s):
+        return lambda *_: setattr(clock, "now_s", clock.now_s + duration_s)
+
+    monkeypatch.setattr(trainer.task, "read_batch", taking(100))
+    monkeypatch.setattr(trainer, "training_step", taking(1))
+    assert trial_steps.time_steps(trainer, 2) == (1, 1)

@@ -19,6 +19,7 @@ from quorum.core.errors import InputError, check_name
 from quorum.core.tables import read_table
 from quorum.data.samples.shards import SampleSet
 from quorum.learning.training.batches import BatchSpec
+from quorum.learning.training.copies import to_device
 from quorum.learning.training.run_spec import CategoricalColumn, ClinicalColumn, NumericColumn
 from quorum.learning.training.store import Store
 
@@ -133,7 +134,7 @@ def append_channels(
         values.append(store.columns["clinical"][spec.sample])
     if not values:
         return images
-    channels = torch.cat(values, 1).to(images.device)[..., None, None, None]
+    channels = to_device(torch.cat(values, 1), images.device)[..., None, None, None]
     return torch.cat([images, channels.expand(-1, -1, *images.shape[2:])], 1)
 
 

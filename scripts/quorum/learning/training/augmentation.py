@@ -31,6 +31,7 @@ from quorum.config.augmentation import (
 )
 from quorum.config.types import Window, Windows, list_windows
 from quorum.core.arrays import BoolArray, FloatArray
+from quorum.learning.training.copies import to_device
 
 ImageChange: TypeAlias = Callable[[Tensor], Tensor]
 """Changes one image: float32 (channel, z, y, x), from -1 to 1. It must be picklable."""
@@ -240,7 +241,7 @@ def normalize(images: Tensor, window: Windows) -> Tensor:
 
 def by_channel(values: float | Sequence[float], images: Tensor) -> Tensor:
     """Return one value, or each channel's, to broadcast with images (.., channel, z, y, x)."""
-    return images.new_tensor(values).view(-1, 1, 1, 1)
+    return to_device(torch.tensor(values, dtype=images.dtype), images.device).view(-1, 1, 1, 1)
 
 
 def blur(image: Tensor, sigma_vox: Sequence[float]) -> Tensor:
@@ -295,7 +296,7 @@ def apply_bias_field(image: Tensor, log_field: FloatArray) -> Tensor:
 
     `log_field` is the field's logarithm on a coarse grid (z, y, x) over the image.
     """
-    coarse = _as_float32(log_field).to(image.device)[None, None]
+    coarse = to_device(_as_float32(log_field), image.device)[None, None]
     field = functional.interpolate(coarse, image.shape[1:], mode="trilinear", align_corners=True)
     biased: Tensor = (image + 1) * field[0].exp() - 1
     return biased.clamp(max=1)
@@ -310,12 +311,13 @@ def _drop_channels(image: Tensor, config: ChannelDropoutConfig, seed: int) -> Te
     rng = np.random.default_rng(seed)
     substitute = rng.integers(len(image))
     is_missing = rng.random(len(image)) < config.missing_share
-    return image[np.where(is_missing, substitute, range(len(image))).tolist()]
+    channels = torch.from_numpy(np.where(is_missing, substitute, range(len(image))))
+    return image[to_device(channels, image.device)]
 
 
 def _change_contrasts(image: Tensor, config: ChannelContrastConfig, seed: int) -> Tensor:
     uniform = np.random.default_rng(seed).uniform(-1, 1, (2, len(image), 1, 1, 1))
-    exponents, shifts = _as_float32(uniform).to(image.device)
+    exponents, shifts = to_device(_as_float32(uniform), image.device)
     brightness = (image + 1) / 2
     changed: Tensor = brightness * config.max_gain**exponents + config.max_offset * shifts
     return 2 * changed.clamp(0, 1) - 1

@@ -17,6 +17,7 @@ from quorum.learning.networks.blocks.warping import affine_sources, warp
 from quorum.learning.training.added_inputs import append_channels
 from quorum.learning.training.augmentation import by_channel, deform, normalize
 from quorum.learning.training.batches import BatchSpec, fixed_spec
+from quorum.learning.training.copies import to_device
 from quorum.learning.training.store import LabelCrops, Store, StreamedStore
 
 EVALUATION_BATCH_SIZE = 8
@@ -203,13 +204,14 @@ class _Cropper:
         stored_origin = store.columns["corner"][spec.sample] if has_only_crops else origin
         corners = [*_visible_box(store, spec), origin, end, stored_origin]
         # One copy to the device for all of them.
-        relative = torch.stack([_by_axis(corner - spec.start) for corner in corners]).to(device)
+        relative = torch.stack([_by_axis(corner - spec.start) for corner in corners])
+        relative = to_device(relative, device)
 
         self.visible = _Box(lower=relative[0], upper=relative[1])
         self.whole = _Box(lower=relative[2], upper=relative[3])
         self._stored_origin = relative[4]
         self._stored_vox = store.arrays["image"].shape[-3:]
-        self._rows = spec.sample.to(device)
+        self._rows = to_device(spec.sample, device)
 
     def flat_index(self, coordinates: Sequence[Tensor], box: _Box) -> Tensor:
         """Return where voxels are in a flattened stored volume: int32 (batch, z, y, x).
@@ -261,8 +263,8 @@ def _change_intensity(hu: Tensor, spec: BatchSpec, window: Windows) -> Tensor:
     """
     if spec.scale.any() or spec.shift_hu.any():
         lowest_hu = by_channel([lower for lower, _ in list_windows(window)], hu)
-        scale = spec.scale.to(hu.device)[..., None, None, None]
-        shift_hu = spec.shift_hu.to(hu.device)[..., None, None, None]
+        scale = to_device(spec.scale, hu.device)[..., None, None, None]
+        shift_hu = to_device(spec.shift_hu, hu.device)[..., None, None, None]
         hu = (hu - lowest_hu) * (1 + scale) + lowest_hu + shift_hu
     if np.any(spec.noise_std):
         generator = torch.Generator(hu.device).manual_seed(spec.noise_seed)
@@ -287,9 +289,9 @@ def _sources(coordinates: list[Tensor], spec: BatchSpec, device: torch.device) -
     The coordinates along z, y and x broadcast to (batch, z, y, x), the shape of the three results.
     """
     if spec.affine.numel():
-        coordinates = affine_sources(coordinates, spec.affine.to(device))
+        coordinates = affine_sources(coordinates, to_device(spec.affine, device))
     if spec.displacement.numel():
-        coordinates = deform(coordinates, spec.displacement.to(device))
+        coordinates = deform(coordinates, to_device(spec.displacement, device))
     return coordinates
 
 
@@ -344,7 +346,7 @@ def _flipped_coordinates(
 
     `is_flipped` is bool (batch, 3). The three results broadcast to (batch, z, y, x).
     """
-    flips = _by_axis(is_flipped).to(device)
+    flips = to_device(_by_axis(is_flipped), device)
     return [
         torch.where(flips[axis], coordinate.flip(0), coordinate)
         for axis, coordinate in enumerate(_coordinates(crop_vox, device))

@@ -97,7 +97,8 @@ def choose_device() -> torch.device:
 def choose_device_type() -> Literal["cpu", "cuda", "mps"]:
     """Return the kind of device that this process computes on, and log it.
 
-    With `auto`, this is the GPU if torch can use it, otherwise the CPU.
+    With `auto`, this is the GPU if torch can use it, otherwise the CPU. On NVIDIA's, it turns off
+    TF32, so that fp32 is as precise as on the CPU.
 
     Raises:
         InputError: If QUORUM_DEVICE is unknown, or names a GPU that isn't usable.
@@ -122,6 +123,8 @@ def choose_device_type() -> Literal["cpu", "cuda", "mps"]:
     if problem is None:
         names = ", ".join(gpu.name for gpu in machine.gpus)
         _LOG.info("device: cuda (%s; %s)", names, software)
+        # By default, convolutions in fp32 would round their inputs to three digits (TF32).
+        torch.backends.cudnn.allow_tf32 = False
         return "cuda"
 
     if requested == "cuda":

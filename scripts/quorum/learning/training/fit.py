@@ -10,7 +10,6 @@ from typing import cast
 import torch
 
 from quorum.config.planned import GPU_BUDGET, MIN_GPU_MEMORY_GB
-from quorum.config.training import TrainingConfig
 from quorum.core import advice
 from quorum.core.errors import InputError, Preempted
 from quorum.core.logs import LOG
@@ -22,6 +21,7 @@ from quorum.learning.training import devices
 from quorum.learning.training.apple_trial import find_step_problem
 from quorum.learning.training.checkpoints import RunKey, find_checkpoint
 from quorum.learning.training.crops import check_size
+from quorum.learning.training.determinism import set_determinism
 from quorum.learning.training.hardware import Hardware
 from quorum.learning.training.local_copies import copy_to_local_disk
 from quorum.learning.training.loop import Trainer
@@ -262,18 +262,6 @@ def open_stores(
         return store
 
     return Stores(open_store(data.parts.train), open_store(data.parts.validate))
-
-
-def set_determinism(settings: TrainingConfig) -> None:
-    """Switch torch's deterministic algorithms on or off, as `is_deterministic` says."""
-    # Only if it changes, because this call spends a second on imports.
-    if settings.is_deterministic != torch.are_deterministic_algorithms_enabled():
-        torch.use_deterministic_algorithms(settings.is_deterministic)
-    # All crops have one size, so it pays to time cuDNN's algorithms once. The winner can vary.
-    torch.backends.cudnn.benchmark = not settings.is_deterministic
-    if settings.is_deterministic:
-        # cuBLAS is deterministic only with a fixed workspace.
-        os.environ["CUBLAS_WORKSPACE_CONFIG"] = ":4096:8"
 
 
 def _held_out_to_show(task: AnyTask, data: TrainingData, device: torch.device) -> Store | None:

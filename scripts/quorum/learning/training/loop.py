@@ -4,26 +4,29 @@ Everything in a step depends only on its number: batches, dropout, learning rate
 killed run resumes from its checkpoint exactly as if it had not been interrupted.
 """
 
+import contextlib
 import functools
 import hashlib
 import math
 import sys
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
+from typing import NamedTuple
 
 import numpy as np
 import torch
 from torch import Tensor, nn
 from torch.optim import Optimizer
-from torch.optim.swa_utils import AveragedModel
 
 from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError, Preempted
 from quorum.core.logs import LOG, progress
 from quorum.learning.training.batches import BatchKey, BatchSpec, Stream
 from quorum.learning.training.checkpoints import list_checkpoints, save_checkpoint
+from quorum.learning.training.copies import to_device
+from quorum.learning.training.determinism import deterministic_gradients
 from quorum.learning.training.fine_tuning import load_start
 from quorum.learning.training.monitoring import TensorBoardWriter
 from quorum.learning.training.optimizers import learning_rate
@@ -33,17 +36,23 @@ from quorum.learning.training.records import CompileTrial
 from quorum.learning.training.state import Checkpoint, TrainerState
 from quorum.learning.training.step_sequence import Steps, TrainingStep
 from quorum.learning.training.store import Store, Stores
-from quorum.learning.training.task import AnyTask, BatchT, Metrics, TrainingContext
+from quorum.learning.training.task import AnyTask, BatchT, Metrics, StepLosses, TrainingContext
 from quorum.learning.training.transfer import initially_frozen_layers, set_trainable
+from quorum.learning.training.weight_average import WeightAverage
 
 # ASSUME: a loss this many times that of the first step (or 1, if that is more) has exploded.
 _EXPLOSION_FACTOR = 1000.0
-# ASSUME: the decay is n / (9 + n) until `ema_decay` is reached, to forget the initial weights
-# (Polyak averaging with warm-up, as in TensorFlow's ExponentialMovingAverage).
-_AVERAGE_WARMUP = 9
 # ASSUME: beyond their first 10 s, routine checkpoints may take this share of a job's time (choice).
 _MAX_SAVING_SHARE = 0.01
 _FREE_SAVING_S = 10.0
+
+
+class _Check(NamedTuple):
+    """A scalar on the device, which must be within a limit. It is read when its step ends."""
+
+    what: str
+    value: Tensor
+    limit: float = sys.float_info.max
 
 
 class Trainer:
@@ -105,9 +114,7 @@ class Trainer:
         modules = [loss for loss in self.losses.values() if isinstance(loss, nn.Module)]
         self._loss_modules = nn.ModuleList(modules).to(self.device)
         self._optimize_loss_parameters()
-        self.average = AveragedModel(self.network, multi_avg_fn=self._move_average)
-        # Count the initial weights as averaged, or torch's first update would overwrite them.
-        self.average.n_averaged.fill_(1)
+        self.average = WeightAverage(self.network, self.settings.ema_decay)
 
         self.state = TrainerState()
         if checkpoint is not None:
@@ -125,6 +132,7 @@ class Trainer:
         self._saving_s = 0.0
         self._current_step = TrainingStep(0, [])
         self._loss_terms: dict[str, list[Tensor]] = {}
+        self._checks: list[_Check] = []
 
     @property
     def settings(self) -> TrainingConfig:
@@ -206,11 +214,15 @@ class Trainer:
                 group["lr"] = rate * group.get("rate_factor", 1.0)
 
         self._loss_terms.clear()
-        losses = self.task.training_step(self, self.batches(self._current_step))
+        is_cpu = self.device.type == "cpu"
+        needs_substitutes = self.settings.is_deterministic and not is_cpu
+        with deterministic_gradients() if needs_substitutes else contextlib.nullcontext():
+            losses = self.task.training_step(self, self.batches(self._current_step))
         self.average.update_parameters(self.network)
-        for name, values in self._loss_terms.items():
-            losses[f"loss_{name}"] = float(torch.stack(values).mean())
-        return self._all_reduce(losses)
+        terms = {
+            f"loss_{name}": torch.stack(values).mean() for name, values in self._loss_terms.items()
+        }
+        return self._read_step({**losses, **terms})
 
     def batches(self, step: TrainingStep) -> Iterator[object]:
         """Yield a step's batches one by one, and seed the network's randomness for each."""
@@ -223,14 +235,14 @@ class Trainer:
 
     def backward(
         self, loss: Callable[[TrainingContext, BatchT], Tensor], batches: Iterable[BatchT]
-    ) -> float:
+    ) -> Tensor:
         """Compute the gradients of a loss for `update`, and return its mean over the batches."""
         values = []
         for count, batch in enumerate(batches, start=1):
             with self._replica.no_sync(is_enabled=count < len(self._current_step.specs)):
                 batch_loss = self._replica.forward(functools.partial(loss, self, batch))
                 values.append(self._backpropagate(batch_loss))
-        return sum(values) / len(values)
+        return torch.stack(values).mean()
 
     def log_term(self, name: str, value: Tensor) -> None:
         """Record a term of a batch's loss. The history has the step's mean as `loss_<name>`."""
@@ -247,8 +259,8 @@ class Trainer:
         self._scaler.unscale_(optimizer)
         norm = nn.utils.clip_grad_norm_(weights, self.settings.max_gradient_norm or torch.inf)
         # In fp16, an overflow is routine: the scaler skips the step, and lowers its scale.
-        if not self._scaler.is_enabled() and not torch.isfinite(norm):
-            raise self._divergence_error("the gradient", float(norm))
+        if weights and not self._scaler.is_enabled():
+            self._checks.append(_Check("the gradient", norm))
         # For a wide network, Muon's matrix products in fp32 would take longer than its gradients.
         with self.speed.autocast():
             self._scaler.step(optimizer)
@@ -325,17 +337,14 @@ class Trainer:
                 buffer.resize_(saved[name].shape)
         self._loss_modules.load_state_dict(saved)
 
-    def _backpropagate(self, loss: Tensor) -> float:
+    def _backpropagate(self, loss: Tensor) -> Tensor:
         """Backpropagate one batch's share of the step's loss, and return the batch's loss."""
-        # Reading the loss waits for a GPU, which should have the backward pass to work on by then.
         torch.autograd.backward(self._scaler.scale(loss / self.settings.accumulate_batches))
-        value = float(loss.detach())
+        value = loss.detach().float().reshape(())
         limit = sys.float_info.max
         if self.state.history:
             limit = _EXPLOSION_FACTOR * max(1.0, abs(self.state.history[0]["loss"]))
-        # This comparison is also false for NaN.
-        if not abs(value) <= limit:
-            raise self._divergence_error("the loss", value)
+        self._checks.append(_Check("the loss", value, limit))
         return value
 
     def _train_and_record(self, step: TrainingStep) -> None:
@@ -375,7 +384,7 @@ class Trainer:
             metrics = None
         metrics = self.group.broadcast(metrics)
         # No metric needs averaging, but all processes must learn of a SIGTERM.
-        self._all_reduce({})
+        self._read_step({})
         return metrics
 
     def _show_batch(self, step: TrainingStep, curves: TensorBoardWriter) -> None:
@@ -418,25 +427,29 @@ class Trainer:
         samples_per_step = self.settings.accumulate_batches * self.settings.batch_size
         return step * samples_per_step * self.group.world_size // len(self.stores.train)
 
-    def _all_reduce(self, metrics: Metrics) -> Metrics:
-        """Return the mean of metrics over all processes, and set `must_stop` if any got SIGTERM.
+    def _read_step(self, losses: StepLosses) -> Metrics:
+        """Return the mean of losses over all processes, and set `must_stop` if any got SIGTERM.
 
-        The flag `got_sigterm` is averaged along with the metrics, as the first number.
+        This is the one place in which a step waits for the GPU, so it also reads what is checked.
+
+        Raises:
+            InputError: If a loss has exploded, or a gradient isn't finite.
         """
-        share_with_sigterm, *means = self.group.mean([self.got_sigterm, *metrics.values()])
+        means = self.group.mean(self._stack([self.got_sigterm, *losses.values()]))
+        checks, self._checks = self._checks, []
+        numbers = torch.stack([*means, *(check.value for check in checks)]).tolist()
+        for check, value in zip(checks, numbers[len(means) :], strict=True):
+            # This comparison is also false for NaN.
+            if not abs(value) <= check.limit:
+                raise self._divergence_error(check.what, value)
+        share_with_sigterm, *mean_losses = numbers[: len(means)]
         # All stop together, or one would wait for another that has ended.
         self.must_stop = share_with_sigterm > 0
-        return dict(zip(metrics, means, strict=True))
+        return dict(zip(losses, mean_losses, strict=True))
 
-    def _move_average(
-        self, averages: Sequence[Tensor], weights: Sequence[Tensor], _: Tensor | int
-    ) -> None:
-        """Move the averaged weights towards the current ones, in place; faster in early steps."""
-        # The count that torch passes is on the GPU, and reading it would wait for the whole step.
-        num_averaged = self.average.n_averaged
-        warmup_decay = float(num_averaged / (_AVERAGE_WARMUP + num_averaged))
-        decay = min(self.settings.ema_decay, warmup_decay)
-        torch._foreach_lerp_(list(averages), list(weights), 1 - decay)
+    def _stack(self, numbers: Iterable[Tensor | float]) -> Tensor:
+        scalars = (torch.as_tensor(number, dtype=torch.float32).detach() for number in numbers)
+        return torch.stack([to_device(scalar, self.device) for scalar in scalars])
 
     def _on_sigterm(self) -> None:
         # The loop finishes its step, and writes a checkpoint.

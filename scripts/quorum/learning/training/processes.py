@@ -7,7 +7,7 @@ import os
 import signal
 import sys
 import warnings
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import TYPE_CHECKING, TypeVar, cast
@@ -65,12 +65,9 @@ class ProcessGroup:
         """Return the first process's value."""
         return self.fabric.broadcast(value) if self.fabric else value
 
-    def mean(self, values: Sequence[float]) -> list[float]:
-        """Return the mean of each value over all processes."""
-        if self.fabric is None:
-            return list(values)
-        numbers = torch.tensor(values, dtype=torch.float64, device=self.device)
-        return cast(Tensor, self.fabric.all_reduce(numbers)).tolist()
+    def mean(self, values: Tensor) -> Tensor:
+        """Return the mean of each value over all processes, on this one's device."""
+        return cast(Tensor, self.fabric.all_reduce(values)) if self.fabric else values
 
 
 class Replica:

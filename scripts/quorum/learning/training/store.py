@@ -25,6 +25,7 @@ from quorum.core.arrays import Array
 from quorum.core.errors import InputError
 from quorum.data.samples.shards import CONSENSUS_VALUES, SampleSet
 from quorum.learning.training import memory
+from quorum.learning.training.copies import copies_asynchronously, to_device
 from quorum.learning.training.processes import explaining_lost_processes
 from quorum.learning.training.workers import map_in_workers
 
@@ -99,7 +100,7 @@ class LabelCrops(NamedTuple):
             (batch, ..., z, y, x), on the device of `values`.
         """
         batch, num_values, *channel_shape = per_value.shape
-        by_channel = per_value.to(self.values.device).reshape(batch, num_values, -1).mT
+        by_channel = to_device(per_value, self.values.device).reshape(batch, num_values, -1).mT
         shape = (batch, by_channel.shape[1], self.values.shape[1:].numel())
         voxels = by_channel.new_empty(shape)
         # Sample by sample, because indices take 8 bytes.
@@ -195,10 +196,10 @@ class MemoryStore(Store):
 
     def to(self, device: Device) -> "MemoryStore":
         """Return the store with its arrays on another device."""
-        # Only CUDA keeps the source alive until an asynchronous copy is done.
-        is_cuda = torch.device(device).type == "cuda"
+        # A batch has been pinned as it was read, and all samples would be too many to pin.
+        is_async = copies_asynchronously(device)
         arrays = {
-            name: array.to(device, non_blocking=is_cuda) for name, array in self.arrays.items()
+            name: array.to(device, non_blocking=is_async) for name, array in self.arrays.items()
         }
         return replace(self, arrays=arrays)
 

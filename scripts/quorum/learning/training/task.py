@@ -53,6 +53,8 @@ if TYPE_CHECKING:
 
 Metrics: TypeAlias = dict[str, float]
 """Numbers for the history, by name."""
+StepLosses: TypeAlias = Mapping[str, Tensor | float]
+"""A step's losses by name. Scalar tensors stay on the GPU, and are read together after the step."""
 
 
 class Monitor(NamedTuple):
@@ -113,17 +115,15 @@ class TrainingContext(Protocol):
 
     def backward(
         self, loss: Callable[["TrainingContext", BatchT], Tensor], batches: Iterable[BatchT]
-    ) -> float:
+    ) -> Tensor:
         """Compute the gradients of a loss for `update`, and return its mean over the batches.
 
-        The gradients are averaged over the batches, and over all processes.
+        The gradients are averaged over the batches, and over all processes. The mean is a scalar on
+        the device. If a loss isn't finite or has exploded, the training stops after the step.
 
         Args:
             loss: Runs the network, and returns a batch's loss, as `Task.loss` does.
             batches: All batches of the step.
-
-        Raises:
-            InputError: If the loss isn't finite, or has exploded.
         """
 
     def log_term(self, name: str, value: Tensor) -> None:
@@ -132,10 +132,8 @@ class TrainingContext(Protocol):
     def update(self, optimizer: Optimizer) -> None:
         """Step an optimizer with its gradients, and then clear all gradients.
 
-        The gradients are clipped to `max_gradient_norm` first.
-
-        Raises:
-            InputError: If a gradient isn't finite.
+        The gradients are clipped to `max_gradient_norm` first. If they aren't finite, the training
+        stops after the step, and before it saves anything.
         """
 
 
@@ -259,7 +257,7 @@ class Task(Generic[BatchT, CalibrationT]):
         """Return the loss of a batch, a scalar. `trainer.predict` runs the network."""
         raise NotImplementedError
 
-    def training_step(self, trainer: TrainingContext, batches: Iterable[BatchT]) -> Metrics:
+    def training_step(self, trainer: TrainingContext, batches: Iterable[BatchT]) -> StepLosses:
         """Update the weights once, with the gradients of all batches.
 
         Args:

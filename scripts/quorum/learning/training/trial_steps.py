@@ -113,13 +113,17 @@ def time_new_trainer(trainer: Trainer, *, is_compiled: bool) -> StepTimes:
 
 
 def time_steps(trainer: Trainer, num_steps: int) -> StepTimes:
-    """Train for a first step and `num_steps` more, and return their times."""
+    """Train for a first step and `num_steps` more, and return their times.
+
+    The times leave out reading the samples, which in a training is done ahead by other processes.
+    """
     steps = Steps(trainer.task, trainer.stores.train, trainer.seed)
     durations_s = []
     for number in range(1 + num_steps):
+        step = steps[number]
         started_s = time.perf_counter()
         # A step returns plain numbers, so the GPU has finished.
-        trainer.training_step(*steps[number])
+        trainer.training_step(*step)
         durations_s.append(time.perf_counter() - started_s)
     return StepTimes(durations_s[0], statistics.median(durations_s[1:]))
 

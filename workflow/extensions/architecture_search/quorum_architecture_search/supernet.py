@@ -22,7 +22,7 @@ from quorum.learning.training.processes import launch
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.step_sequence import Steps
 from quorum.learning.training.store import Stores
-from quorum.learning.training.task import Metrics, TrainingContext
+from quorum.learning.training.task import StepLosses, TrainingContext
 from quorum_architecture_search.evolution import SearchTrial, evolve, random_subset
 from quorum_architecture_search.networks.bixnas import BiXNetConfig
 from quorum_architecture_search.networks.bixnas.model import BiXNet
@@ -78,7 +78,7 @@ class SupernetTask(NoduleTask):
 
     def training_step(
         self, trainer: TrainingContext, batches: Iterable[AnySegmentationBatch]
-    ) -> Metrics:
+    ) -> StepLosses:
         """Set the weights of the skips for this step, then train as usual.
 
         In the first phase, all skips get soft random weights that follow the preferences. In the

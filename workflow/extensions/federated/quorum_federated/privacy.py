@@ -163,7 +163,7 @@ class PrivateTrainer(Trainer):
         optimizer.zero_grad()
         self._sample_gradients = []
 
-    def _backpropagate(self, loss: Tensor) -> float:
+    def _backpropagate(self, loss: Tensor) -> Tensor:
         """Backpropagate one sample's loss, store its gradients for `update`; return the loss.
 
         The weights' `grad` is cleared, so that the next sample's gradients aren't added to it.

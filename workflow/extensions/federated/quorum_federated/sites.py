@@ -28,6 +28,7 @@ from quorum.core.errors import InputError, Preempted
 from quorum.core.logs import LOG, progress
 from quorum.data.splits.split import RunSamples
 from quorum.learning.training.checkpoints import find_checkpoint, save_checkpoint
+from quorum.learning.training.determinism import set_determinism
 from quorum.learning.training.fit import (
     RunFolders,
     TrainingData,
@@ -35,7 +36,6 @@ from quorum.learning.training.fit import (
     finish_training,
     must_stream,
     open_stores,
-    set_determinism,
 )
 from quorum.learning.training.hardware import Hardware
 from quorum.learning.training.loop import Trainer

@@ -30,7 +30,8 @@ from quorum.core.errors import check_name
 from quorum.core.provenance import step
 from quorum.core.tables import read_table
 from quorum.data.samples.shards import open_shards
-from quorum.learning.training.fit import TrainingResult, must_stream, open_stores, set_determinism
+from quorum.learning.training.determinism import set_determinism
+from quorum.learning.training.fit import TrainingResult, must_stream, open_stores
 from quorum.learning.training.hardware import Hardware
 from quorum.learning.training.processes import ProcessGroup, launch, preempted_by_sigterm
 from quorum.learning.training.runs import prepare_run, write_run

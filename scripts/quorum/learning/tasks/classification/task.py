@@ -43,6 +43,7 @@ from quorum.learning.tasks.classification.calibration import (
 from quorum.learning.tasks.classification.feature_files import FEATURES
 from quorum.learning.tasks.classification.labels import read_findings, read_labels
 from quorum.learning.training.batches import BatchSpec
+from quorum.learning.training.copies import to_device
 from quorum.learning.training.crops import EVALUATION_BATCH_SIZE, center_crops, crop_batch, crops_at
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
@@ -153,7 +154,7 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
     def make_batch(self, store: Store, spec: BatchSpec) -> ClassificationBatch:
         """Return the crops of a batch, with their labels."""
         inputs = crop_batch(store, spec, self.settings.train_crop_vox, self.settings).inputs
-        target = store.columns["target"][spec.sample].to(inputs.device)
+        target = to_device(store.columns["target"][spec.sample], inputs.device)
         return ClassificationBatch(self.downsample(inputs), target)
 
     def downsample(self, crops: Tensor) -> Tensor:
@@ -179,7 +180,9 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         Unknown targets don't count.
         """
         if self.is_exclusive and self.cost == "cross_entropy":
-            weights = class_weights.clamp(min=_MIN_CLASS_WEIGHT).to(logits)
+            weights = to_device(
+                class_weights.clamp(min=_MIN_CLASS_WEIGHT).to(logits.dtype), logits.device
+            )
             return cross_entropy(logits, target, weight=weights)
 
         labels = target.nan_to_num()
@@ -401,7 +404,7 @@ def balanced_mean(costs: Tensor, target: Tensor, class_weights: Tensor) -> Tenso
 
     A positive target counts with its entry of `class_weights` (outputs,), a negative one with 1.
     """
-    weights = class_weights.clamp(min=_MIN_CLASS_WEIGHT).to(costs)
+    weights = to_device(class_weights.clamp(min=_MIN_CLASS_WEIGHT).to(costs.dtype), costs.device)
     is_known = target.isfinite()
     target_weights = is_known * (1 + target.nan_to_num() * (weights - 1))
     return (costs * target_weights).sum() / is_known.sum()

@@ -43,7 +43,7 @@ from quorum.learning.training.batches import BatchKey, BatchSpec, Stream, fixed_
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.store import MemoryStore, Store
-from quorum.learning.training.task import AnyTask, Metrics, TrainingContext
+from quorum.learning.training.task import AnyTask, StepLosses, TrainingContext
 
 # Holds a patch at any angle, but for its corners.
 _CROP_VOX = 44
@@ -147,7 +147,9 @@ class SecondStageTask(DetectionTask):
         """Read nothing."""
         return MemoryStore([], {}, {}, store.shape_vox), spec
 
-    def training_step(self, trainer: TrainingContext, batches: Iterable[DetectionBatch]) -> Metrics:
+    def training_step(
+        self, trainer: TrainingContext, batches: Iterable[DetectionBatch]
+    ) -> StepLosses:
         """Update the classifier once. The first call searches all training samples."""
         network = trainer.network
         assert isinstance(network, TwoStageDetector)

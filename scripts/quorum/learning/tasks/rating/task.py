@@ -16,6 +16,7 @@ from quorum.learning.tasks.rating.scores import RATING_COLUMNS, RatedNodules, ra
 from quorum.learning.tasks.segmentation.nodules import flip_sets
 from quorum.learning.tasks.segmentation.targets import majority_mask, reader_mask
 from quorum.learning.training.batches import BatchSpec
+from quorum.learning.training.copies import to_device
 from quorum.learning.training.crops import center_crops, crop_batch
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
@@ -69,7 +70,7 @@ class RatingTask(Task[RatingBatch, RatingCalibration]):
         """Return the crops of a batch, each with the mask of its sampled reader."""
         crops = crop_batch(store, spec, self.settings.train_crop_vox, self.settings)
         mask = reader_mask(crops.labels.readers[:, 0], spec.reader)
-        shares = shares_over(store.columns["ratings"][spec.sample]).to(crops.inputs.device)
+        shares = to_device(shares_over(store.columns["ratings"][spec.sample]), crops.inputs.device)
         return RatingBatch(self._network_inputs(crops.inputs, mask), shares)
 
     def loss(self, trainer: TrainingContext, batch: RatingBatch) -> Tensor:

@@ -12,6 +12,8 @@ import torch
 from torch import Tensor
 from torch.nn import functional
 
+from quorum.learning.training.copies import to_device
+
 
 class SampledPoints:
     """A random voxel in each block of a crop, drawn from torch's global generator.
@@ -39,7 +41,7 @@ class SampledPoints:
     def select(self, maps: Tensor) -> Tensor:
         """Return the points' values in maps (batch, channel, z, y, x) on the crop's grid."""
         for axis, voxels in enumerate(self._voxels, start=2):
-            maps = maps.index_select(axis, voxels.to(maps.device))
+            maps = maps.index_select(axis, to_device(voxels, maps.device))
         return maps
 
     def interpolate(self, logits: Tensor) -> Tensor:
@@ -48,5 +50,5 @@ class SampledPoints:
         values = logits.movedim(1, -1)
         for axis, weights in enumerate(self._weights, start=1):
             lines = values.flatten(axis + 1).flatten(0, axis - 1)
-            values = (weights.to(lines.device) @ lines).view(values.shape)
+            values = (to_device(weights, lines.device) @ lines).view(values.shape)
         return values.movedim(-1, 1)

@@ -5,13 +5,15 @@ that the softmax of a single structure is its sigmoid.
 """
 
 import functools
-from typing import NamedTuple
+from collections.abc import Callable
+from typing import Literal, NamedTuple
 
 import torch
 from torch import Tensor
 from torch.nn import functional
 from torch.utils.checkpoint import checkpoint
 
+from quorum.learning.training.copies import to_device
 from quorum.learning.training.store import LabelCrops
 
 # Keeps the log-odds of a certain structure finite.
@@ -24,6 +26,8 @@ _MAX_WHOLE_VALUES = 1 << 25
 _NUM_SLABS = 16
 # The slabs are cut along y, since 2D images have a single slice.
 _SLAB_AXIS = 3
+# ASSUME: with this many partial results per class, a GPU's threads rarely meet at one (choice).
+_GPU_LANES = 4096
 
 
 class ClassLabels(NamedTuple):
@@ -59,6 +63,21 @@ class ClassLabels(NamedTuple):
             is_labelled=has_reader.mT.flatten(0, 1) > 0,
         )
 
+    def reduce_by_class(self, values: Tensor, reduction: Literal["sum", "amax"]) -> Tensor:
+        """Reduce values in the shape of `classes` to (batch, 1 + structure), starting from 0.
+
+        A GPU's threads would queue for so few results. So there, neighbouring voxels go to
+        different partial results, the lanes, which are reduced afterwards.
+        """
+        batch_size, num_structures = self.is_labelled.shape
+        num_lanes = 1 if values.is_cpu else _GPU_LANES
+        classes = _in_lanes(self.classes, num_lanes)
+        values = _in_lanes(values, num_lanes)
+        by_lane = values.new_zeros(batch_size, 1 + num_structures, num_lanes)
+        if reduction == "sum":
+            return by_lane.scatter_add(1, classes, values).sum(2)
+        return by_lane.scatter_reduce(1, classes, values, "amax").amax(2)
+
 
 class SoftmaxOutput:
     """A network's output beside its labels: what the loss terms are computed from.
@@ -71,15 +90,28 @@ class SoftmaxOutput:
         labels: On the same grid.
         progress: The share of the training that is done, from 0 to 1.
         voxels_per_label: How many voxels each of the labels stands for.
+        is_compiled: Whether to use `torch.compile` for the work on all classes of each voxel.
+
+    Attributes:
+        is_labelled: That of the labels, on the logits' device.
     """
 
     def __init__(
-        self, logits: Tensor, labels: ClassLabels, progress: float, voxels_per_label: int = 1
+        self,
+        logits: Tensor,
+        labels: ClassLabels,
+        progress: float,
+        voxels_per_label: int = 1,
+        *,
+        is_compiled: bool = False,
     ) -> None:
         self.voxels_per_label = voxels_per_label
         self.labels = labels
         self.progress = progress
-        self._logits = logits
+        self.is_labelled = to_device(labels.is_labelled, logits.device)
+        self._maps = _Maps(logits, labels.classes, labels.shares)
+        self._marginal = _Marginal(self.is_labelled, is_needed=not labels.is_labelled.all())
+        self._is_compiled = is_compiled
 
     @functools.cached_property
     def probabilities(self) -> Tensor:
@@ -87,7 +119,7 @@ class SoftmaxOutput:
 
         A voxel that doesn't count is background for certain, and passes no gradient.
         """
-        return _softmax(self._logits, self.labels)
+        return _softmax(self._maps, self._marginal)
 
     @property
     def likelihoods(self) -> Tensor:
@@ -101,14 +133,14 @@ class SoftmaxOutput:
 
     def predicted_classes(self) -> Tensor:
         """Return each voxel's most probable class: (batch * head, 1, z, y, x)."""
-        by_slab = [_softmax(*slab).max(1, keepdim=True).indices for slab in self._slabs()]
+        by_slab = [
+            _softmax(slab, self._marginal).max(1, keepdim=True).indices for slab in self._slabs()
+        ]
         return torch.cat(by_slab, _SLAB_AXIS)
 
     def sum_by_class(self, values: Tensor) -> Tensor:
         """Add up values in the shape of `labels.classes`, to (batch, 1 + structure)."""
-        batch_size, num_structures = self.labels.is_labelled.shape
-        sums = values.new_zeros(batch_size, 1 + num_structures)
-        return sums.scatter_add(1, self.labels.classes.flatten(1), values.flatten(1))
+        return self.labels.reduce_by_class(values, "sum")
 
     def one_versus_rest(self) -> tuple[Tensor, Tensor, Tensor]:
         """Return log-odds, targets and counted voxels, each (batch, structure, z, y, x)."""
@@ -116,46 +148,42 @@ class SoftmaxOutput:
 
     def versus_background(self) -> tuple[Tensor, Tensor, Tensor]:
         """Return the same as `one_versus_rest`, but with the log-odds against the background."""
-        logits = _class_logits(self._logits, self.labels)
+        logits = _class_logits(self._maps, self._marginal)
         return self._beside_targets(logits[:, 1:] - logits[:, :1])
 
     def _beside_targets(self, log_odds: Tensor) -> tuple[Tensor, Tensor, Tensor]:
-        classes, shares, is_labelled = self.labels
+        classes, shares, _ = self.labels
         batch_size, num_structures, *sides = log_odds.shape
         by_class = log_odds.new_zeros(batch_size, 1 + num_structures, *sides)
         target = by_class.scatter_add(1, classes, shares)[:, 1:]
-        is_counted = (
-            shares.any(1, keepdim=True) & is_labelled.to(shares.device)[..., None, None, None]
-        )
+        is_counted = shares.any(1, keepdim=True) & self.is_labelled[..., None, None, None]
         return torch.where(is_counted, log_odds, _MIN_LOG_SHARE), target, is_counted.float()
 
     @functools.cached_property
     def _summary(self) -> "_Summary":
         slabs = self._slabs()
+        if len(slabs) == 1 and not self._is_compiled:
+            # Other loss terms may need the same probabilities.
+            return _summarize(self.probabilities, self.labels.classes)
+        summarize = _compiled_summarize_logits() if self._is_compiled else _summarize_logits
         if len(slabs) == 1:
-            return _summarize(self.probabilities, self.labels)
-
-        def summarize_slab(logits: Tensor, labels: ClassLabels) -> _Summary:
-            return _summarize(_softmax(logits, labels), labels)
+            return summarize(self._maps, self._marginal)
 
         # The backward pass computes each slab's probabilities again (Chen 2016, arXiv 1604.06174).
         by_slab = [
-            checkpoint(summarize_slab, *slab, use_reentrant=False, preserve_rng_state=False)
+            checkpoint(
+                summarize, slab, self._marginal, use_reentrant=False, preserve_rng_state=False
+            )
             for slab in slabs
         ]
         likelihoods, squares = zip(*by_slab, strict=True)
         return _Summary(torch.cat(likelihoods, _SLAB_AXIS), torch.stack(squares).sum(0))
 
-    def _slabs(self) -> list[tuple[Tensor, ClassLabels]]:
+    def _slabs(self) -> list["_Maps"]:
         """Return the logits with their labels, in several parts if they are many."""
-        if self._logits.numel() <= _MAX_WHOLE_VALUES:
-            return [(self._logits, self.labels)]
-        maps = (self._logits, self.labels.classes, self.labels.shares)
-        slabs = zip(*(values.chunk(_NUM_SLABS, _SLAB_AXIS) for values in maps), strict=True)
-        return [
-            (logits, ClassLabels(classes, shares, self.labels.is_labelled))
-            for logits, classes, shares in slabs
-        ]
+        if self._maps.logits.numel() <= _MAX_WHOLE_VALUES:
+            return [self._maps]
+        return list(map(_Maps, *(values.chunk(_NUM_SLABS, _SLAB_AXIS) for values in self._maps)))
 
 
 def softmax_probabilities(logits: Tensor, num_structures: int) -> Tensor:
@@ -178,23 +206,57 @@ class _Summary(NamedTuple):
     squares: Tensor
 
 
-def _summarize(probabilities: Tensor, labels: ClassLabels) -> _Summary:
-    likelihoods = probabilities.gather(1, labels.classes)
+class _Maps(NamedTuple):
+    """Logits and `ClassLabels` of the same voxels."""
+
+    logits: Tensor
+    classes: Tensor
+    shares: Tensor
+
+
+class _Marginal(NamedTuple):
+    """Which structures are classes of their own: bool (batch, structure), on the device."""
+
+    is_labelled: Tensor
+    is_needed: bool
+    """Whether any isn't. Asking the tensor would wait for the device."""
+
+
+@functools.cache
+def _compiled_summarize_logits() -> Callable[[_Maps, _Marginal], _Summary]:
+    # Slabs and the levels of deep supervision differ in size.
+    return torch.compile(_summarize_logits, dynamic=True)
+
+
+def _summarize_logits(maps: _Maps, marginal: _Marginal) -> _Summary:
+    return _summarize(_softmax(maps, marginal), maps.classes)
+
+
+def _summarize(probabilities: Tensor, classes: Tensor) -> _Summary:
+    likelihoods = probabilities.gather(1, classes)
     return _Summary(likelihoods, squares=probabilities.flatten(2).norm(dim=2) ** 2)
 
 
-def _softmax(logits: Tensor, labels: ClassLabels) -> Tensor:
-    return _class_logits(logits, labels).softmax(1)
+def _softmax(maps: _Maps, marginal: _Marginal) -> Tensor:
+    return _class_logits(maps, marginal).softmax(1)
 
 
-def _class_logits(logits: Tensor, labels: ClassLabels) -> Tensor:
-    num_structures = labels.is_labelled.shape[1]
-    logits = logits.unflatten(1, (num_structures, -1)).transpose(1, 2).flatten(0, 1)
+def _class_logits(maps: _Maps, marginal: _Marginal) -> Tensor:
+    num_structures = marginal.is_labelled.shape[1]
+    logits = maps.logits.unflatten(1, (num_structures, -1)).transpose(1, 2).flatten(0, 1)
     background = torch.zeros_like(logits[:, :1])
-    if not labels.is_labelled.all():
-        is_labelled = labels.is_labelled.to(logits.device)[..., None, None, None]
+    if marginal.is_needed:
+        is_labelled = marginal.is_labelled[..., None, None, None]
         unlabelled = torch.where(is_labelled, _MIN_LOG_SHARE, logits)
         background = functional.softplus(unlabelled.logsumexp(1, keepdim=True))
         logits = torch.where(is_labelled, logits, -_CERTAIN_LOGIT)
-    background = torch.where(labels.shares[:, :1] > 0, background, _CERTAIN_LOGIT)
+    background = torch.where(maps.shares[:, :1] > 0, background, _CERTAIN_LOGIT)
     return torch.cat([background, logits], 1)
+
+
+def _in_lanes(maps: Tensor, num_lanes: int) -> Tensor:
+    """Return maps (batch, ...) as (batch, row, lane). Zeros fill up the last row."""
+    flat = maps.flatten(1)
+    if num_missing := -flat.shape[1] % num_lanes:
+        flat = functional.pad(flat, (0, num_missing))
+    return flat.unflatten(1, (-1, num_lanes))

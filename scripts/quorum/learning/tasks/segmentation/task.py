@@ -38,6 +38,7 @@ from quorum.learning.tasks.segmentation.softmax import ClassLabels, SoftmaxOutpu
 from quorum.learning.tasks.segmentation.targets import make_targets, num_heads
 from quorum.learning.tasks.segmentation.training_dice import TrainingDice
 from quorum.learning.training.batches import BatchKey, BatchSpec, Stream
+from quorum.learning.training.copies import to_device
 from quorum.learning.training.crops import crop_batch
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
@@ -75,6 +76,8 @@ class SegmentationBatch(NamedTuple):
         outputs: Sequence[Tensor],
         progress: float,
         output_weights: Sequence[float] = (),
+        *,
+        is_compiled: bool = False,
     ) -> BatchLoss:
         """Return the `supervised_loss` of a network's `output_levels`."""
         return supervised_loss(losses, outputs, self.target, self.counted, output_weights)
@@ -113,23 +116,30 @@ class CategoricalBatch(NamedTuple):
         outputs: Sequence[Tensor],
         progress: float,
         output_weights: Sequence[float] = (),
+        *,
+        is_compiled: bool = False,
     ) -> BatchLoss:
         """Return the `categorical_loss` of a network's `output_levels`."""
         return categorical_loss(
-            losses, outputs, self.labels, progress, self.voxels_per_label, output_weights
+            losses,
+            outputs,
+            self.labels,
+            progress,
+            self.voxels_per_label,
+            output_weights,
+            is_compiled=is_compiled,
         )
 
     def presence(self) -> tuple[Tensor, Tensor]:
         """Return each output's highest share in a crop, and whether it counts: (batch, output)."""
-        classes, shares, is_labelled = self.labels
-        num_rows, num_structures = is_labelled.shape
-        highest = shares.new_zeros(num_rows, 1 + num_structures)
-        highest.scatter_reduce_(1, classes.flatten(1), shares.flatten(1), "amax")
+        _, shares, is_labelled = self.labels
+        _, num_structures = is_labelled.shape
+        highest = self.labels.reduce_by_class(shares, "amax")
 
         def by_output(rows: Tensor) -> Tensor:
             return rows.reshape(len(self.inputs), -1, num_structures).mT.flatten(1)
 
-        return by_output(highest[:, 1:]), by_output(is_labelled.to(shares))
+        return by_output(highest[:, 1:]), by_output(to_device(is_labelled.float(), shares.device))
 
     def dice_counts(self, logits: Tensor) -> Tensor:
         """Return the voxels that masks and labels share, and those of both: (2, structure)."""
@@ -137,7 +147,8 @@ class CategoricalBatch(NamedTuple):
         output = SoftmaxOutput(logits, self.labels, progress=1)
         predicted = output.predicted_classes().expand_as(classes)
         shared = output.sum_by_class(shares * (predicted == classes))
-        total = output.sum_by_class(shares).scatter_add(1, predicted.flatten(1), shares.flatten(1))
+        in_masks = self.labels._replace(classes=predicted).reduce_by_class(shares, "sum")
+        total = output.sum_by_class(shares) + in_masks
         return torch.stack([shared, total]).sum(1)[:, 1:]
 
     def at(self, points: SampledPoints) -> "CategoricalBatch":
@@ -228,7 +239,7 @@ class SegmentationTask(Task[AnySegmentationBatch, CalibrationT]):
             labels = ClassLabels.of(maps, by_value, has_reader, crops.is_valid)
             return CategoricalBatch(crops.inputs, labels)
         target = maps.look_up(targets.values.reshape(batch_size, -1, num_values).mT)
-        has_reader = targets.has_reader.reshape(batch_size, -1, 1, 1, 1).to(target.device)
+        has_reader = to_device(targets.has_reader.reshape(batch_size, -1, 1, 1, 1), target.device)
         counted = crops.is_valid[:, None].float() * has_reader
         return SegmentationBatch(crops.inputs, target, counted)
 
@@ -237,7 +248,8 @@ class SegmentationTask(Task[AnySegmentationBatch, CalibrationT]):
         if isinstance(batch, CategoricalBatch):
             rows_per_crop = len(batch.labels.classes) // len(batch.inputs)
             return [batch.inputs, batch.labels.classes[::rows_per_crop, :1]]
-        shades = batch.target.new_ones(batch.target.shape[1], 1, 1, 1).cumsum(0)
+        numbers = torch.arange(batch.target.shape[1], device=batch.target.device)
+        shades = 1 + numbers.view(-1, 1, 1, 1)
         return [batch.inputs, (batch.target * batch.counted * shades).amax(1, keepdim=True)]
 
     def loss(self, trainer: TrainingContext, batch: AnySegmentationBatch) -> Tensor:
@@ -295,9 +307,10 @@ class SegmentationTask(Task[AnySegmentationBatch, CalibrationT]):
             self._training_dice.add(trainer.step, batch.dice_counts(final.detach()))
         progress = trainer.step / self.settings.max_steps
         weights = self.settings.network.output_weights
-        return _log_terms(
-            trainer, batch.loss(trainer.losses, [final, *auxiliary], progress, weights)
-        )
+        outputs = [final, *auxiliary]
+        is_compiled = trainer.speed.is_compiled
+        loss = batch.loss(trainer.losses, outputs, progress, weights, is_compiled=is_compiled)
+        return _log_terms(trainer, loss)
 
 
 class NoduleTask(SegmentationTask[NoduleCalibration]):

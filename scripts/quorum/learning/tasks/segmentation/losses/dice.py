@@ -38,10 +38,10 @@ class DiceLoss(Loss):
 
     def categorical(self, output: "SoftmaxOutput") -> "Tensor":
         """Return the same loss after a softmax, without one-hot masks or the background."""
-        _, shares, is_labelled = output.labels
+        shares = output.labels.shares
         overlap = output.sum_by_class(shares * output.likelihoods)
         total = output.squares + output.sum_by_class(shares**2)
-        num_counted = shares.flatten(1).sum(1, keepdim=True) * is_labelled.to(shares.device)
+        num_counted = shares.flatten(1).sum(1, keepdim=True) * output.is_labelled
         return self._from_sums(overlap[:, 1:], total[:, 1:], num_counted)
 
     def _from_sums(self, overlap: "Tensor", total: "Tensor", num_counted: "Tensor") -> "Tensor":

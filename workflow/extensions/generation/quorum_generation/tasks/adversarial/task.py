@@ -13,7 +13,7 @@ from torch.optim import Adam, Optimizer
 
 from quorum.learning.networks.class_map import ClassMapConfig
 from quorum.learning.training.run_spec import RunSpec
-from quorum.learning.training.task import AnyTask, Metrics, TrainingContext
+from quorum.learning.training.task import AnyTask, StepLosses, TrainingContext
 from quorum_generation.tasks.adversarial import AdversarialConfig
 from quorum_generation.tasks.generation.task import GenerationBatch, GenerationTask, network_inputs
 
@@ -60,7 +60,7 @@ class AdversarialTask(GenerationTask):
 
     def training_step(
         self, trainer: TrainingContext, batches: Iterable[GenerationBatch]
-    ) -> Metrics:
+    ) -> StepLosses:
         """Update the critic, and then the generator, each with all batches."""
         batches = list(batches)
         generator_optimizer, critic_optimizer = trainer.optimizers

@@ -34,7 +34,7 @@ from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.store import Store, Stores
-from quorum.learning.training.task import AnyTask, Metrics, Monitor, TrainingContext
+from quorum.learning.training.task import AnyTask, Monitor, StepLosses, TrainingContext
 from quorum_prototypes.networks.xprotonet import XProtoNetConfig
 from quorum_prototypes.networks.xprotonet.model import XProtoNet
 from quorum_prototypes.tasks.prototypes import PrototypesConfig
@@ -126,7 +126,7 @@ class PrototypesTask(ClassificationTask):
 
     def training_step(
         self, trainer: TrainingContext, batches: Iterable[ClassificationBatch]
-    ) -> Metrics:
+    ) -> StepLosses:
         """Update the weights, and end the cycle if that is due. `finish` ends the last one."""
         metrics = super().training_step(trainer, batches)
         num_done = trainer.step + 1
