@@ -176,7 +176,7 @@
 
 # Prediction, scores and statistics
 - name: Test-time flips are averaged without being flipped back
-  file: scripts/quorum/results/prediction/networks.py
+  file: scripts/quorum/results/prediction/graphs/point_segmenter.py
   old: values.flip(axes) if axes else values
   new: values
   tests: [workflow/extensions/ct_reader/tests/prediction/test_predict_nodules.py::test_position_clinical_data_and_crf_are_applied_as_in_evaluation]

@@ -17,9 +17,9 @@ from quorum.core.output_folders import atomic_folder
 from quorum.core.provenance import step
 from quorum.data.datasets.folder import FolderSource
 from quorum.data.samples.source import DATASETS, SourceConfig
-from quorum.inference.predictor import Outputs
+from quorum.inference.image_result import Outputs
 from quorum.learning.planning.fingerprint import spread_out
-from quorum.results.new_images.many_images import load_for_many_images
+from quorum.results.new_images.predictors import load_any_predictor
 
 _NUM_IMAGES = 4
 
@@ -50,12 +50,12 @@ def preview_masks(
         unlabelled = source.unlabelled_cases()
     LOG.info("%d images are unlabelled", len(unlabelled))
     if unlabelled:
-        outputs = Outputs(dicom="none", probabilities=False, heat_maps=False)
         try:
-            loaded = load_for_many_images(models, outputs, threads)
+            predictor = load_any_predictor(models, threads)
             cases = spread_out(unlabelled, _NUM_IMAGES)
+            batch = predictor.batch(cases, source.require_root(), Outputs())
             with atomic_folder(out_preview) as folder:
-                loaded.predict(cases, source.require_root(), folder, _NUM_IMAGES)
+                batch.predict(predictor.page(Outputs(), _NUM_IMAGES), folder)
         except DiskError:
             raise
         except InputError as error:

@@ -39,9 +39,10 @@ from quorum.inference.listing import list_images
 from quorum.inference.onnx_file import OnnxNetworks
 from quorum.inference.predictor import Predictor
 from quorum.inference.preparation import read_new_image
+from quorum.inference.segmenting import Segmenter
 from quorum.metrics.overlap import dice
 from quorum.results.export.ensembles import export_ensemble
-from quorum.results.new_images.trained_predictor import to_predictor
+from quorum.results.new_images.trained_predictor import trained_inferers
 from quorum.results.prediction.ensembles import Ensemble, load_ensembles
 from quorum.results.prediction.prediction_files import Predictions
 
@@ -104,7 +105,7 @@ def measure_speed(
 def compare_with_torch(
     ensemble: Ensemble, predictor: Predictor, files: Sequence[Path]
 ) -> dict[str, object]:
-    in_torch = to_predictor([ensemble])
+    in_torch = Predictor(trained_inferers([ensemble]))
     scores = []
     for file in files:
         ours, theirs = (model.predict(file, probabilities=False) for model in (predictor, in_torch))
@@ -153,7 +154,8 @@ def compare_with_report(
         (case,) = list_images(file_of[name], model)
         image = read_new_image(case, file_of[name].parent, model)
         weights = grid_weights(image.prepared_grid, image.reoriented_grid)
-        masks = predictor.segmenter.segment(image.prepared, (), weights=weights).masks
+        segmenter = Segmenter(predictor.segmenter.model, predictor.segmenter.networks)
+        masks = segmenter.segment(image.prepared, (), weights=weights).masks
         native = samples.native_masks(index)
         masks = masks.without(~native.coverage)
         for number, column in enumerate(predictions.central):

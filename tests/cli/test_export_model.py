@@ -28,7 +28,7 @@ from quorum.learning.training.model_files import TrainedModel, load_model
 from quorum.learning.training.records import load_record
 from quorum.learning.training.store import load_store
 from quorum.results.prediction.describing import describe_runs
-from quorum.results.prediction.networks import PointGraph
+from quorum.results.prediction.graphs.point_segmenter import PointGraph
 
 pytestmark = pytest.mark.integration
 

@@ -12,10 +12,10 @@ from quorum.core.errors import InputError
 from quorum.images.legend import Channel, Legend, Structure
 from quorum.inference.description import SegmenterDescription
 from quorum.inference.domain import TrainingDomain
+from quorum.inference.inferers.segmenter import SegmenterInferer
 from quorum.inference.networks import Networks
 from quorum.inference.predictor import Predictor
 from quorum.inference.scale import WholeImageSizes
-from quorum.inference.segmenting import Segmenter
 
 STRUCTURES = (Structure("muscle", (1,), 1), Structure("infarct", (2,), 2))
 MODEL = SegmenterDescription(
@@ -55,7 +55,7 @@ class ReadsPercent(Networks):
 
 def predictor_with(gains=(1,), **changes):
     model = MODEL.replace(num_runs=len(gains), **changes)
-    return Predictor(Segmenter(model, ReadsPercent(gains)), None, ())
+    return Predictor([SegmenterInferer(model, ReadsPercent(gains), card=None)])
 
 
 def heart(percent, side_px=16):

@@ -14,11 +14,13 @@ from quorum.images.legend import Channel, Legend, Structure
 from quorum.images.mask import Mask
 from quorum.inference.batch import Batch
 from quorum.inference.description import SegmenterDescription
+from quorum.inference.image_result import Outputs
+from quorum.inference.inferers.segmenter import SegmenterInferer
 from quorum.inference.listing import list_images
 from quorum.inference.networks import Networks
 from quorum.inference.objects import OBJECTS_TABLE, enclosing_box_lps_mm
 from quorum.inference.page import ReviewPage, ShownEnsemble
-from quorum.inference.predictor import Outputs, Predictor
+from quorum.inference.predictor import Predictor
 from quorum.inference.segmenting import Segmenter
 from quorum.results.prediction.prediction_files import (
     PredictionAttributes,
@@ -65,7 +67,9 @@ def predictor_with(structures=(LIVER, TUMOUR), num_runs=1, **changes):
         largest_component=(),
         min_confidences={"tumour": 0.9},
     )
-    return Predictor(Segmenter(model.replace(**changes), ReadsPercent(num_runs)), None, ())
+    return Predictor(
+        [SegmenterInferer(model.replace(**changes), ReadsPercent(num_runs), card=None)]
+    )
 
 
 def scan(unsure=80, width=30):
@@ -151,7 +155,9 @@ def predict_inner_in_outer(structures, outer, inner, **changes):
     values[UNSURE] = 2
     model = predictor_with(structures, **changes).segmenter.model
     segmenter = Segmenter(model, LooksUp([np.zeros(len(outer)), outer, inner]))
-    return Predictor(segmenter, None, ()).predict(sitk.GetImageFromArray(values))
+    return Predictor([SegmenterInferer(*segmenter, card=None)]).predict(
+        sitk.GetImageFromArray(values)
+    )
 
 
 def test_an_organ_fills_the_hole_although_another_lesion_is_more_probable():
@@ -195,7 +201,7 @@ def test_the_folder_lists_what_python_gives(tmp_path):
     sitk.WriteImage(sitk.DICOMOrient(scan(), "RAI"), images / "ill.nii.gz")
     sitk.WriteImage(sitk.Minimum(scan(), 2), images / "healthy.nii.gz")
     predictor = predictor_with()
-    read = partial(predictor.read_case, outputs=Outputs("none", False, False))
+    read = partial(predictor.read_case, outputs=Outputs())
     batch = Batch(list_images(images, predictor.models[0]), images, read, recipe={})
     out = tmp_path / "out"
     # The second time, all comes from the folder's records.

@@ -18,11 +18,12 @@ from quorum.images.tiff_files import read_array
 from quorum.inference.batch import Batch
 from quorum.inference.description import SegmenterDescription
 from quorum.inference.domain import TrainingDomain
+from quorum.inference.image_result import Outputs
+from quorum.inference.inferers.segmenter import SegmenterInferer
 from quorum.inference.listing import list_images
 from quorum.inference.networks import Networks
 from quorum.inference.page import ReviewPage, ShownEnsemble
-from quorum.inference.predictor import Outputs, Predictor
-from quorum.inference.segmenting import Segmenter
+from quorum.inference.predictor import Predictor
 
 NAMES = ("DAPI", "GFP")
 FIELD = np.zeros((2, 32, 32), np.uint8)
@@ -54,7 +55,7 @@ def predictor_with(**changes):
         thresholds=None,
         largest_component=(),
     )
-    return Predictor(Segmenter(model.replace(**changes), FirstChannel()), None, ())
+    return Predictor([SegmenterInferer(model.replace(**changes), FirstChannel(), card=None)])
 
 
 def save_imagej(path, values, names=NAMES, axes="CYX"):
@@ -73,7 +74,7 @@ def save_ome(path, values, names=NAMES, num_scenes=1):
 
 
 def predict_folder(predictor, images):
-    read = partial(predictor.read_case, outputs=Outputs("none", False, False))
+    read = partial(predictor.read_case, outputs=Outputs())
     batch = Batch(list_images(images, predictor.models[0]), images, read, recipe={})
     page = ReviewPage([ShownEnsemble("cells", "", "masks", 1, "")], ["nucleus"], 0)
     excluded = batch.predict(page, images.with_name("out"))

@@ -19,9 +19,9 @@ from quorum.images.legend import Channel, Legend, Structure
 from quorum.images.mask import Mask
 from quorum.inference.description import SegmenterDescription
 from quorum.inference.domain import StructureDomain, TrainingDomain
+from quorum.inference.inferers.segmenter import SegmenterInferer
 from quorum.inference.networks import Networks
 from quorum.inference.predictor import Predictor
-from quorum.inference.segmenting import Segmenter
 from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
 from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.task import create_task
@@ -82,7 +82,7 @@ def ct(side_vox=10):
 
 def checked(image, spacing_mm=SPACING_MM, **changes):
     """Return the liver's row in structures.csv, and the warnings about it."""
-    predictor = Predictor(Segmenter(MODEL.replace(**changes), FindsBright()), None, ())
+    predictor = Predictor([SegmenterInferer(MODEL.replace(**changes), FindsBright(), card=None)])
     result = predictor.predict(image, spacing_mm)
     (row,) = result._segmented.summarize().rows
     return row, [warning for warning in result.warnings if "liver" in warning]

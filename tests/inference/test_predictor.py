@@ -294,9 +294,10 @@ def flip_a_weight(proto):
     return proto.SerializeToString()
 
 
-def signed(proto, card=(), **changes):
+def signed(proto, card=(), version=2, **changes):
     """Return a file's content with a right checksum, which anyone can compute."""
     metadata = json.loads(proto.metadata_props[0].value)
+    metadata["version"] = version
     metadata["segmenter"] |= changes
     metadata["card"].update(card)
     text = json.dumps(metadata)
@@ -333,7 +334,7 @@ def call_python(proto):
         (lambda proto: signed(proto, thresholds=[[0.5]]), "one threshold per output"),
         (lambda proto: signed(proto, num_runs=3), "lacks the output"),
         (lambda proto: signed(proto, legend={"background": [1 << 70]}), "32 bits"),
-        (lambda proto: signed(proto, {"versions": {"quorum": "1.4.0"}}), "before 2.0"),
+        (lambda proto: signed(proto, {"versions": {"quorum": "1.4.0"}}, version=1), "before 2.0"),
     ],
 )
 def test_a_damaged_or_hostile_file_gets_one_line(exported, tmp_path, damage, phrase):
@@ -607,11 +608,11 @@ def test_on_a_gpu_the_windows_are_stitched_there(results, monkeypatch):
 def test_models_with_another_order_of_channels_are_not_applied_together():
     def ensemble(*names):
         legend = Legend(tuple(Channel(name, "relative") for name in names))
-        return SimpleNamespace(model=describe_runs([RUN.replace(legend=legend, num_channels=2)]))
+        return SimpleNamespace(models=[describe_runs([RUN.replace(legend=legend, num_channels=2)])])
 
-    Predictor(ensemble("T1", "T2"), ensemble("t1", "t2"), ())
+    Predictor([ensemble("T1", "T2"), ensemble("t1", "t2")])
     with pytest.raises(InputError, match="takes T1, T2, but tiny takes T2, T1"):
-        Predictor(ensemble("T1", "T2"), ensemble("T2", "T1"), ())
+        Predictor([ensemble("T1", "T2"), ensemble("T2", "T1")])
 
 
 def test_an_array_whose_channels_may_be_first_or_last_is_refused():

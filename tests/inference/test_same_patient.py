@@ -22,10 +22,10 @@ from quorum.images.intensities import to_network_scale
 from quorum.images.legend import Channel, Legend
 from quorum.inference.description import SegmenterDescription
 from quorum.inference.domain import Intensities, TrainingDomain
+from quorum.inference.inferers.segmenter import SegmenterInferer
 from quorum.inference.networks import Networks
 from quorum.inference.predictor import Predictor
 from quorum.inference.preparation import read_new_image
-from quorum.inference.segmenting import Segmenter
 from quorum.learning.planning.fingerprint import extract_fingerprint
 
 THICK_MM = (6.0, 1.0, 1.0)
@@ -104,7 +104,7 @@ def predictor_for(samples):
         thresholds=[[0.7]],
         largest_component=(),
     )
-    return Predictor(Segmenter(model, ShiftingNetwork()), None, ())
+    return Predictor([SegmenterInferer(model, ShiftingNetwork(), card=None)])
 
 
 PLANES = {

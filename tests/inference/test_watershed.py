@@ -1,5 +1,6 @@
 """A model of instances or boxes predicts separate objects, and shows no borders or cores."""
 
+from functools import partial
 from types import SimpleNamespace
 
 import numpy as np
@@ -19,14 +20,13 @@ from quorum.images.legend import EIGHT_BIT, Channel, Legend, Structure
 from quorum.images.mask import Mask
 from quorum.inference.batch import Batch
 from quorum.inference.description import CoreRule, SegmenterDescription
+from quorum.inference.image_result import Outputs
+from quorum.inference.inferers.segmenter import SegmenterInferer
 from quorum.inference.listing import list_images
 from quorum.inference.networks import Networks
 from quorum.inference.objects import OBJECTS_TABLE, object_row
-from quorum.inference.page import ReviewPage
-from quorum.inference.predictor import Outputs, Predictor
-from quorum.inference.segmenting import Segmenter
+from quorum.inference.predictor import Predictor
 from quorum.inference.watershed import Foreground
-from quorum.results.new_images.many_images import for_whole_images
 
 CLASSES = (Structure("red", is_lesion=True), Structure("white", is_lesion=True))
 SHAPE = (1, 64, 96)
@@ -65,7 +65,7 @@ def predictor_of(kind, num_runs=1, **changes):
         core_rule=CoreRule(min_probability=0.5, min_size_vox=4),
     )
     card = SimpleNamespace(title="U-Net", ranking="")
-    return Predictor(Segmenter(model.replace(**changes), ReadsLabels(num_runs)), None, (card,))
+    return Predictor([SegmenterInferer(model.replace(**changes), ReadsLabels(num_runs), card)])
 
 
 def disc(row, column, radius, structure):
@@ -113,10 +113,9 @@ def test_a_description_of_objects_needs_their_classes():
 
 
 def predict_folder(predictor, images, out, num_images=None):
-    loaded = for_whole_images(predictor, [], Outputs("none", False, False))
     cases = list_images(images, predictor.models[0])[:num_images]
-    page = ReviewPage(loaded.shown, loaded.contour_names, max_pictured=9)
-    Batch(cases, images, loaded.read, recipe={}).predict(page, out, adds=True)
+    batch = Batch(cases, images, partial(predictor.read_case, outputs=Outputs()), recipe={})
+    batch.predict(predictor.page(Outputs(), max_pictured=9), out, adds=True)
 
 
 @pytest.fixture
@@ -164,7 +163,7 @@ def test_a_model_of_boxes_reports_no_mask(images, tmp_path, num_runs):
         with pytest.raises(InputError, match="boxes"):
             getattr(result, name)
     with pytest.raises(InputError, match="--probabilities"):
-        for_whole_images(predictor, [], Outputs("none", True, False))
+        predictor.check_outputs(Outputs(probabilities=True))
 
 
 @pytest.mark.parametrize(("largest", "suffix"), [(300, ".png"), (70_000, ".tif")])

@@ -37,7 +37,8 @@ from quorum.data.splits.assignments import Assignments
 from quorum.images.instances import Instance, PredictedObject
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend
-from quorum.inference.onnx_file import ModelMetadata
+from quorum.inference.card import ModelCard
+from quorum.inference.description import ModelDescription
 from quorum.jobs import results_folder
 from quorum.learning.training import model_files
 from quorum.learning.training.records import RunRecord
@@ -235,6 +236,10 @@ def _model(_: Path) -> Content:
     return content
 
 
+def _onnx(_: Path) -> Content:
+    return {"card": _sorted_keys(ModelCard)} | _subclasses(ModelDescription) | _subclasses(Metadata)
+
+
 def _describe_weights(name: str, dimensions: int) -> str:
     config = NETWORKS.parse({"name": name, "dimensions": dimensions})
     with torch.device("meta"):
@@ -251,8 +256,7 @@ _DESCRIBERS: dict[formats.StoredFormat, Callable[[Path], Content]] = {
     formats.EXPERIMENT_FORMAT: _experiment,
     formats.MODEL_FORMAT: _model,
     formats.RECORD_FORMAT: _document(RunRecord),
-    formats.ONNX_FORMAT: _document(ModelMetadata),
-    formats.READING_ONNX_FORMAT: lambda _: _subclasses(Metadata),
+    formats.ONNX_FORMAT: _onnx,
     formats.PREDICTIONS_FORMAT: _predictions,
     formats.EXPLANATIONS_FORMAT: _explanations,
     formats.ANALYSIS_PLAN_FORMAT: _document(analysis_plan.AnalysisPlan),

@@ -21,15 +21,14 @@ from quorum.inference.batch import count_reasons, warning_lines
 from quorum.inference.classes import parse_thresholds
 from quorum.inference.clinical import with_clinical_data
 from quorum.inference.description import describe_scales
+from quorum.inference.image_result import DicomFormat, Outputs
 from quorum.inference.listing import list_images, root_of
-from quorum.inference.masks import DicomFormat
 from quorum.inference.page import NO_DETECTION, ReviewPage, ShownEnsemble
 from quorum.inference.points import with_points
-from quorum.inference.predictor import Outputs
 from quorum.inference.results import POINTS_TABLE, CaseResult
 from quorum.inference.scale import Scale
 from quorum.pages.formatting import Record, format_count
-from quorum.results.new_images.many_images import load_for_many_images
+from quorum.results.new_images.predictors import load_any_predictor
 
 _MAX_NAMED = 3
 _MAX_COUNTED = 8
@@ -106,28 +105,26 @@ def predict(
     allow_classes(class_path, allow_changed_code=allow_changed_code)
     check_output_folder(out_folder, kind=ReviewPage.kind, source=images, adds=not overwrite)
     outputs = Outputs(dicom, probabilities, heat_maps)
-    loaded = load_for_many_images(
-        models,
-        outputs,
-        resolve_threads(threads),
-        keep_all=keep_all,
-        scale=scale,
-        threshold=parse_thresholds(threshold),
+    predictor = load_any_predictor(models, resolve_threads(threads)).with_options(
+        keep_all=keep_all, scale=scale, threshold=parse_thresholds(threshold)
     )
-    _check_points(loaded.shown[0], has_points=bool(points or point_lps_mm))
+    predictor.check_outputs(outputs)
+    _check_points(predictor.shown[0], has_points=bool(points or point_lps_mm))
     root = root_of(images)
-    clinical_names = sorted({name for model in loaded.models for name in model.clinical})
-    cases = with_clinical_data(list_images(images, loaded.models[0], pattern), root, clinical_names)
-    cases = with_points(cases, root, points, point_lps_mm)
-    if loaded.shown[0].needs_points:
-        say(f"note: {NO_DETECTION}")
-    say(*describe_scales(loaded.models))
-    results, excluded = loaded.predict(
-        cases, root, out_folder, max(max_cases, 0), adds=not overwrite
+    clinical_names = sorted({name for model in predictor.models for name in model.clinical})
+    cases = with_clinical_data(
+        list_images(images, predictor.models[0], pattern), root, clinical_names
     )
+    cases = with_points(cases, root, points, point_lps_mm)
+    if predictor.shown[0].needs_points:
+        say(f"note: {NO_DETECTION}")
+    say(*describe_scales(predictor.models))
+    page = predictor.page(outputs, max(max_cases, 0))
+    excluded = predictor.batch(cases, root, outputs).predict(page, out_folder, adds=not overwrite)
+    results = page.cases
     names = {case.name for case in cases}
     own_results = [result for result in results if result.name in names]
-    _print_summary(own_results, excluded, has_objects=loaded.shown[0].kind == "objects")
+    _print_summary(own_results, excluded, has_objects=predictor.shown[0].kind == "objects")
     if len(results) > len(own_results):
         say(f"With the earlier ones, {out_folder} has {len(results)} predictions.")
     say("", f"Open {out_folder / 'index.html'}")

@@ -10,6 +10,9 @@ from quorum.core.errors import InputError
 from quorum.core.registry import ConfigRegistry
 from quorum.core.settings import Settings
 
+CHEST_READER = "chest_reader"
+"""The `inferer` of the tasks whose models only the CT reader applies."""
+
 
 class TaskConfig(Settings):
     """What a network learns. Each task subclasses this, with settings of its own.
@@ -32,6 +35,12 @@ class TaskConfig(Settings):
     """Whether explain_predictions can make heat maps of its predictions."""
     network_kind: ClassVar[NetworkKind | None] = None
     """The kind of network that it trains; None for any."""
+    inferer: ClassVar[str | None] = None
+    """How its models are applied to new images and exported; None if they aren't.
+
+    It names a module of both `quorum.inference.inferers` and `quorum.results.prediction.graphs`,
+    or of an extension's packages `inferers` and `graphs`.
+    """
 
     @property
     def family(self) -> str:

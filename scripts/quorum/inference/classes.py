@@ -5,6 +5,7 @@ from pathlib import Path
 from typing import NamedTuple, TypeAlias
 
 import numpy as np
+from markupsafe import Markup
 from PIL import Image
 
 from quorum.core.arrays import BoolArray, FloatArray, IntArray, paste
@@ -17,7 +18,9 @@ from quorum.images.image_files import write_raster_image, write_volume
 from quorum.images.mask import Mask
 from quorum.inference.class_windows import WindowPooling, window_starts
 from quorum.inference.description import ClassifierDescription
+from quorum.inference.image_result import Contours, ImageResult, Outputs
 from quorum.inference.networks import Networks, require_finite
+from quorum.inference.page import draw_contours
 from quorum.inference.preparation import NewImage
 from quorum.inference.results import Prediction
 from quorum.pages.pictures import display_levels
@@ -97,7 +100,7 @@ class ClassifierEnsemble(NamedTuple):
         return predict_classes(decided, own_thresholds, self.model.is_exclusive)
 
 
-class ClassifiedImage:
+class ClassifiedImage(ImageResult):
     """A new image with an ensemble's classes.
 
     Args:
@@ -155,6 +158,19 @@ class ClassifiedImage:
     def predicted(self) -> list[str]:
         """The predicted classes."""
         return [self.names[index] for index in np.flatnonzero(self.is_predicted)]
+
+    @property
+    def warnings(self) -> Sequence[str]:
+        """Those of the image."""
+        return self.image.warnings
+
+    def write(self, folder: Path, name: str, outputs: Outputs) -> list[Prediction]:
+        """Write a heat map, if one is wanted, and return the classes."""
+        return [self.explain(folder) if outputs.heat_maps else self.summarize()]
+
+    def draw(self, contours: Contours, all_names: Sequence[str]) -> list[Markup]:
+        """Return the image's planes with the contours."""
+        return draw_contours(self.image.case, self.image.original, contours, all_names)
 
     def summarize(self) -> Prediction:
         """Return the classes as rows and in words."""

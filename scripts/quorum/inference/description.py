@@ -50,6 +50,11 @@ class ModelDescription(Settings):
     whole_image_sizes: WholeImageSizes | None = None
     """If it has these, an image outside their range is resized to their median."""
 
+    @property
+    def output_shape(self) -> tuple[int, ...]:
+        """The shape of a network's output for one crop."""
+        raise NotImplementedError
+
     def with_scale(self, scale: Scale) -> Self:
         """Return a description that resizes 2D images, or keeps their scale, as the user asks.
 
@@ -169,6 +174,11 @@ class SegmenterDescription(ModelDescription):
         return len(self.structures) * labels_per_structure(self.legend.object_kind)
 
     @property
+    def output_shape(self) -> tuple[int, ...]:
+        """(output, z, y, x)."""
+        return (self.num_outputs, *self.crop_vox)
+
+    @property
     def has_masks(self) -> bool:
         """Whether users get its masks. A model of boxes has never seen an outline."""
         return self.legend.object_kind != "boxes"
@@ -240,6 +250,11 @@ class ClassifierDescription(ModelDescription):
     """Whether the most probable output is predicted, whatever the thresholds."""
     thresholds: tuple[tuple[_Threshold, ...], ...]
     """The probability from which a class is predicted, (run, output)."""
+
+    @property
+    def output_shape(self) -> tuple[int, ...]:
+        """(class,)."""
+        return (len(self.classes),)
 
     @model_validator(mode="after")
     def _require_a_threshold_per_output(self) -> Self:

@@ -5,9 +5,10 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from functools import cached_property, partial
 from pathlib import Path
-from typing import IO, Literal, NamedTuple, TypeAlias
+from typing import IO, NamedTuple
 
 import numpy as np
+from markupsafe import Markup
 from PIL import Image, ImageColor
 
 from quorum.core.arrays import FloatArray, IntArray, ReaderBits
@@ -29,7 +30,9 @@ from quorum.images.scans import Scan
 from quorum.images.whole_series import uneven_slices
 from quorum.inference.coco import coco_image
 from quorum.inference.description import SegmenterDescription
-from quorum.inference.objects import instance_map, object_row
+from quorum.inference.image_result import Contours, DicomFormat, ImageResult, Outputs
+from quorum.inference.objects import OBJECTS_TABLE, instance_map, object_row
+from quorum.inference.page import draw_contours
 from quorum.inference.plausibility import SizeWarning, check_size, describe_warnings
 from quorum.inference.postprocessing import (
     SizeUnit,
@@ -49,8 +52,6 @@ from quorum.inference.results import (
 from quorum.inference.segmenting import Segmenter
 from quorum.pages.formatting import Record
 from quorum.pages.pictures import structure_color
-
-DicomFormat: TypeAlias = Literal["seg", "rtstruct", "none"]
 
 _METHOD = "Quorum prediction"
 
@@ -76,7 +77,7 @@ class MaskFiles(NamedTuple):
             writer.write_masks(folder / subfolder, masks, _METHOD)
 
 
-class SegmentedImage:
+class SegmentedImage(ImageResult):
     """A new image with an ensemble's masks.
 
     Args:
@@ -135,10 +136,25 @@ class SegmentedImage:
 
     @property
     def warnings(self) -> list[str]:
-        """Which sizes can't be trusted, and which removals may have taken the structure itself."""
+        """Those of the image, sizes that can't be trusted, and removals that need review."""
         unit = self._size_unit
         removals = [removal.describe(unit) for removal in self.removals if removal.needs_review]
-        return describe_warnings(self._size_warnings) + removals
+        return [*self.image.warnings, *describe_warnings(self._size_warnings), *removals]
+
+    def write(self, folder: Path, name: str, outputs: Outputs) -> list[Prediction]:
+        """Write the masks and, if wanted, the probabilities; return the structures and lesions."""
+        self.write_masks(folder, name, outputs.dicom)
+        if outputs.probabilities:
+            self.write_probabilities(folder, name)
+        predictions = [self.summarize()]
+        if self.legend.lesions:
+            predictions.append(Prediction(OBJECTS_TABLE, self.object_rows(), None, [], {}))
+        return predictions
+
+    def draw(self, contours: Contours, all_names: Sequence[str]) -> list[Markup]:
+        """Return the image's planes with the contours, or with its `object_outlines`."""
+        case, original = self.image.case, self.image.original
+        return draw_contours(case, original, contours, all_names, objects=self.object_outlines())
 
     def object_rows(self) -> list[Row]:
         """Return the `objects` as rows of objects.csv."""
@@ -157,10 +173,6 @@ class SegmentedImage:
             measure(each) | {"is_truncated": each.mask.is_truncated(original.coverage)}
             for each in self.objects
         ]
-
-    def coco_image(self, root: Path) -> Block | None:
-        """Return the image's entry of a COCO file. Plain masks have none."""
-        return None
 
     def labels(self) -> IntArray:
         """Return one label per voxel (z, y, x). Where structures overlap, the innermost counts."""
@@ -415,8 +427,8 @@ class ImageWithBoxes(ImageWithInstances):
 
     @property
     def warnings(self) -> list[str]:
-        """None, since all of them are about masks."""
-        return []
+        """Only those of the image, since the others are about masks."""
+        return list(self.image.warnings)
 
     def _mask_columns(self, number: int, size_vox: int) -> Row:
         return {}

@@ -1,11 +1,14 @@
-"""An ensemble as one ONNX file: its graph, and metadata for pre- and post-processing.
+"""An exported model: one ONNX file with its graph, and metadata for pre- and post-processing.
 
 The graph has the input `image`: one crop (1, channel, z, y, x) of `NetworkImage.crop`. Its outputs:
 
-    output      the runs' mean probability: (1, class), or (1, structure, z, y, x); a
+    output      the runs' mean, such as the probabilities (1, class), or (1, structure, z, y, x); a
                 class of instances or boxes has two, its borders' and its cores'
     run_1, ..   each run's own, if there are several
     class_maps  the mean class activation maps (1, class, z, y, x), if the classifier has such
+
+The metadata are JSON: the `version`, the `card`, and the description under the name of what applies
+it, such as the inferer `segmenter`.
 
 The file may come from anyone. Its graph can only compute, in a finite number of steps: it may have
 no loops, no operators outside ONNX's standard, and no weights in other files.
@@ -13,31 +16,27 @@ no loops, no operators outside ONNX's standard, and no weights in other files.
 
 import hashlib
 import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping
+from contextlib import AbstractContextManager
 from pathlib import Path
-from typing import Self
+from typing import Any, NamedTuple, TypeVar
 
 import numpy as np
 from google.protobuf.empty_pb2 import Empty
 from google.protobuf.unknown_fields import UnknownFieldSet
-from pydantic import ValidationError, model_validator
+from pydantic import ValidationError
 
 from quorum.core.arrays import FloatArray
-from quorum.core.errors import InputError, reading
+from quorum.core.errors import reading
 from quorum.core.formats import ONNX_FORMAT
 from quorum.core.onnx_sessions import open_session, require_requested_device
 from quorum.core.settings import Settings
 from quorum.inference.card import ModelCard
-from quorum.inference.classes import ClassifierEnsemble
 from quorum.inference.description import (
-    ClassifierDescription,
-    PointSegmenterDescription,
-    SegmenterDescription,
+    ModelDescription,
 )
 from quorum.inference.networks import Networks
-from quorum.inference.predictor import Predictor
-from quorum.inference.segmenting import Segmenter
-from quorum.migrations.onnx_files import migrate_metadata
+from quorum.migrations.onnx_files import READING_KEY, migrate_metadata, migrate_reading_metadata
 
 ENSEMBLE_SUFFIX = "_ensemble.onnx"
 """How the name of a file ends, unless its user has renamed it."""
@@ -50,10 +49,7 @@ CHECKSUM_KEY = "quorum_sha256"
 # Protocol Buffers' own limit.
 _MAX_FILE_BYTES = 1 << 31
 _MAX_MESSAGE_LENGTH = 200
-_EXPECTED = (
-    "a model file as `quorum export onnx` writes it, such as unet_ensemble.onnx, for segmentation "
-    "or for the classification of whole images"
-)
+_EXPECTED = "a model file as `quorum export onnx` writes it, such as unet_ensemble.onnx"
 _EXPORT_AGAIN = (
     "copy or export the file again, or pass the results folder of the model's training as "
     "--models instead"
@@ -67,74 +63,22 @@ _NODE_OPERATOR, _NODE_ATTRIBUTES, _NODE_DOMAIN = 4, 5, 7
 _ATTRIBUTE_TENSOR, _ATTRIBUTE_GRAPH, _ATTRIBUTE_SPARSE_TENSOR = 5, 6, 22
 _TENSOR_EXTERNAL_DATA = 13
 
-
-class ModelMetadata(Settings):
-    """The JSON under `METADATA_KEY`."""
-
-    version: int
-    """The version of `ONNX_FORMAT` that it was written in."""
-    segmenter: SegmenterDescription | None
-    """What it does, if it segments whole images."""
-    point_segmenter: PointSegmenterDescription | None = None
-    """What it does, if it segments at a point."""
-    classifier: ClassifierDescription | None
-    """What it does, if it classifies."""
-    card: ModelCard
-    """Its data, scores and versions."""
-
-    @property
-    def model(self) -> SegmenterDescription | ClassifierDescription:
-        """The one description that it has."""
-        model = self.segmenter or self.point_segmenter or self.classifier
-        assert model is not None
-        return model
-
-    @model_validator(mode="after")
-    def _require_one_task(self) -> Self:
-        if sum(map(bool, (self.segmenter, self.point_segmenter, self.classifier))) != 1:
-            raise ValueError(
-                "a model file must either segment or classify, but the settings stored in this "
-                "one say both or neither"
-            )
-        return self
+_Settings = TypeVar("_Settings", bound=Settings)
 
 
-def onnx_predictor(files: Sequence["OnnxNetworks"]) -> Predictor:
-    """Return the predictor of a segmenter's file, a classifier's, or one of each.
+class ModelMetadata(NamedTuple):
+    """What a file says of its model."""
 
-    Raises:
-        InputError: If one isn't for whole images, or two have the same task.
-    """
-    for file in files:
-        if file.metadata.point_segmenter:
-            raise InputError(
-                f"the model {file.path} segments lesions at given points, so it can't be applied "
-                "in this way",
-                "a model that segments or classifies whole images",
-                "apply this file alone, with `quorum predict --points points.csv`, where the CSV "
-                "lists a point inside each lesion",
-            )
-    segmenters = [
-        Segmenter(file.metadata.segmenter, file) for file in files if file.metadata.segmenter
-    ]
-    classifiers = [
-        ClassifierEnsemble(file.metadata.classifier, file)
-        for file in files
-        if file.metadata.classifier
-    ]
-    if len(segmenters) > 1 or len(classifiers) > 1:
-        raise InputError(
-            "too many models of one kind were given: "
-            f"{', '.join(file.path.name for file in files)}",
-            "at most one model that segments, and one that classifies",
-            "list only the ONNX files that you want to apply after --models",
-        )
-    files = sorted(files, key=lambda file: file.metadata.segmenter is None)
-    return Predictor(
-        next(iter(segmenters), None),
-        next(iter(classifiers), None),
-        tuple(file.metadata.card for file in files),
-    )
+    name: str
+    """What applies it: an inferer, or a role in the CT reader."""
+    description: Mapping[str, object]
+    card: ModelCard | None
+
+    def to_json(self) -> str:
+        """Return the text under `METADATA_KEY`."""
+        card = self.card.to_dict() if self.card else None
+        fields = {"version": ONNX_FORMAT.version, self.name: self.description, "card": card}
+        return json.dumps(fields)
 
 
 def run_outputs(num_runs: int) -> list[str]:
@@ -149,55 +93,70 @@ def checksum(graph: bytes, metadata: bytes) -> str:
     return digest.hexdigest()
 
 
-class OnnxNetworks(Networks):
+class OnnxFile:
     """An exported file in ONNX Runtime, with so many threads; 0 for one per core.
 
     Raises:
-        InputError: If the file is damaged, unsafe or of another kind.
+        InputError: If the file is damaged or unsafe, or if QUORUM_DEVICE is `cuda` and no GPU can
+            be used.
     """
 
     def __init__(self, path: Path, threads: int) -> None:
         self.path = path
-        with reading(f"the model {path}", _EXPECTED, _EXPORT_AGAIN, Exception):
+        with self.reading():
             if not path.is_file() or path.stat().st_size > _MAX_FILE_BYTES:
                 raise ValueError("there is no such file, or it is larger than 2 GB")
             content = path.read_bytes()
             self.metadata = _read_checked_metadata(content, path)
-            self._session = open_session(content, threads)
-            outputs = {output.name for output in self._session.get_outputs()}
-            if not outputs.issuperset(run_outputs(self.metadata.model.num_runs)):
+            self.session = open_session(content, threads)
+        require_requested_device(self.session)
+
+    def describe(self, kind: type[_Settings]) -> _Settings:
+        """Return its description, or raise an `InputError` if that doesn't fit this class."""
+        with self.reading():
+            return _validate(kind, self.metadata.description, self.metadata.name)
+
+    def reading(self) -> AbstractContextManager[None]:
+        """Return a context in which any error is blamed on the file, as an `InputError`."""
+        return reading(f"the model {self.path}", _EXPECTED, _EXPORT_AGAIN, Exception)
+
+
+class OnnxNetworks(Networks):
+    """The runs in a file of this description.
+
+    Raises:
+        InputError: If the graph lacks one.
+    """
+
+    def __init__(self, file: OnnxFile, model: ModelDescription) -> None:
+        self._file = file
+        self._model = model
+        outputs = {output.name for output in file.session.get_outputs()}
+        with file.reading():
+            if not outputs.issuperset(run_outputs(model.num_runs)):
                 raise ValueError(
                     "the file's ONNX graph lacks the output of one of the networks in its ensemble"
                 )
-        require_requested_device(self._session)
         self.has_heat_maps = CLASS_MAPS_OUTPUT in outputs
 
     def predict(self, crops: FloatArray) -> Iterator[FloatArray]:
-        """Yield each run's probabilities for one crop.
+        """Yield each run's output for one crop.
 
         Raises:
             InputError: If the graph fails, or doesn't give what its metadata say.
         """
-        model = self.metadata.model
-        shape: tuple[int, ...]
-        if isinstance(model, SegmenterDescription):
-            shape = (1, model.num_outputs, *model.crop_vox)
-        else:
-            shape = (1, len(model.classes))
-        with reading(f"the model {self.path}", _EXPECTED, _EXPORT_AGAIN, Exception):
-            outputs: list[FloatArray] = self._session.run(
-                run_outputs(model.num_runs), {"image": crops}
-            )
+        shape = (1, *self._model.output_shape)
+        names = run_outputs(self._model.num_runs)
+        with self._file.reading():
+            outputs: list[FloatArray] = self._file.session.run(names, {"image": crops})
             if any(output.shape != shape or output.dtype != np.float32 for output in outputs):
-                raise ValueError(
-                    f"the ONNX file's output isn't an array of {list(shape)} probabilities"
-                )
+                raise ValueError(f"the ONNX file's output isn't an array of {list(shape)} numbers")
         return iter(outputs)
 
     def heat_map(self, crop: FloatArray, output: int) -> FloatArray:
         """Return the runs' mean class activation map."""
-        with reading(f"the model {self.path}", _EXPECTED, _EXPORT_AGAIN, Exception):
-            (maps,) = self._session.run([CLASS_MAPS_OUTPUT], {"image": crop[None]})
+        with self._file.reading():
+            (maps,) = self._file.session.run([CLASS_MAPS_OUTPUT], {"image": crop[None]})
             class_map: FloatArray = maps[0, output, :, :, :]
         return class_map
 
@@ -226,16 +185,9 @@ def _read_checked_metadata(content: bytes, path: Path) -> ModelMetadata:
         b"".join(entry.values(_ENTRY_KEY)): b"".join(entry.values(_ENTRY_VALUE))
         for entry in file.messages(_MODEL_METADATA)
     }
-    text = entries.get(METADATA_KEY.encode())
-    if text is None:
-        raise ValueError(
-            "the ONNX file doesn't say how to prepare an image, so it probably wasn't exported by "
-            "Quorum"
-        )
     # Of a message that is given twice, the fields are joined.
     graph = b"".join(file.values(_MODEL_GRAPH))
-    if entries.get(CHECKSUM_KEY.encode()) != checksum(graph, text).encode():
-        raise ValueError("the ONNX file was damaged or changed after its export")
+    fields = _read_fields(entries, graph, path)
     if file.values(_MODEL_FUNCTIONS):
         raise ValueError(
             "the file defines ONNX operators of its own, which Quorum doesn't run for security "
@@ -243,13 +195,34 @@ def _read_checked_metadata(content: bytes, path: Path) -> ModelMetadata:
         )
     _require_safe_graph(_Message(graph))
 
-    fields = json.loads(text)
-    fields = migrate_metadata(fields, ONNX_FORMAT.checked_version(fields["version"], path))
+    names = fields.keys() - {"version", "card"}
+    if len(names) != 1:
+        raise ValueError(f"its metadata describe {len(names)} models instead of one")
+    (name,) = names
+    card = _validate(ModelCard, fields["card"], "card") if fields["card"] else None
+    return ModelMetadata(name, fields[name], card)
+
+
+def _read_fields(entries: Mapping[bytes, bytes], graph: bytes, path: Path) -> dict[str, Any]:
+    if text := entries.get(METADATA_KEY.encode()):
+        if entries.get(CHECKSUM_KEY.encode()) != checksum(graph, text).encode():
+            raise ValueError("the ONNX file was damaged or changed after its export")
+        fields = json.loads(text)
+        return migrate_metadata(fields, ONNX_FORMAT.checked_version(fields["version"], path))
+    if text := entries.get(READING_KEY.encode()):
+        return migrate_reading_metadata(json.loads(text))
+    raise ValueError(
+        "the ONNX file doesn't say how to prepare an image, so it probably wasn't exported by "
+        "Quorum"
+    )
+
+
+def _validate(kind: type[_Settings], fields: object, name: str) -> _Settings:
     try:
-        return ModelMetadata.model_validate(fields)
+        return kind.model_validate(fields)
     except ValidationError as error:
         problem = error.errors()[0]
-        key = ".".join(map(str, problem["loc"]))
+        key = ".".join(map(str, (name, *problem["loc"])))
         message = f"its metadata are wrong at {key!r}: {problem['msg']}"
         raise ValueError(message[:_MAX_MESSAGE_LENGTH]) from error
 

@@ -33,6 +33,17 @@ class PointRule(Settings):
     postprocess: str = NONE
     """The choice of steps."""
 
+    def refine(self, probability: FloatArray, image: FloatArray) -> FloatArray:
+        """Return a probability (z, y, x) after any CRF, for an image from -1 to 1."""
+        if "crf" in steps_of(self.postprocess):
+            return crf_probability(probability, image)
+        return probability
+
+    def mask(self, probability: FloatArray, point: ArrayLike) -> BoolArray:
+        """Return the mask (z, y, x) at a click (z, y, x) [voxels], by all steps but the CRF."""
+        above = threshold_mask(probability, self.threshold, point)
+        return postprocess_mask(above, self.postprocess, point)
+
 
 def joint_rule(rules: Sequence[PointRule]) -> PointRule:
     """Return an ensemble's rule: the mean threshold, and each step that most of its runs chose."""
@@ -45,18 +56,9 @@ def joint_rule(rules: Sequence[PointRule]) -> PointRule:
 def probability_to_mask(
     probability: FloatArray, image: FloatArray, *, choice: str, threshold: float, point: ArrayLike
 ) -> BoolArray:
-    """Return the post-processed mask (z, y, x) at a click.
-
-    Args:
-        probability: The network's output: (z, y, x).
-        image: The network's input, from -1 to 1, which only the CRF needs.
-        choice: The steps, such as `component+holes`.
-        threshold: As for `threshold_mask`, which lowers it for a faint nodule.
-        point: The click (z, y, x) [voxels].
-    """
-    if "crf" in steps_of(choice):
-        probability = crf_probability(probability, image)
-    return postprocess_mask(threshold_mask(probability, threshold, point), choice, point)
+    """Return the mask (z, y, x) at a click, after all steps of a `PointRule`."""
+    rule = PointRule(threshold=threshold, postprocess=choice)
+    return rule.mask(rule.refine(probability, image), point)
 
 
 def postprocess_mask(mask: BoolArray, choice: str, point: ArrayLike) -> BoolArray:

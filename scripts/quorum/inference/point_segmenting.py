@@ -5,16 +5,15 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 import numpy as np
+from numpy.typing import ArrayLike
 
-from quorum.chest.nodule_masks import threshold_mask
-from quorum.core.arrays import BoolArray, FloatArray
+from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
+from quorum.images.geometry import Geometry, cube_geometry
 from quorum.inference.description import PointSegmenterDescription
 from quorum.inference.networks import Networks, require_finite
 from quorum.inference.point_postprocessing import (
     PointRule,
     joint_rule,
-    postprocess_mask,
-    probability_to_mask,
 )
 from quorum.metrics.overlap import dice
 
@@ -36,7 +35,7 @@ class PointSegmenter(NamedTuple):
     model: PointSegmenterDescription
     networks: Networks
 
-    def segment(self, crops: FloatArray, points: FloatArray) -> Iterator[PointMask]:
+    def segment(self, crops: FloatArray, points: Array) -> Iterator[PointMask]:
         """Yield the result in each crop.
 
         Args:
@@ -53,6 +52,19 @@ class PointSegmenter(NamedTuple):
             for row, by_run in enumerate(by_crop, start=first):
                 image = np.interp(crops[row, 0], self.model.intensity_window, (-1, 1))
                 yield combine_runs(by_run, self.model.rules, image, points[row])
+
+
+def crop_at(
+    scan: Geometry, point_lps_mm: ArrayLike, crop_vox: Sequence[int], spacing_mm: float
+) -> tuple[Geometry, IntArray]:
+    """Return the grid of the crop around a point, and the voxel (z, y, x) that the point is on.
+
+    As in training, that is the centre of the next cube with odd sides.
+    """
+    point = np.array(crop_vox) // 2
+    odd_vox = (2 * point + 1).tolist()
+    cube = cube_geometry(scan, point_lps_mm, shape=odd_vox, spacing_mm=spacing_mm)
+    return cube.continued((0, 0, 0), crop_vox), point
 
 
 def combine_runs(
@@ -72,15 +84,10 @@ def combine_runs(
     require_finite(by_run)
     joint = joint_rule(rules)
     mean = by_run.mean(0, dtype=np.float64).astype(np.float32)
-    mask = probability_to_mask(
-        mean, image, choice=joint.postprocess, threshold=joint.threshold, point=point
-    )
+    mask = joint.mask(joint.refine(mean, image), point)
     if len(rules) == 1:
         return PointMask(mask, mean, None)
-    masks = [
-        postprocess_mask(threshold_mask(values, rule.threshold, point), rule.postprocess, point)
-        for values, rule in zip(by_run, rules, strict=True)
-    ]
+    masks = [rule.mask(values, point) for values, rule in zip(by_run, rules, strict=True)]
     return PointMask(mask, mean, dice_between_runs(masks))
 
 

@@ -1,13 +1,14 @@
-"""Apply a segmenter of whole images, a classifier or both to new images."""
+"""The predictor: it applies the models of any task to new images, through their inferers."""
 
 import io
 import os
 import tempfile
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
+from itertools import combinations
 from pathlib import Path
-from typing import IO, TYPE_CHECKING, NamedTuple, TypeAlias
+from typing import IO, TYPE_CHECKING, Any, TypeAlias, TypeVar
 
 import numpy as np
 import pandas as pd
@@ -16,17 +17,18 @@ import SimpleITK as sitk
 from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.core.errors import Dropped, InputError, check_name
 from quorum.core.files import raise_for_disk_error, safe_file_name
-from quorum.core.logs import collecting_warnings
+from quorum.core.logs import LOG, collecting_warnings
 from quorum.core.tables import make_table, write_table
 from quorum.folders.cases import CaseLabel, FolderCase
 from quorum.folders.settings import SETTINGS_FILE
 from quorum.folders.voxels.reading import to_case_image
 from quorum.images.geometry import Geometry
 from quorum.images.nifti_forms import IN_DOUBT, REPAIR_ADVICE
+from quorum.inference.batch import Batch, PredictCase
 from quorum.inference.card import ModelCard
-from quorum.inference.classes import HOT_REGION, ClassifiedImage, ClassifierEnsemble, Threshold
-from quorum.inference.clinical import clinical_columns
-from quorum.inference.description import ModelDescription, clinical_constants
+from quorum.inference.classes import ClassifiedImage, Threshold
+from quorum.inference.description import ModelDescription
+from quorum.inference.image_result import DicomFormat, ImageResult, Outputs
 from quorum.inference.in_memory import (
     Axes,
     InMemoryImage,
@@ -35,15 +37,15 @@ from quorum.inference.in_memory import (
     from_nibabel,
     spacing_zyx_mm,
 )
+from quorum.inference.inferers import Inferer, Options, WholeImageInferer
+from quorum.inference.inferers.classifier import ClassifierInferer
+from quorum.inference.inferers.segmenter import SegmenterInferer
 from quorum.inference.listing import channel_sources, list_images, require_same_channels, root_of
 from quorum.inference.masks import (
-    DicomFormat,
     SegmentedImage,
-    segmented_image_type,
-    structure_legend,
 )
 from quorum.inference.objects import OBJECTS_TABLE, instance_map
-from quorum.inference.page import draw_contours
+from quorum.inference.page import ReviewPage, ShownEnsemble
 from quorum.inference.preparation import (
     NewImage,
     check_image,
@@ -51,17 +53,21 @@ from quorum.inference.preparation import (
     read_new_image,
     with_channels,
 )
-from quorum.inference.results import CasePredictions, Prediction, with_warnings
+from quorum.inference.records import current_recipe
+from quorum.inference.results import CasePredictions, with_warnings
 from quorum.inference.scale import Scale
-from quorum.inference.segmenting import Segmenter
 
 if TYPE_CHECKING:
     from nibabel.spatialimages import SpatialImage
 
 AnyImage: TypeAlias = "str | os.PathLike[str] | sitk.Image | SpatialImage | Array"
 
+_Kind = TypeVar("_Kind")
+
 # Headers round their numbers.
 _SPACING_TOLERANCE = 1e-3
+# The tables of which `Result.write` gives each image a file, in these subfolders.
+_FOLDER_BY_TABLE = {OBJECTS_TABLE: "objects", "classified_images": "classes"}
 
 
 @dataclass(frozen=True, eq=False)
@@ -78,14 +84,23 @@ class Result:
 
     geometry: Geometry
     _warnings: list[str]
-    _segmented: SegmentedImage | None
-    _classified: ClassifiedImage | None
+    _parts: Sequence[ImageResult]
     _axes: Axes
 
     @property
     def warnings(self) -> tuple[str, ...]:
         """Why the result needs review, what was assumed, and what `write` couldn't do as asked."""
-        return _join_warnings(self._warnings, self._segmented, self._classified)
+        return _join_warnings(self._warnings, self._parts)
+
+    @property
+    def images(self) -> dict[str, Array]:
+        """The images that a model has made, such as `restored`. Any channels come first."""
+        images = {}
+        for part in self._parts:
+            for name, values in part.images.items():
+                channels = list(map(self._axes.arrange, values))
+                images[name] = np.stack(channels) if len(channels) > 1 else channels[0]
+        return images
 
     @property
     def names(self) -> tuple[str, ...]:
@@ -182,27 +197,30 @@ class Result:
             folder.mkdir(parents=True, exist_ok=True)
             with tempfile.TemporaryDirectory(prefix=".", dir=folder) as temporary:
                 with collecting_warnings() as warnings:
-                    self._write_files(Path(temporary), name, probabilities, dicom)
+                    self._write_files(Path(temporary), name, Outputs(dicom, probabilities))
                 self._warnings.extend(warnings)
                 return _move_files(Path(temporary), folder)
         except OSError as error:
             raise_for_disk_error(error, folder)
             raise
 
-    def _write_files(
-        self, folder: Path, name: str, probabilities: bool, dicom: DicomFormat
-    ) -> None:
-        if self._segmented:
-            self._segmented.write_masks(folder, name, dicom)
-            if self._segmented.legend.lesions:
-                path = folder / "objects" / f"{safe_file_name(name)}.csv"
-                write_table(self.objects.assign(image=name), path, OBJECTS_TABLE)
-            if probabilities:
-                self._with_probabilities().write_probabilities(folder, name)
-        if self._classified:
-            summary = self._classified.summarize()
-            rows = [row | {"image": name} for row in with_warnings(summary.rows, self.warnings)]
-            write_table(rows, folder / "classes" / f"{safe_file_name(name)}.csv", summary.table)
+    @property
+    def _segmented(self) -> SegmentedImage | None:
+        return _find(SegmentedImage, self._parts)
+
+    @property
+    def _classified(self) -> ClassifiedImage | None:
+        return _find(ClassifiedImage, self._parts)
+
+    def _write_files(self, folder: Path, name: str, outputs: Outputs) -> None:
+        if outputs.probabilities and self._segmented:
+            self._with_probabilities()
+        for part in self._parts:
+            for table, rows, *_ in part.write(folder, name, outputs):
+                if table in _FOLDER_BY_TABLE:
+                    named = [row | {"image": name} for row in with_warnings(rows, self.warnings)]
+                    path = folder / _FOLDER_BY_TABLE[table] / f"{safe_file_name(name)}.csv"
+                    write_table(named, path, table)
 
     def _with_masks(self) -> SegmentedImage:
         assert self._segmented is not None
@@ -227,43 +245,52 @@ class Result:
         return self._with_masks()
 
 
-class Outputs(NamedTuple):
-    """Which files `quorum predict` writes besides the masks."""
-
-    dicom: DicomFormat
-    probabilities: bool
-    heat_maps: bool
-
-
 @dataclass(frozen=True)
 class Predictor:
     """Turns images into results; `quorum.load_predictor` returns one. Threads may share it.
 
     Attributes:
-        segmenter: The ensemble that segments, if any.
-        classifier: The ensemble that classifies, if any.
-        cards: For each of these: its data, its held-out scores, and the versions that made it.
+        inferers: They apply its ensembles.
+        files: Those that the ensembles were read from.
     """
 
-    segmenter: Segmenter | None
-    classifier: ClassifierEnsemble | None
-    cards: tuple[ModelCard, ...]
+    inferers: Sequence[Inferer[Any]]
+    files: Sequence[Path] = ()
 
     def __post_init__(self) -> None:
         """Refuse ensembles that can't share the files of an image."""
-        if self.segmenter and self.classifier:
-            require_same_channels(self.segmenter.model, self.classifier.model)
+        for first, second in combinations(self.inferers, 2):
+            require_same_channels(first.models[0], second.models[0])
 
     @property
     def models(self) -> list[ModelDescription]:
-        """What the ensembles expect of an image, in the order of `cards`."""
-        return [ensemble.model for ensemble in (self.segmenter, self.classifier) if ensemble]
+        """What the ensembles expect of an image."""
+        return [model for inferer in self.inferers for model in inferer.models]
 
     @property
-    def contour_names(self) -> list[str]:
-        """What the page may draw on an image, besides a heat map's contour."""
-        structures = structure_legend(self.segmenter.model).structures if self.segmenter else ()
-        return [structure.name for structure in structures]
+    def cards(self) -> tuple[ModelCard, ...]:
+        """For each of them: its data, its held-out scores, and the versions that made it."""
+        return tuple(card for inferer in self.inferers for card in inferer.cards)
+
+    @property
+    def shown(self) -> list[ShownEnsemble]:
+        """What the page says of them."""
+        return [each for inferer in self.inferers for each in inferer.shown]
+
+    @property
+    def segmenter(self) -> SegmenterInferer | None:
+        """The inferer that segments whole images, if any."""
+        return _find(SegmenterInferer, self.inferers)
+
+    @property
+    def classifier(self) -> ClassifierInferer | None:
+        """The inferer that classifies whole images, if any."""
+        return _find(ClassifierInferer, self.inferers)
+
+    def with_inferer(self, new: Inferer[Any]) -> "Predictor":
+        """Return a predictor in which an inferer takes the place of the one of its class."""
+        inferers = [new if type(old) is type(new) else old for old in self.inferers]
+        return replace(self, inferers=inferers)
 
     def with_options(
         self, *, keep_all: bool = False, scale: Scale = "auto", threshold: Threshold | None = None
@@ -281,23 +308,15 @@ class Predictor:
         Raises:
             InputError: If a model can't resize images, or the threshold doesn't suit a classifier.
         """
-        segmenter = self.segmenter
-        if segmenter:
-            model = segmenter.model.without_postprocessing() if keep_all else segmenter.model
-            segmenter = segmenter._replace(model=model.with_scale(scale))
-        classifier = self.classifier
-        if classifier:
-            classifier = classifier._replace(model=classifier.model.with_scale(scale))
-        if threshold is not None:
-            if classifier is None:
-                what = "a threshold was given, but no model classifies these images"
-                raise InputError(
-                    what,
-                    "a decision threshold only together with a classification model",
-                    "remove --threshold, or the argument `threshold` in Python",
-                )
-            classifier = classifier.with_threshold(threshold)
-        return replace(self, segmenter=segmenter, classifier=classifier)
+        options = Options(keep_all, scale, threshold)
+        inferers = [inferer.with_options(options) for inferer in self.inferers]
+        if threshold is not None and self.classifier is None:
+            raise InputError(
+                "a threshold was given, but no model classifies these images",
+                "a decision threshold only together with a classification model",
+                "remove --threshold, or the argument `threshold` in Python",
+            )
+        return replace(self, inferers=inferers)
 
     def predict(
         self,
@@ -340,7 +359,7 @@ class Predictor:
                     prepared = self._prepare_in_memory(in_memory, case, spacing_mm is not None)
                     axes = in_memory.axes
                 storage = io.BytesIO() if probabilities else None
-                segmented, classified = self._apply(prepared, storage)
+                parts = self._apply(prepared, storage)
         except Dropped as error:
             raise InputError(
                 f"the image can't be used ({error})",
@@ -348,72 +367,84 @@ class Predictor:
                 "convert the image to match the training images, call predict with spacing_mm if "
                 "the image has no voxel size, or choose another model",
             ) from error
-        return Result(prepared[0].original.geometry, warnings, segmented, classified, axes)
+        return Result(prepared[0].original.geometry, warnings, parts, axes)
 
-    def read_case(
-        self, case: FolderCase, root: Path, outputs: Outputs
-    ) -> Callable[[Path], CasePredictions]:
+    def check_outputs(self, outputs: Outputs) -> None:
+        """Raise an `InputError` if no ensemble gives one of the outputs."""
+        if outputs.probabilities and not (self.segmenter and self.segmenter.model.has_masks):
+            raise InputError(
+                "--probabilities was given, but no model segments whole images",
+                "a segmentation model of whole images in --models, since this flag saves a "
+                "probability map for each image",
+                "remove --probabilities (the probabilities of classes and boxes are always "
+                "written to the tables)",
+            )
+        if outputs.heat_maps and all(each.kind != "classes" for each in self.shown):
+            raise InputError(
+                "--heat-maps was given, but no model classifies images",
+                "a classifier among the models, since heat maps explain a predicted class",
+                "remove --heat-maps",
+            )
+        if outputs.heat_maps and self.classifier and not self.classifier.networks.has_heat_maps:
+            raise InputError(
+                "this classifier's heat maps need gradients, which can't be computed from an "
+                "exported ONNX file",
+                "the original PyTorch model, and PyTorch to be installed",
+                "pass the results folder of the training as --models instead of the .onnx file, "
+                "or remove --heat-maps",
+            )
+
+    def contour_names(self, outputs: Outputs) -> list[str]:
+        """Return what the page may draw on an image, in the order of the colours."""
+        return [name for inferer in self.inferers for name in inferer.contour_names(outputs)]
+
+    def page(self, outputs: Outputs, max_pictured: int) -> ReviewPage:
+        """Return an empty page for its results, which shows pictures of so many images."""
+        return ReviewPage(self.shown, self.contour_names(outputs), max_pictured)
+
+    def batch(self, cases: Sequence[FolderCase], root: Path, outputs: Outputs) -> Batch:
+        """Return what predicts the cases of `list_images`. Call it within a step or a command."""
+        for inferer in self.inferers:
+            if isinstance(inferer, WholeImageInferer) and not inferer.model.legend.channels:
+                LOG.warning(
+                    "warning: if the model %s was trained on images that had been resized or "
+                    "filtered beforehand, resize or filter your images in the same way first, or "
+                    "its predictions may be poor",
+                    inferer.model.name,
+                )
+        read = partial(self.read_case, outputs=outputs)
+        return Batch(cases, root, read, current_recipe(self.models, self.files))
+
+    def read_case(self, case: FolderCase, root: Path, outputs: Outputs) -> PredictCase:
         """Read an image of `list_images`, and return a function that predicts it into a folder.
 
         Raises:
             Dropped: If it doesn't suit one of the ensembles.
         """
-        with collecting_warnings() as warnings:
-            prepared = [read_new_image(case, root, model) for model in self.models]
-        return partial(self._predict_case, prepared, warnings, root, outputs)
+        with collecting_warnings() as reading_warnings:
+            images = [inferer.read(case, root) for inferer in self.inferers]
 
-    def _predict_case(
-        self,
-        prepared: Sequence[NewImage],
-        reading_warnings: Sequence[str],
-        root: Path,
-        outputs: Outputs,
-        folder: Path,
-    ) -> CasePredictions:
-        shown = prepared[0]
-        predictions = []
-        with collecting_warnings() as warnings, tempfile.TemporaryFile(dir=folder) as file:
-            segmented, classified = self._apply(prepared, file if outputs.probabilities else None)
-            if segmented:
-                segmented.write_masks(folder, shown.case.name, outputs.dicom)
-                predictions.append(segmented.summarize())
-            if segmented and segmented.legend.lesions:
-                predictions.append(Prediction(OBJECTS_TABLE, segmented.object_rows(), None, [], {}))
-            if segmented and outputs.probabilities:
-                segmented.write_probabilities(folder, shown.case.name)
-            if classified:
-                predictions.append(
-                    classified.explain(folder) if outputs.heat_maps else classified.summarize()
-                )
-        contours = {
-            name: mask for prediction in predictions for name, mask in prediction.contours.items()
-        }
-        all_names = [*self.contour_names, HOT_REGION]
-        objects = segmented.object_outlines() if segmented else []
-        draw = partial(
-            draw_contours, shown.case, shown.original, contours, all_names, objects=objects
-        )
-        all_warnings = _join_warnings([*reading_warnings, *warnings], segmented, classified)
-        draw_close_ups = segmented.draw_close_ups if segmented else list
-        channels = channel_sources(shown.case, root, self.models[0])
-        coco = segmented.coco_image(root) if segmented else None
-        return CasePredictions(predictions, draw, all_warnings, channels, draw_close_ups, coco)
+        def predict_case(folder: Path) -> CasePredictions:
+            with collecting_warnings() as warnings, tempfile.TemporaryFile(dir=folder) as file:
+                parts = self._apply(images, file if outputs.probabilities else None)
+                rows = [each for part in parts for each in part.write(folder, case.name, outputs)]
+            contours = {name: mask for each in rows for name, mask in each.contours.items()}
+            return CasePredictions(
+                rows,
+                draw=partial(parts[0].draw, contours, self.contour_names(outputs)),
+                warnings=_join_warnings([*reading_warnings, *warnings], parts),
+                channels=channel_sources(case, root, self.models[0]),
+                draw_close_ups=parts[0].draw_close_ups,
+                coco=parts[0].coco_image(root),
+                parts=parts,
+            )
 
-    def _apply(
-        self, prepared: Sequence[NewImage], storage: IO[bytes] | None
-    ) -> tuple[SegmentedImage | None, ClassifiedImage | None]:
-        """Apply each ensemble to the image as it is prepared for the same one of the `models`."""
-        case = prepared[0].case
-        constants = [
-            clinical_constants(clinical_columns(case, model), model) for model in self.models
-        ]
-        segmented = classified = None
-        if self.segmenter:
-            image_type = segmented_image_type(self.segmenter.model)
-            segmented = image_type(self.segmenter, prepared[0], constants[0], storage)
-        if self.classifier:
-            classified = ClassifiedImage(self.classifier, prepared[-1], constants[-1])
-        return segmented, classified
+        return predict_case
+
+    def _apply(self, images: Sequence[object], storage: IO[bytes] | None) -> list[ImageResult]:
+        """Apply each inferer to the image as it was read for that inferer."""
+        pairs = zip(self.inferers, images, strict=True)
+        return [inferer.apply(image, storage) for inferer, image in pairs]
 
     def _read_path(
         self, path: Path, blank: FolderCase, spacing_mm: Sequence[float] | None
@@ -503,16 +534,14 @@ def _require_spacing(path: Path, geometry: Geometry, spacing_mm: Sequence[float]
         )
 
 
-def _join_warnings(
-    logged: Sequence[str], *parts: SegmentedImage | ClassifiedImage | None
-) -> tuple[str, ...]:
+def _find(kind: type[_Kind], candidates: Iterable[object]) -> _Kind | None:
+    return next((each for each in candidates if isinstance(each, kind)), None)
+
+
+def _join_warnings(logged: Sequence[str], parts: Sequence[ImageResult]) -> tuple[str, ...]:
     """Return all warnings about an image, each once."""
-    warnings = list(logged)
-    for part in filter(None, parts):
-        warnings += part.image.warnings
-        if isinstance(part, SegmentedImage):
-            warnings += part.warnings
-    return tuple(dict.fromkeys(warnings))
+    own = [warning for part in parts for warning in part.warnings]
+    return tuple(dict.fromkeys([*logged, *own]))
 
 
 def _move_files(source: Path, folder: Path) -> list[Path]:

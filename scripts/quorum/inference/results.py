@@ -90,6 +90,8 @@ class CasePredictions(NamedTuple):
     """Returns those of its lesions."""
     coco: Block | None = None
     """For instances or boxes in 2D: its `coco_image`."""
+    parts: Sequence[object] = ()
+    """The `ImageResult` of each inferer, for a caller that scores them."""
 
 
 class CaseResult(NamedTuple):

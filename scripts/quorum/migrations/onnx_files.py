@@ -1,10 +1,20 @@
-"""The metadata of an exported ensemble."""
+"""The metadata of an exported model."""
 
 from typing import Any
 
+READING_KEY = "quorum"
+"""Where the CT reader's files of version 1 have their metadata. They have no checksum."""
+
+_ROLE_BY_KEY = {
+    "min_probability": "detection",
+    "known_nodules": "rating",
+    "threshold": "segmentation",
+}
+_STEP_BY_KEY = {"keeps_nearest_component": "component", "fills_holes": "holes"}
+
 
 def migrate_metadata(fields: dict[str, Any], version: int) -> dict[str, Any]:
-    """Return the fields of today's `ModelMetadata`, given those of a version.
+    """Return the fields of today's JSON, given those of a version.
 
     Raises:
         ValueError: If a release before 2.0 wrote them.
@@ -13,4 +23,17 @@ def migrate_metadata(fields: dict[str, Any], version: int) -> dict[str, Any]:
         raise ValueError(
             "a version of Quorum before 2.0 exported the ONNX file, and this version can't read it"
         )
+    if version == 1:
+        # It had a key for each kind of model, of which all but one were null.
+        fields = {key: value for key, value in fields.items() if value is not None}
     return fields
+
+
+def migrate_reading_metadata(description: dict[str, Any]) -> dict[str, Any]:
+    """Return the fields of today's JSON, given those under `READING_KEY`, which name no role."""
+    role = next((role for key, role in _ROLE_BY_KEY.items() if key in description), "masses")
+    if role == "segmentation":
+        steps = [step for key, step in _STEP_BY_KEY.items() if description.pop(key)]
+        description["postprocess"] = "+".join(steps) or "none"
+    description.pop("schema_version", None)
+    return {role: description, "card": None}

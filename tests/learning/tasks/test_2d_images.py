@@ -14,7 +14,7 @@ from quorum.learning.tasks.segmentation.task import WholeImageTask
 from quorum.learning.training.model_files import load_model
 from quorum.results.prediction.describing import describe_segmenter
 from quorum.results.prediction.ensembles import group_runs
-from quorum.results.prediction.networks import SegmenterGraph
+from quorum.results.prediction.graphs.segmenter import SegmenterGraph
 
 SHORT = {"max_shift_vox": [0, 2, 2], "intensity_window": [0, 255], "max_steps": 2}
 SLICES = SHORT | {"crop_vox": [1, 32, 32], "flip_axes": ["x"]}

@@ -1,7 +1,7 @@
 """Merge a classifier's classes, for a folder that doesn't tell them apart."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 import numpy as np
 
@@ -12,9 +12,9 @@ from quorum.folders.facts import joined
 from quorum.folders.masks.label_names import match_names
 from quorum.folders.settings import SETTINGS_FILE
 from quorum.folders.tables.class_names import positive_last
-from quorum.inference.classes import ClassifierEnsemble
 from quorum.inference.description import ClassifierDescription
 from quorum.inference.diagnostic_measures import ALL_CLASSES
+from quorum.inference.inferers.classifier import ClassifierInferer
 from quorum.inference.networks import Networks
 from quorum.inference.predictor import Predictor
 
@@ -54,10 +54,10 @@ def with_merged_classes(predictor: Predictor, folder: FolderDescription) -> Pred
     membership = np.array([[new == name for name in classes] for new in new_names], float)
     networks = _SummingNetworks(predictor.classifier.networks, membership)
 
-    *other_cards, card = predictor.cards
+    card = predictor.classifier.card
     comparable = [score for score in card.held_out if score.of not in (ALL_CLASSES, *groups)]
-    cards = (*other_cards, card.replace(held_out=comparable))
-    return replace(predictor, classifier=ClassifierEnsemble(merged, networks), cards=cards)
+    card = card.replace(held_out=comparable)
+    return predictor.with_inferer(ClassifierInferer(merged, networks, card))
 
 
 @dataclass(frozen=True)

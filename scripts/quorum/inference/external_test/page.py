@@ -45,7 +45,6 @@ from quorum.inference.external_test.scoring import (
 )
 from quorum.inference.external_test.summary import (
     SUMMARY,
-    TestedModels,
     judge_model,
     lesion_scores,
     summarize,
@@ -58,6 +57,7 @@ from quorum.inference.external_test.thresholds import (
 from quorum.inference.lesion_errors import describe_colors, error_gallery, worst_errors
 from quorum.inference.page import ReviewPage
 from quorum.inference.postprocessing import describe_dropped
+from quorum.inference.predictor import Predictor
 from quorum.inference.results import CaseResult
 from quorum.metrics.intervals import why_no_interval
 from quorum.pages.formatting import (
@@ -133,7 +133,7 @@ class ExternalTestPage(ReviewPage):
 
     def __init__(
         self,
-        predictor: TestedModels,
+        predictor: Predictor,
         folder: FolderDescription,
         criteria: Criteria,
         warnings: Sequence[str],
@@ -171,7 +171,7 @@ class ExternalTestPage(ReviewPage):
     def thresholds(self) -> pd.DataFrame | None:
         """The table `THRESHOLDS`, if any class was scored. Ask for it after all cases are added."""
         classifier = self._predictor.classifier
-        table = measure_thresholds(self.cases, classifier) if classifier else None
+        table = measure_thresholds(self.cases, classifier.ensemble) if classifier else None
         return None if table is None or table.empty else table
 
     @functools.cached_property

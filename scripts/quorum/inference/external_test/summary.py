@@ -2,7 +2,6 @@
 
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import Protocol
 
 import pandas as pd
 
@@ -15,8 +14,7 @@ from quorum.agreement.summarizing import BOOTSTRAP, separate_absent_structures, 
 from quorum.core.tables import Row, make_table
 from quorum.inference import diagnostic_measures
 from quorum.inference.card import ModelCard
-from quorum.inference.classes import ClassifierEnsemble
-from quorum.inference.description import ClassifierDescription, ModelDescription
+from quorum.inference.description import ClassifierDescription
 from quorum.inference.diagnostic_measures import ALL_CLASSES
 from quorum.inference.external_test.scoring import (
     CLASS_SCORES,
@@ -25,30 +23,15 @@ from quorum.inference.external_test.scoring import (
     SCORES,
     VOTES,
 )
+from quorum.inference.predictor import Predictor
 from quorum.inference.results import CaseResult
 from quorum.metrics.bootstrap import Bootstrap
 
 SUMMARY = "external_summary"
 
 
-class TestedModels(Protocol):
-    """What the results say of a `Predictor`, or of a model of cubes."""
-
-    @property
-    def models(self) -> Sequence[ModelDescription]:
-        """The ensembles."""
-
-    @property
-    def cards(self) -> Sequence[ModelCard]:
-        """Their cards, in the same order."""
-
-    @property
-    def classifier(self) -> ClassifierEnsemble | None:
-        """The one that classifies, if any."""
-
-
 def summarize(
-    results: Sequence[CaseResult], predictor: TestedModels, planned: Bootstrap
+    results: Sequence[CaseResult], predictor: Predictor, planned: Bootstrap
 ) -> pd.DataFrame:
     """Return the table `SUMMARY`, from the results of a `Scorer`; see `summarize_cases`."""
     lesions = lesion_scores(results)

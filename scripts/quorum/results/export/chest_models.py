@@ -4,12 +4,9 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
-from torch import Tensor, nn
-
 from quorum.chest.voxel_sizes import MAX_SPACING_MM, MIN_SPACING_MM
 from quorum.core.entry_points import load_object
 from quorum.core.errors import InputError
-from quorum.core.settings import Settings
 from quorum.images.orientation import plane_name
 from quorum.learning.training.model_files import PRETRAINED_TASKS, TrainedModel
 
@@ -25,12 +22,6 @@ class ChestExporter:
     """Returns what the model does in the reader, such as `detection`."""
     export: Callable[[TrainedModel, Path], Path]
     """Writes `<role>.onnx` in a folder, and returns that path."""
-    graph: Callable[[TrainedModel], nn.Module]
-    """Returns its network with the pre- and post-processing."""
-    example_images: Callable[[TrainedModel], tuple[Tensor, Tensor]]
-    """Returns inputs of noise: to trace that graph, and to check it."""
-    metadata: Callable[[TrainedModel], Settings]
-    """Returns how to apply that graph."""
 
 
 def chest_exporter() -> ChestExporter:
@@ -84,12 +75,3 @@ def require_suitable(model: TrainedModel) -> None:
             "choose a model that was trained on such data, for example by the bundled study "
             "`nodules`",
         )
-
-
-def export_error(model: TrainedModel, reason: str) -> InputError:
-    """Return the error for a model that can't be exported to ONNX."""
-    return InputError(
-        f"the model of {model.run.experiment.name} can't be exported to ONNX: {reason}",
-        "a model that runs in ONNX Runtime, without PyTorch",
-        "export another model, or apply this one from its results folder with quorum predict",
-    )

@@ -28,15 +28,15 @@ from quorum.inference.external_test.matching import (
 )
 from quorum.inference.external_test.merged_classes import with_merged_classes
 from quorum.inference.external_test.scoring import Scorer, length_unit
-from quorum.inference.external_test.summary import TestedModels
+from quorum.inference.image_result import Outputs
+from quorum.inference.inferers import Options
+from quorum.inference.inferers.point_segmenter import PointInferer
 from quorum.inference.listing import fit_to_model, model_channels
 from quorum.inference.page import NO_DETECTION
-from quorum.inference.predictor import Outputs, Predictor
+from quorum.inference.predictor import Predictor
 from quorum.inference.records import current_recipe
 from quorum.inference.scale import Scale
 from quorum.results.evaluation.analysis_plan import AnalysisPlan, read_frozen_plan
-from quorum.results.new_images.lesions import LesionPredictor
-from quorum.results.new_images.many_images import for_whole_images, refuse_options
 from quorum.results.new_images.predictors import (
     find_models,
     open_predictor,
@@ -45,7 +45,6 @@ from quorum.results.new_images.predictors import (
 if TYPE_CHECKING:
     from quorum.results.prediction.ensembles import Ensemble
 
-_OUTPUTS = Outputs(dicom="none", probabilities=False, heat_maps=False)
 _UNCHECKED = (
     "an exported file doesn't list its training images, so Quorum can't check that these test "
     "images are new to the model; to have that checked, pass the study's results folder as "
@@ -60,17 +59,22 @@ _SEARCH_LIMITS = (
 
 
 class ModelsUnderTest(NamedTuple):
-    """A predictor with its files and, unless these are exported, its runs."""
+    """A predictor with its runs, unless it was read from exported files."""
 
-    predictor: Predictor | LesionPredictor
-    files: Sequence[Path]
+    predictor: Predictor
     ensembles: "Sequence[Ensemble]" = ()
+
+    @property
+    def at_points(self) -> PointInferer | None:
+        """Its inferer, if that segments cubes."""
+        first = self.predictor.inferers[0]
+        return first if isinstance(first, PointInferer) else None
 
 
 class ExternalTest(NamedTuple):
     """The models that a folder can score, the batch that scores them, and what to keep in mind."""
 
-    predictor: TestedModels
+    predictor: Predictor
     batch: Batch
     warnings: Sequence[str]
     notes: Sequence[str]
@@ -87,11 +91,15 @@ def load_models(
         InputError: If they hold neither models of whole images nor one segmenter of cubes.
     """
     files, ensembles = find_models(locations, threads)
-    predictor = open_predictor(files, ensembles, threads, _OUTPUTS.dicom)
-    if isinstance(predictor, LesionPredictor):
-        refuse_options(keep_all=keep_all, scale=scale)
-        return ModelsUnderTest(predictor, files, ensembles)
-    return ModelsUnderTest(predictor.with_options(keep_all=keep_all, scale=scale), files, ensembles)
+    predictor = open_predictor(files, ensembles, threads)
+    models = ModelsUnderTest(predictor.with_options(keep_all=keep_all, scale=scale), ensembles)
+    if not (predictor.segmenter or predictor.classifier or models.at_points):
+        raise InputError(
+            f"the model {predictor.models[0].name} gives neither masks nor classes",
+            "a segmenter or a classifier",
+            "apply this model with quorum predict, and find its scores in its study's report",
+        )
+    return models
 
 
 def describe_for(
@@ -102,7 +110,7 @@ def describe_for(
     Raises:
         InputError: If its files leave something open, or it has no usable case.
     """
-    if isinstance(models.predictor, Predictor):
+    if models.at_points is None:
         channels = model_channels(models.predictor.models[0])
         describe = partial(describe_folder, root, model_channels=channels, threads=threads)
         segmenter = models.predictor.segmenter
@@ -118,7 +126,7 @@ def describe_for(
         return folder
     from quorum.data.datasets.folder.lesions import describe_cts
 
-    return describe_cts(root, settings, models.predictor.model.structures[0], threads)
+    return describe_cts(root, settings, models.at_points.model.structures[0], threads)
 
 
 def choose_plan(models: ModelsUnderTest, path: Path | None) -> AnalysisPlan:
@@ -144,9 +152,9 @@ def prepare_test(
         InputError: If the folder lacks the models' labels or their clinical data, or the threshold
             doesn't suit a classifier.
     """
-    if not isinstance(models.predictor, Predictor):
-        refuse_options(threshold=threshold)
-        return _prepare_test_at_points(models.predictor, models, folder, rules, threads)
+    if models.at_points:
+        inferer = models.at_points.with_options(Options(threshold=threshold))
+        return _prepare_test_at_points(inferer, models, folder, rules, threads)
     merged = with_merged_classes(models.predictor, folder)
     predictor = _with_references(merged, folder).with_options(threshold=threshold)
     _require_clinical_data(predictor, folder)
@@ -158,9 +166,8 @@ def prepare_test(
     predictor = _with_confidences(
         predictor, {key for name in lesions for key in structures[name].outputs}
     )
-    loaded = for_whole_images(predictor, models.files, _OUTPUTS)
     scorer = Scorer(
-        read_image=loaded.read,
+        read_image=partial(predictor.read_case, outputs=Outputs()),
         classifier=classifier,
         classes=match_classes(folder, classifier) if classifier else {},
         structures=structures,
@@ -177,7 +184,7 @@ def prepare_test(
     if object_kind and segmenter and segmenter.legend.object_kind != folder.legend.object_kind:
         whose = "folder's" if folder.legend.object_kind == "instances" else "model's"
         notes.append(f"the {whose} instances are scored as their bounding boxes")
-    batch = loaded.batch(cases, folder.root)
+    batch = predictor.batch(cases, folder.root, Outputs())
     matches = sha256_text(
         ascii(
             (
@@ -195,7 +202,7 @@ def prepare_test(
 
 
 def _prepare_test_at_points(
-    predictor: LesionPredictor,
+    inferer: PointInferer,
     models: ModelsUnderTest,
     folder: FolderDescription,
     rules: ScoringRules,
@@ -203,8 +210,8 @@ def _prepare_test_at_points(
 ) -> ExternalTest:
     from quorum.results.new_images.point_scoring import PointScorer
 
+    predictor, model = models.predictor, inferer.model
     _require_clinical_data(predictor, folder)
-    model = predictor.model
     match_object_kind(folder, model)
     matches = list(match_structures(folder, model).values())
     if not matches:
@@ -229,7 +236,7 @@ def _prepare_test_at_points(
             "one reference structure to score the model against",
             f"merge them into one, under `structures` in the file {SETTINGS_FILE} in that folder",
         )
-    scorer = PointScorer(predictor, reference, rules, predictor.cards[0].min_readers)
+    scorer = PointScorer(predictor, reference, rules, inferer.card.min_readers)
     cases = _with_linked_patients(fit_to_model(folder, model), folder)
     cases, warnings = _without_training_cases(cases, folder, predictor, models.ensembles, threads)
     cases, counts = scorer.with_points(cases, folder.root)
@@ -237,7 +244,7 @@ def _prepare_test_at_points(
     if len(folder.legend.readers) > 1:
         note += f", by the consensus `{rules.consensus}` of the readers who marked each lesion"
     notes = [NO_DETECTION, *counts, note, *([_SEARCH_LIMITS] if models.ensembles else [])]
-    recipe = {**current_recipe([model], models.files), "other labels": ascii((reference, rules))}
+    recipe = {**current_recipe([model], predictor.files), "other labels": ascii((reference, rules))}
     batch = Batch(cases, folder.root, scorer.read_case, recipe)
     return ExternalTest(predictor, batch, warnings, notes)
 
@@ -247,8 +254,8 @@ def _with_references(predictor: Predictor, folder: FolderDescription) -> Predict
     has_classes = folder.legend.findings or any(case.category for case in folder.cases)
     segmenter = predictor.segmenter if folder.structures else None
     classifier = predictor.classifier if has_classes else None
-    names = [ensemble.model.name for ensemble in (segmenter, classifier) if ensemble]
-    if not names:
+    inferers = [inferer for inferer in (segmenter, classifier) if inferer]
+    if not inferers:
         lacking, fix = "masks", "give the pattern of their paths with --masks"
         if predictor.classifier:
             lacking, fix = "classes", f"set `class_column` or `findings` in its {SETTINGS_FILE}"
@@ -257,9 +264,7 @@ def _with_references(predictor: Predictor, folder: FolderDescription) -> Predict
             f"reference {lacking} (the ground truth) to compare the predictions with",
             fix,
         )
-    pairs = zip(predictor.models, predictor.cards, strict=True)
-    cards = tuple(card for model, card in pairs if model.name in names)
-    return Predictor(segmenter, classifier, cards)
+    return replace(predictor, inferers=inferers)
 
 
 def _with_confidences(predictor: Predictor, outputs: set[str]) -> Predictor:
@@ -280,10 +285,10 @@ def _with_confidences(predictor: Predictor, outputs: set[str]) -> Predictor:
     )
     legend = replace(model.legend, structures=structures)
     model = model.replace(legend=legend, keeps_specks=(*model.keeps_specks, *added))
-    return replace(predictor, segmenter=predictor.segmenter._replace(model=model))
+    return predictor.with_inferer(predictor.segmenter.with_model(model))
 
 
-def _require_clinical_data(predictor: TestedModels, folder: FolderDescription) -> None:
+def _require_clinical_data(predictor: Predictor, folder: FolderDescription) -> None:
     needed = {name for model in predictor.models for name in model.clinical}
     if missing := sorted(needed - folder.cases[0].labels.keys()):
         raise InputError(
@@ -305,7 +310,7 @@ def _with_linked_patients(cases: list[FolderCase], folder: FolderDescription) ->
 def _without_training_cases(
     cases: list[FolderCase],
     folder: FolderDescription,
-    predictor: TestedModels,
+    predictor: Predictor,
     ensembles: "Sequence[Ensemble]",
     threads: int,
 ) -> tuple[list[FolderCase], list[str]]:
@@ -337,7 +342,7 @@ def _caveats(predictor: Predictor, scorer: Scorer, folder: FolderDescription) ->
     classes = predictor.classifier.model.classes if predictor.classifier else ()
     lacking = [name for name in classes if name not in scorer.classes]
     outputs = {name for match in scorer.structures.values() for name in match.outputs}
-    lacking += [name for name in predictor.contour_names if name not in outputs]
+    lacking += [name for name in predictor.contour_names(Outputs()) if name not in outputs]
     if lacking:
         yield f"the folder lacks some of the model's labels: {joined(lacking)}"
     if scorer.structures:
@@ -373,7 +378,7 @@ def _describe_decisions(predictor: Predictor, folder: FolderDescription) -> Iter
         for name, threshold in predictor.classifier.user_thresholds.items()
     ]
     yield from changes
-    if changes and predictor.cards[-1].held_out:
+    if changes and predictor.classifier.card.held_out:
         yield (
             "the internal figures, from the model's own study, are still for its original classes "
             "and thresholds"

@@ -12,7 +12,7 @@ from quorum.agreement.rules import ScoringRules
 from quorum.agreement.scoring import ALL_SCORES, CONSENSUS, MODEL, score_case
 from quorum.agreement.structure import StructureMasks
 from quorum.core.errors import Dropped, DropReason
-from quorum.core.logs import collecting_warnings, progress
+from quorum.core.logs import progress
 from quorum.core.tables import Row
 from quorum.data.datasets.folder.lesions import find_case_lesions, reason_to_drop
 from quorum.folders.cases import FolderCase
@@ -29,10 +29,11 @@ from quorum.inference.external_test.scoring import (
     with_scores,
     worst_structure,
 )
-from quorum.inference.preparation import read_checked_image
+from quorum.inference.image_result import Outputs
+from quorum.inference.inferers.point_segmenter import SegmentedPoints
+from quorum.inference.predictor import Predictor
 from quorum.inference.results import CasePredictions
 from quorum.pages.formatting import format_count
-from quorum.results.new_images.lesions import LesionPredictor
 
 
 class _ReferenceLesions(NamedTuple):
@@ -64,7 +65,7 @@ class PointScorer:
         min_readers: As in `LesionSelectionConfig`, but capped at the number of a scan's readers.
     """
 
-    predictor: LesionPredictor
+    predictor: Predictor
     reference: str
     rules: ScoringRules
     min_readers: int | None
@@ -119,17 +120,18 @@ class PointScorer:
         Raises:
             Dropped: If it doesn't suit the model.
         """
-        with collecting_warnings() as warnings:
-            image = read_checked_image(case, root, self.predictor.model)
+        predict = self.predictor.read_case(case, root, Outputs())
         lesions = self._read_lesions(case, root)
         geometry, ignored = lesions.masks.geometry, lesions.masks.ignored
         coverage = None if ignored is None else ~ignored
         nothing = Mask.merge(geometry.shape, ())
-        structure = self.predictor.model.structures[0]
+        (structure,) = self.predictor.contour_names(Outputs())
 
         def score(folder: Path) -> CasePredictions:
-            results = self.predictor.segment(image)
-            predicted = [result.lesion.mask if result.lesion else nothing for result in results]
+            written = predict(folder)
+            (segmented,) = written.parts
+            assert isinstance(segmented, SegmentedPoints)
+            predicted = [each.lesion.mask if each.lesion else nothing for each in segmented.results]
             compared = [
                 StructureMasks(
                     marks,
@@ -145,9 +147,8 @@ class PointScorer:
                 key: Row = {"structure": structure, "point": number}
                 add_scores(rows, score_case(masks, self.rules, ALL_SCORES), key, has_test=True)
             worst = compared[worst_structure(rows[STRUCTURE_SCORES])["point"] - 1]
-            written = self.predictor.write(image, results, folder, warnings)
             return with_scores(written, case, rows)._replace(
-                draw=lambda: scored_image(case, image.original, worst).draw_whole(),
+                draw=lambda: scored_image(case, segmented.image.original, worst).draw_whole(),
                 draw_close_ups=list,
             )
 

@@ -5,22 +5,22 @@ import os
 import warnings
 from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
+from quorum.core.entry_points import load_object
 from quorum.core.errors import InputError
 from quorum.core.logs import collecting_warnings
-from quorum.inference.masks import DicomFormat
-from quorum.inference.onnx_file import ENSEMBLE_SUFFIX, OnnxNetworks, onnx_predictor
-from quorum.inference.point_segmenting import PointSegmenter
+from quorum.inference.inferers import INFERERS, EnsembleInferer, WholeImageInferer
+from quorum.inference.inferers.segmenter import SegmenterInferer
+from quorum.inference.onnx_file import ENSEMBLE_SUFFIX, OnnxFile, OnnxNetworks
 from quorum.inference.predictor import Predictor
-from quorum.results.new_images.lesions import LesionPredictor
 
 if TYPE_CHECKING:
     from quorum.results.prediction.ensembles import Ensemble
 
 
 def load_predictor(*models: str | os.PathLike[str], threads: int = 0) -> Predictor:
-    """Open a model that segments or classifies whole images, to apply it in Python.
+    """Open a model of whole images, such as a segmenter or a classifier, to apply it in Python.
 
     Example:
         >>> predictor = quorum.load_predictor("heart.onnx")  # doctest: +SKIP
@@ -36,12 +36,10 @@ def load_predictor(*models: str | os.PathLike[str], threads: int = 0) -> Predict
     Raises:
         InputError: If a file is damaged or unsafe, or the model is ambiguous or for nodules.
     """
-    locations = list(map(Path, models))
-    if files := exported_files(locations):
-        return onnx_predictor([OnnxNetworks(path, threads) for path in files])
     try:
-        from quorum.results.new_images.trained_predictor import to_predictor
-        from quorum.results.prediction.ensembles import load_ensembles
+        # A study's baselines are skipped silently: the cards say which models were taken.
+        with collecting_warnings():
+            files, ensembles = _read_models(list(map(Path, models)))
     except ModuleNotFoundError as error:
         raise InputError(
             f"predicting with the models in a results folder needs the package {error.name}, "
@@ -51,9 +49,21 @@ def load_predictor(*models: str | os.PathLike[str], threads: int = 0) -> Predict
             "run quorum export onnx on the machine where the model was trained, and use the "
             "exported file here",
         ) from error
-    # A study's baselines are skipped silently: the cards say which models were taken.
-    with collecting_warnings():
-        return to_predictor(load_ensembles(locations))
+    predictor = open_predictor(files, ensembles, threads)
+    _require_whole_images(predictor)
+    return predictor
+
+
+def load_any_predictor(locations: Sequence[Path], threads: int) -> Predictor:
+    """Open models of any kind, as `quorum predict` does. Those for nodules go to the CT reader.
+
+    Raises:
+        InputError: If no model can be applied.
+    """
+    files, ensembles = find_models(locations, threads)
+    if ensembles and ensembles[0].reads_chest_cts:
+        return Predictor([load_object("chest_ct_inferer")(ensembles, threads)], files)
+    return open_predictor(files, ensembles, threads)
 
 
 def find_models(locations: Sequence[Path], threads: int) -> tuple[list[Path], "list[Ensemble]"]:
@@ -65,33 +75,40 @@ def find_models(locations: Sequence[Path], threads: int) -> tuple[list[Path], "l
     # pydicom remarks on harmless faults, such as a long ID. `catch_warnings` isn't thread-safe.
     warnings.filterwarnings("ignore", category=UserWarning, module="pydicom")
     logging.getLogger("pydicom").propagate = False  # it also logs each of these remarks
-    if files := exported_files(locations):
-        return files, []
-    import torch
+    files, ensembles = _read_models(locations)
+    if ensembles:
+        import torch
 
-    from quorum.results.prediction.ensembles import load_ensembles
-
-    torch.set_num_threads(threads)
-    ensembles = load_ensembles(locations)
-    return [path for ensemble in ensembles for path in ensemble.files], ensembles
+        torch.set_num_threads(threads)
+    return files, ensembles
 
 
 def open_predictor(
-    files: Sequence[Path], ensembles: "Sequence[Ensemble]", threads: int, dicom: DicomFormat
-) -> Predictor | LesionPredictor:
-    """Return what applies the models of `find_models`: to whole images, or at points.
+    files: Sequence[Path], ensembles: "Sequence[Ensemble]", threads: int
+) -> Predictor:
+    """Return the predictor of the models of `find_models`: for whole images, or at points.
 
     Raises:
-        InputError: If they are for neither, or a file is damaged or unsafe.
+        InputError: If they are for neither, can't be combined, or a file is damaged or unsafe.
     """
     if ensembles:
-        from quorum.results.new_images.trained_predictor import to_lesion_predictor, to_predictor
+        from quorum.results.new_images.trained_predictor import trained_inferers
 
-        return to_lesion_predictor(ensembles, dicom) or to_predictor(ensembles)
-    first, *others = (OnnxNetworks(path, threads) for path in files)
-    if (model := first.metadata.point_segmenter) and not others:
-        return LesionPredictor(PointSegmenter(model, first), first.metadata.card, dicom)
-    return onnx_predictor([first, *others])
+        inferers = trained_inferers(ensembles)
+    else:
+        inferers = [_exported_inferer(OnnxFile(path, threads)) for path in files]
+    if len(set(map(type, inferers))) < len(inferers):
+        raise InputError(
+            f"too many models of one kind were given: {', '.join(path.name for path in files)}",
+            "at most one model that segments, and one that classifies",
+            "list only the ONNX files that you want to apply after --models",
+        )
+    # The first one's result draws the image, and its lesions.
+    inferers.sort(key=lambda inferer: not isinstance(inferer, SegmenterInferer))
+    predictor = Predictor(inferers, files)
+    if len(inferers) > 1:
+        _require_whole_images(predictor)
+    return predictor
 
 
 def exported_files(locations: Sequence[Path]) -> list[Path]:
@@ -129,3 +146,38 @@ def exported_files(locations: Sequence[Path]) -> list[Path]:
             "give either exported files or results folders, but not both",
         )
     return [file for files in by_location for file in files]
+
+
+def _read_models(locations: Sequence[Path]) -> tuple[list[Path], "list[Ensemble]"]:
+    if files := exported_files(locations):
+        return files, []
+    from quorum.results.prediction.ensembles import load_ensembles
+
+    ensembles = load_ensembles(locations)
+    return [path for ensemble in ensembles for path in ensemble.files], ensembles
+
+
+def _exported_inferer(file: OnnxFile) -> EnsembleInferer[Any, Any]:
+    name, _, card = file.metadata
+    if card is None or name not in INFERERS.modules():
+        raise InputError(
+            f"the model {file.path} is of the kind {name!r:.40}, which can't be applied here",
+            "the exported file of a task that quorum predict knows",
+            "for a model of nodules, pass the results folder of its training instead, or use "
+            "quorum read. For the task of an extension, name its folder in QUORUM_EXTENSIONS",
+        )
+    inferer = INFERERS.get(name)
+    model = file.describe(inferer.description)
+    return inferer(model, OnnxNetworks(file, model), card)
+
+
+def _require_whole_images(predictor: Predictor) -> None:
+    for inferer in predictor.inferers:
+        if not isinstance(inferer, WholeImageInferer):
+            raise InputError(
+                f"the model {inferer.models[0].name} is for nodules or other lesions in cubes "
+                "(small crops around given points), so it can't be applied in this way",
+                "a model of whole images",
+                "apply this model alone, with `quorum predict --points points.csv`, where the CSV "
+                "lists a point inside each lesion",
+            )

@@ -1,48 +1,33 @@
-"""The predictor of a study's own models, which needs torch."""
+"""The inferers of a study's own models, which need torch."""
 
 from collections.abc import Sequence
+from typing import Any
 
 from quorum.core.errors import InputError
-from quorum.inference.masks import DicomFormat
-from quorum.inference.predictor import Predictor
+from quorum.inference.inferers import INFERERS, EnsembleInferer
 from quorum.results.evaluation.ensemble_cards import make_card
-from quorum.results.new_images.lesions import LesionPredictor
-from quorum.results.prediction.ensembles import Ensemble, is_for_nodules, segments_cubes
-from quorum.results.prediction.networks import (
-    load_classifier,
-    load_point_segmenter,
-    load_segmenter,
-)
+from quorum.results.prediction.ensembles import Ensemble, is_for_nodules
+from quorum.results.prediction.graphs import GRAPHS
+from quorum.results.prediction.networks import load_networks
 
 
-def to_predictor(ensembles: Sequence[Ensemble]) -> Predictor:
-    """Return the predictor of the ensembles of `load_ensembles`, which runs them in torch.
+def trained_inferers(ensembles: Sequence[Ensemble]) -> list[EnsembleInferer[Any, Any]]:
+    """Return the inferer of each ensemble of `load_ensembles`, which runs it in torch.
 
     Raises:
-        InputError: If they are for nodules, or for cubes around other lesions.
+        InputError: If only the CT reader can apply them.
     """
-    if is_for_nodules(ensembles[0].models[0]):
+    first = ensembles[0]
+    is_at_points = [ensemble.inferer for ensemble in ensembles] == ["point_segmenter"]
+    if is_for_nodules(first.models[0]) and not is_at_points:
         raise InputError(
-            f"the model of {ensembles[0].name} is for nodules or other lesions in cubes (small "
-            "crops around each lesion), which can't be used here",
-            "a model that segments or classifies whole images",
+            f"the model of {first.name} is for nodules, so it can't be used here",
+            "a model of whole images",
             "apply this model with the command quorum predict instead",
         )
-    by_kind = {ensemble.kind: ensemble for ensemble in ensembles}
-    masks = by_kind.get("masks")
-    classes = by_kind.get("classes")
-    return Predictor(
-        segmenter=load_segmenter(masks.models) if masks else None,
-        classifier=load_classifier(classes.models) if classes else None,
-        cards=tuple(make_card(ensemble) for ensemble in (masks, classes) if ensemble),
-    )
+    return list(map(_inferer_of, ensembles))
 
 
-def to_lesion_predictor(
-    ensembles: Sequence[Ensemble], dicom: DicomFormat
-) -> LesionPredictor | None:
-    """Return the predictor of a single ensemble that segments cubes; None for any others."""
-    ensemble, *others = ensembles
-    if others or not segments_cubes(ensemble.models[0]):
-        return None
-    return LesionPredictor(load_point_segmenter(ensemble.models), make_card(ensemble), dicom)
+def _inferer_of(ensemble: Ensemble) -> EnsembleInferer[Any, Any]:
+    model, networks = load_networks(GRAPHS.get(ensemble.inferer), ensemble.models)
+    return INFERERS.get(ensemble.inferer)(model, networks, make_card(ensemble))

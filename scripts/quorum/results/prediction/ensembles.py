@@ -5,15 +5,14 @@ import json
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Literal, TypeAlias
 
+from quorum.config.task import CHEST_READER
 from quorum.core.data_kinds import label_of
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.tables import read_columns
 from quorum.images.legend import HU
 from quorum.inference.point_postprocessing import steps_of
-from quorum.learning.tasks.classification.calibration import ClassificationCalibration
 from quorum.learning.tasks.segmentation.calibration import NoduleCalibration, WholeImageCalibration
 from quorum.learning.training.model_files import TrainedModel, load_model
 from quorum.learning.training.records import record_beside
@@ -21,14 +20,8 @@ from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.saved_models import find_model_files
 from quorum.results.prediction.prediction_files import Predictions
 
-Kind: TypeAlias = Literal["masks", "classes", "ratings", "boxes", "masses"]
-
-_KIND_BY_TASK: dict[str, Kind] = {
-    "segmentation": "masks",
-    "rating": "ratings",
-    "detection": "boxes",
-    "masses": "masses",
-}
+_KIND_BY_INFERER = {"segmenter": "masks", "classifier": "classes"}
+_KIND_BY_CHEST_TASK = {"rating": "ratings", "detection": "boxes", "masses": "masses"}
 
 
 @dataclass(frozen=True)
@@ -60,7 +53,14 @@ class Ensemble:
         return is_for_nodules(self.models[0]) and not is_for_own_cubes(self.models[0])
 
     @property
-    def kind(self) -> Kind:
+    def inferer(self) -> str:
+        """The name of its inferer and of its graph."""
+        name = self.run.settings.task.inferer
+        assert name is not None, "only applicable models form ensembles"
+        return "point_segmenter" if segments_cubes(self.models[0]) else name
+
+    @property
+    def kind(self) -> str:
         """What it predicts."""
         kind = kind_of(self.models[0])
         assert kind is not None, "only applicable models form ensembles"
@@ -217,11 +217,12 @@ def needs_crf(model: TrainedModel) -> bool:
     return "crf" in steps_of(model.calibration.operating_point().postprocess)
 
 
-def kind_of(model: TrainedModel) -> Kind | None:
-    """Return what a model predicts; None for other tasks, such as learning features."""
-    if isinstance(model.calibration, ClassificationCalibration):
-        return "classes"
-    return _KIND_BY_TASK.get(model.settings.task.family)
+def kind_of(model: TrainedModel) -> str | None:
+    """Return what a model predicts; None if its task has no inferer, as for learning features."""
+    task = model.settings.task
+    if task.inferer == CHEST_READER:
+        return _KIND_BY_CHEST_TASK.get(task.family)
+    return task.inferer and _KIND_BY_INFERER.get(task.inferer, task.inferer)
 
 
 def is_for_nodules(model: TrainedModel) -> bool:
@@ -233,7 +234,7 @@ def is_for_nodules(model: TrainedModel) -> bool:
         case "classes":
             # Cubes around nodules are CT, and name neither structures nor channels.
             return run.image_unit == HU and not run.structures and not run.legend.channels
-    return True
+    return model.settings.task.inferer == CHEST_READER
 
 
 def segments_cubes(model: TrainedModel) -> bool:

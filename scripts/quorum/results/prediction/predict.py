@@ -25,9 +25,9 @@ from quorum.inference.point_postprocessing import (
     PointRule,
     joint_rule,
 )
-from quorum.inference.point_segmenting import combine_runs
+from quorum.inference.point_segmenting import PointSegmenter, combine_runs
 from quorum.inference.postprocessing import SizeUnit
-from quorum.inference.segmenting import MaskRule, Segmentation
+from quorum.inference.segmenting import MaskRule, Segmentation, Segmenter
 from quorum.learning.baselines.rules import apply_baseline, load_case
 from quorum.learning.networks import SamplesMasks
 from quorum.learning.training.added_inputs import add_clinical, crop_positions
@@ -37,7 +37,9 @@ from quorum.learning.training.devices import choose_device
 from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.store import load_store
 from quorum.results.prediction.ensembles import without_flips
-from quorum.results.prediction.networks import load_point_segmenter, load_segmenter
+from quorum.results.prediction.graphs.point_segmenter import PointGraph
+from quorum.results.prediction.graphs.segmenter import SegmenterGraph
+from quorum.results.prediction.networks import load_networks
 from quorum.results.prediction.prediction_files import PredictedMask
 
 # A baseline predicts 0 or 1.
@@ -63,7 +65,7 @@ class NoduleSegmenter:
         if not models[0].is_baseline:
             check_size(models[0].settings, samples)
             applied = models if config.flips else list(map(without_flips, models))
-            self._segmenter = load_point_segmenter(applied)
+            self._segmenter = PointSegmenter(*load_networks(PointGraph, applied))
             joint = joint_rule(self._segmenter.model.rules)
         self.threshold = joint.threshold
         self.postprocess = joint.postprocess
@@ -129,7 +131,7 @@ class WholeImageSegmenter:
 
     def __init__(self, models: Sequence[TrainedModel], samples: SampleSet) -> None:
         self._first_model = models[0]
-        self._segmenter = load_segmenter(models)
+        self._segmenter = Segmenter(*load_networks(SegmenterGraph, models))
         self._samples = samples
         self.threshold = MaskRule.of(self._segmenter.model).thresholds
 

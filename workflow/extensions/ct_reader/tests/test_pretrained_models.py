@@ -25,7 +25,8 @@ from quorum.learning.training.model_files import PRETRAINED_TASKS, load_model, p
 from quorum.learning.training.task import create_task
 from quorum.learning.training.transfer import check_unseen, inspect_start, load_pretrained
 from quorum_ct_reader.caveats import KNOWN_MISSES
-from quorum_ct_reader.export.screening_models import export_screening_model, metadata_class
+from quorum_ct_reader.export.screening_models import export_screening_model
+from quorum_ct_reader.graphs.chest_reader import metadata_class
 from quorum_ct_reader.models.network import Network
 from quorum_ct_reader.paths import PRETRAINED
 from quorum_ct_reader.read_scan import read_scan

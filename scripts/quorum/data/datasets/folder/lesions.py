@@ -7,7 +7,6 @@ from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
-import pandas as pd
 
 from quorum.agreement.voting import votes_for_majority
 from quorum.config.samples import MAX_CUBE_SIDE_VOX, LesionSelectionConfig, SamplesConfig
@@ -30,8 +29,8 @@ from quorum.folders.settings import (
     UnclearRolesError,
     read_settings,
 )
+from quorum.folders.voxels.as_scan import to_scan
 from quorum.folders.voxels.reading import (
-    CaseImage,
     CaseMasks,
     open_scans,
     read_channels,
@@ -43,10 +42,9 @@ from quorum.images.instances import Instance, match_instances
 from quorum.images.legend import HU, UNNAMED_STRUCTURE, Legend, Structure
 from quorum.images.lesions import MarkedLesion, match_readers
 from quorum.images.mask import Mask
-from quorum.images.padding import OUTSIDE_HU
-from quorum.images.scans import Raster, Scan
+from quorum.images.scans import Scan
 from quorum.images.settings import MIN_LESION_MM
-from quorum.images.whole_series import axial_array, axial_geometry
+from quorum.images.whole_series import axial_array
 
 # ASSUME: this much around a lesion holds its crop, also where that is off centre (choice).
 _CUBE_MARGIN_MM = 12
@@ -294,21 +292,6 @@ def reason_to_drop(lesion: MarkedLesion, min_readers: int | None) -> DropReason 
         )
         return DropReason("empty consensus", detail)
     return None
-
-
-def to_scan(case: FolderCase, image: CaseImage, repairs: str | None = None) -> Scan:
-    """Return a case's CT in memory, with its axes ordered as in an axial scan."""
-    hu = np.where(image.coverage, image.values[0], np.int16(OUTSIDE_HU))
-    if hu.dtype != np.int16:
-        hu = np.rint(hu).clip(max=np.iinfo(np.int16).max).astype(np.int16)
-    # A series' UID would identify the patient.
-    rows = pd.DataFrame([{"images_uid": "", "data_kind": case.data_kind}])
-    return Scan(
-        Raster(axial_geometry(image.geometry)),
-        rows,
-        repairs=repairs,
-        voxels=axial_array(hu, image.geometry),
-    )
 
 
 class LesionReader:

@@ -44,6 +44,7 @@ class ClassificationConfig(ImageLevelTaskConfig):
     is_planned = True
     is_explainable = True
     network_kind = "classifier"
+    inferer = "classifier"
 
     @property
     def allows_linear_probe(self) -> bool:

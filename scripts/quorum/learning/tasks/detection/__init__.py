@@ -6,7 +6,7 @@ from pydantic import NonNegativeInt, model_validator
 
 from quorum.config.augmentation import AugmentationKind
 from quorum.config.network import NetworkConfig
-from quorum.config.task import TASKS, TaskConfig
+from quorum.config.task import CHEST_READER, TASKS, TaskConfig
 from quorum.core.errors import InputError
 from quorum.learning.networks.two_stage_detector import TwoStageDetectorConfig
 
@@ -32,6 +32,7 @@ class DetectionConfig(TaskConfig):
         "Zhou 2019, Objects as Points (arXiv 1904.07850); Li 2020 (arXiv 2006.04388) for the loss"
     )
     network_kind = "detector"
+    inferer = CHEST_READER
 
     def check_training(self, network: NetworkConfig, weights: str | None, batch_size: int) -> None:
         """Refuse a second stage if the network has none, or its first one isn't trained."""

@@ -2,7 +2,7 @@
 
 from pydantic import PositiveInt
 
-from quorum.config.task import TASKS, TaskConfig
+from quorum.config.task import CHEST_READER, TASKS, TaskConfig
 
 
 @TASKS.register
@@ -18,6 +18,7 @@ class RatingConfig(TaskConfig):
     source = "Frank and Hall 2001 (doi 10.1007/3-540-44795-4_13), ordinal classification"
     is_explainable = True
     network_kind = "classifier"
+    inferer = CHEST_READER
 
     def required_fields(self) -> tuple[str, ...]:
         """Return the readers' ratings."""

@@ -22,6 +22,7 @@ class SegmentationConfig(DownsamplingTaskConfig):
     predicts_masks = True
     is_planned = True
     network_kind = "segmenter"
+    inferer = "segmenter"
 
     @property
     def oversampling(self) -> list[str]:

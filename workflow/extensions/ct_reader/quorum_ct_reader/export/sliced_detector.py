@@ -18,9 +18,7 @@ from quorum.learning.networks.local_detector.model import (
     to_heat_logits,
     with_logarithm,
 )
-
-NUM_PHASES = 16
-"""That of the image, whose depth must be a multiple of it. Each stride divides the number."""
+from quorum_ct_reader.graphs.chest_reader import NUM_PHASES
 
 # The exporter names each node after the attribute that holds its module.
 _NAME = "sliced_convolutions"

@@ -15,6 +15,7 @@ from quorum.core.errors import InputError
 from quorum.images.geometry import Geometry, cube_geometry, whole_geometry
 from quorum.images.points import Point, rounded_point
 from quorum.images.scans import Scan
+from quorum.inference.point_segmenting import crop_at
 from quorum_ct_reader.candidates.masses import Mass
 from quorum_ct_reader.candidates.nodules import NoduleCandidate
 from quorum_ct_reader.models.metadata import Metadata
@@ -103,14 +104,7 @@ def point_region(
     """
     point = np.asarray(point_lps_mm, float)
     _require_inside(scan.geometry, point)
-    crop_vox = np.array(model.crop_vox)
-    spacing_mm = enlargement * model.spacing_mm
-    # As in training, the click lies on the voxel with the index `crop_vox // 2`. Along an even
-    # side, that is half a voxel from the crop's centre, so the grid is shifted to make up for it.
-    click_vox = crop_vox // 2
-    shift_zyx_mm = (click_vox - (crop_vox - 1) / 2) * spacing_mm
-    center = point - scan.geometry.canonical().direction @ shift_zyx_mm[::-1]
-    grid = cube_geometry(scan.geometry, center, shape=model.crop_vox, spacing_mm=spacing_mm)
+    grid, click_vox = crop_at(scan.geometry, point, model.crop_vox, enlargement * model.spacing_mm)
     return ScanRegion(name, grid, click_vox)
 
 

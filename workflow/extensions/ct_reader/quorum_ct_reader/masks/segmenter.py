@@ -8,11 +8,9 @@ from scipy import ndimage
 
 from quorum.chest.lungs import SOFT_HU
 from quorum.chest.nodule_masks import (
-    clean_mask,
     fill_holes,
     near_click,
     nearest_component,
-    threshold_mask,
 )
 from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.images.geometry import Geometry
@@ -172,7 +170,6 @@ class RegionSegmenter:
         scan, every voxel that reaches the threshold counts.
         """
         metadata = self.metadata
-        threshold = metadata.threshold
         image, coverage = read_grid(scan, region.geometry)
         network = self._network.at(region.geometry, scan.geometry)
         probability = stitch_volume(
@@ -182,14 +179,9 @@ class RegionSegmenter:
         if lungs is not None:
             probability = probability * lungs.reach_on(region.geometry)
         if region.point_zyx_vox is None:
-            mask = probability >= threshold
+            mask = probability >= metadata.threshold
         else:
-            mask = clean_mask(
-                threshold_mask(probability, threshold, region.point_zyx_vox),
-                region.point_zyx_vox,
-                keeps_nearest_component=metadata.keeps_nearest_component,
-                fills_holes=metadata.fills_holes,
-            )
+            mask = metadata.mask(probability, region.point_zyx_vox)
 
         is_searched = np.zeros(mask.shape, bool)
         is_searched[region.inside or ...] = True

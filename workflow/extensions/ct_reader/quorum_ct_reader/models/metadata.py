@@ -1,7 +1,7 @@
 """What an ONNX file says about how to apply its network.
 
-The metadata are JSON, under the file's property `METADATA_KEY`. A graph has one input, float32
-(1, channels, z, y, x) with raw values such as HU, and one output.
+These are the descriptions of `quorum.inference.onnx_file`, each under the name of its role. A graph
+has one input, float32 (1, channels, z, y, x) with raw values such as HU, and one output.
 """
 
 from typing import Annotated, ClassVar, Literal, TypeAlias
@@ -11,8 +11,7 @@ from pydantic import Field
 from quorum.chest.rating_scales import RatedNodule
 from quorum.chest.voxel_sizes import MAX_SPACING_MM, MIN_SPACING_MM
 from quorum.core.settings import Settings
-
-METADATA_KEY = "quorum"
+from quorum.inference.point_postprocessing import PointRule
 
 _Spacing: TypeAlias = Annotated[float, Field(ge=MIN_SPACING_MM, le=MAX_SPACING_MM)]
 _Side: TypeAlias = Annotated[int, Field(ge=1, le=1024)]
@@ -78,17 +77,10 @@ class MassMetadata(Metadata):
     """The input's z, y and x must be multiples of these [voxels]."""
 
 
-class SegmentationMetadata(Metadata):
+class SegmentationMetadata(Metadata, PointRule):
     """From a crop to each voxel's probability of being in the nodule: (z, y, x)."""
 
     role = "segmentation"
-
-    threshold: _Probability
-    """The lowest probability of a voxel in the mask."""
-    keeps_nearest_component: bool
-    """Whether only the connected component nearest to the click is kept."""
-    fills_holes: bool
-    """Whether enclosed holes are filled."""
 
 
 class RatingMetadata(Metadata):

@@ -1,6 +1,5 @@
 """Run the ONNX file of one of the CT reader's models."""
 
-import json
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Generic, Self, TypeVar
@@ -10,13 +9,9 @@ import onnxruntime
 
 from quorum.core.arrays import Array, FloatArray
 from quorum.core.errors import InputError, reading
-from quorum.core.formats import READING_ONNX_FORMAT, VERSION_KEY
-from quorum.core.onnx_sessions import open_session, require_requested_device
 from quorum.images.geometry import Geometry
-from quorum_ct_reader.models.metadata import METADATA_KEY, Metadata
-
-_EXPECTED = "an ONNX file that Quorum exported, with its description of the model inside"
-_EXPORT_AGAIN = "export the trained model again with `quorum export onnx`"
+from quorum.inference.onnx_file import OnnxFile
+from quorum_ct_reader.models.metadata import Metadata
 
 _Metadata = TypeVar("_Metadata", bound=Metadata, covariant=True)
 
@@ -36,16 +31,15 @@ class Network(Generic[_Metadata]):
 
     def __init__(self, path: Path, kind: type[_Metadata], threads: int = 0) -> None:
         self.path = path
-        with reading(f"the model {path}", _EXPECTED, _EXPORT_AGAIN, Exception):
-            self._session = open_session(path, threads)
-            content = json.loads(self._session.get_modelmeta().custom_metadata_map[METADATA_KEY])
-            version = content.pop(VERSION_KEY, None)
-        READING_ONNX_FORMAT.checked_version(version, path)
-        try:
-            self.metadata = kind.parse(content, origin=str(path))
-        except InputError as error:
-            raise InputError(error.what, f"a model for {kind.role}", _EXPORT_AGAIN) from error
-        require_requested_device(self._session)
+        file = OnnxFile(path, threads)
+        if file.metadata.name != kind.role:
+            raise InputError(
+                f"the model {path} is of the kind {file.metadata.name!r:.40}",
+                f"a model for {kind.role}",
+                "export the trained model again with `quorum export onnx`",
+            )
+        self.metadata = file.describe(kind)
+        self._session = file.session
 
     def at(self, crop: Geometry, scan: Geometry) -> Self:
         """Return the network for a crop of a scan. That of a file is the same everywhere."""

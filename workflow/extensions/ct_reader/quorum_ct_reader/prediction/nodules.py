@@ -1,10 +1,12 @@
 """Apply the ensembles that find, segment, rate or classify nodules, through the CT reader."""
 
+import contextlib
 import itertools
-from collections.abc import Callable, Mapping, Sequence
-from dataclasses import replace
-from functools import partial
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property, partial
 from pathlib import Path
+from typing import IO, NamedTuple
 
 import numpy as np
 from markupsafe import Markup
@@ -13,9 +15,11 @@ from quorum.chest.positions import position_in_scan
 from quorum.chest.series.opening import open_files, open_series
 from quorum.core.arrays import Array
 from quorum.core.errors import Dropped, InputError
+from quorum.core.logs import collecting_warnings
 from quorum.core.tables import Row
 from quorum.folders.cases import FolderCase
 from quorum.folders.voxels import reading as folder_reading
+from quorum.folders.voxels.as_scan import mask_on_grid
 from quorum.folders.voxels.reading import CaseImage
 from quorum.folders.voxels.writing import NewMask
 from quorum.images.display import LUNG
@@ -23,19 +27,22 @@ from quorum.images.geometry import cube_geometry
 from quorum.images.legend import HU, Channel, Legend, Structure
 from quorum.images.mask import Mask
 from quorum.images.scans import Scan, read_grid
+from quorum.inference.card import ModelCard
 from quorum.inference.classes import ClassifiedImage, ClassifierEnsemble
 from quorum.inference.clinical import clinical_columns
-from quorum.inference.description import clinical_constants
+from quorum.inference.description import ModelDescription, clinical_constants
+from quorum.inference.image_result import Contours, ImageResult, Outputs
+from quorum.inference.inferers import Inferer
 from quorum.inference.masks import MaskFiles
 from quorum.inference.objects import enclosing_box_lps_mm
-from quorum.inference.page import draw_contours
-from quorum.inference.predictor import Outputs
+from quorum.inference.page import ShownEnsemble, draw_contours
 from quorum.inference.preparation import prepare_image
-from quorum.inference.results import CasePredictions, Prediction, lowest
-from quorum.results.new_images.lesions import mask_on_grid
+from quorum.inference.results import Prediction, lowest
+from quorum.results.evaluation.ensemble_cards import make_card
 from quorum.results.prediction.describing import describe_runs
-from quorum.results.prediction.ensembles import Ensemble, Kind
-from quorum.results.prediction.networks import load_classifier
+from quorum.results.prediction.ensembles import Ensemble
+from quorum.results.prediction.graphs.classifier import ClassifierGraph
+from quorum.results.prediction.networks import load_networks
 from quorum.results.prediction.quality import rating_agreement
 from quorum_ct_reader.findings import Finding
 from quorum_ct_reader.measurements.ratings import rate_nodule
@@ -58,112 +65,151 @@ _PICTURE_VOX = (96, 96, 96)
 _PICTURE_SPACING_MM = 1.0
 
 
-class NodulePredictor:
+class NoduleInferer(Inferer[tuple[FolderCase, Path]]):
     """Reads chest CTs with a user's ensembles. In a case that has points, no detector runs.
 
     Args:
         ensembles: Of `load_ensembles`. Pretrained models take the other roles.
-        outputs: Which files to write.
         threads: Number of threads of the pretrained models.
     """
 
-    contour_names = (_CONTOUR,)
-
-    def __init__(self, ensembles: Sequence[Ensemble], outputs: Outputs, threads: int) -> None:
-        self.models = [
-            describe_runs([model.run for model in ensemble.models]) for ensemble in ensembles
-        ]
-        self._runs: dict[Kind, list[ChestRun]] = {}
-        self._classifier: ClassifierEnsemble | None = None
-        self._classifier_takes_position = False
+    def __init__(self, ensembles: Sequence[Ensemble], threads: int) -> None:
+        self._ensembles = ensembles
+        self._runs: dict[str, list[ChestRun]] = {}
+        self._classifier: _NoduleClassifier | None = None
         for ensemble in ensembles:
             if ensemble.kind == "classes":
-                self._classifier = load_classifier(ensemble.models)
-                self._classifier_takes_position = ensemble.run.settings.inputs == "position"
+                classifier = ClassifierEnsemble(*load_networks(ClassifierGraph, ensemble.models))
+                takes_position = ensemble.run.settings.inputs == "position"
+                self._classifier = _NoduleClassifier(classifier, takes_position)
             else:
                 self._runs[ensemble.kind] = list(map(ChestRun.of, ensemble.files, ensemble.models))
         self._pretrained = load_models(threads=threads)
-        self._outputs = outputs
 
-    def read_case(self, case: FolderCase, root: Path) -> Callable[[Path], CasePredictions]:
-        """Return what predicts a scan into a folder. The CT reader opens the scan by itself."""
-        return partial(self.predict, case, root)
+    @cached_property
+    def models(self) -> list[ModelDescription]:
+        """What the ensembles expect of an image."""
+        return [describe_runs([model.run for model in each.models]) for each in self._ensembles]
 
-    def predict(self, case: FolderCase, root: Path, folder: Path) -> CasePredictions:
-        """Read a scan of `list_images`, and write its files into a folder.
+    @cached_property
+    def cards(self) -> list[ModelCard]:
+        """Their data and scores."""
+        return list(map(make_card, self._ensembles))
 
-        Raises:
-            Dropped: If it is no usable CT of the chest, or its clinical data don't suit a model.
-        """
+    @property
+    def shown(self) -> list[ShownEnsemble]:
+        """What the page says of them."""
+        return [
+            ShownEnsemble(
+                each.name,
+                card.title,
+                each.kind,
+                len(each.models),
+                card.ranking,
+                is_for_nodules=True,
+            )
+            for each, card in zip(self._ensembles, self.cards, strict=True)
+        ]
+
+    def contour_names(self, outputs: Outputs) -> list[str]:
+        """Return the one name of all findings' contours."""
+        return [_CONTOUR]
+
+    def read(self, case: FolderCase, root: Path) -> tuple[FolderCase, Path]:
+        """Return where a scan is. The CT reader reads its slices as it needs them."""
         if case.dropped:
             raise Dropped(*case.dropped)
+        return case, root
+
+    def apply(self, image: tuple[FolderCase, Path], storage: IO[bytes] | None) -> ImageResult:
+        """Return a scan's findings. One that is no usable CT of the chest is `Dropped`."""
+        case, root = image
         clinical: dict[str, Array] = {}
         for model in self.models:
             clinical |= clinical_columns(case, model)
         models = chest_models(self._runs, self._pretrained, clinical)
         reader = ScanReader(models, ReadingConfig(max_findings=len(case.points_lps_mm)))
-        try:
+        with _dropping_unusable(), collecting_warnings() as logged, progress_bar() as on_stage:
             scan = _open(case, root)
-            with progress_bar() as on_stage:
-                reading = reader.read(scan, points_lps_mm=case.points_lps_mm, on_stage=on_stage)
-            self._write_masks(case, root, reading.findings, folder)
-        except InputError as error:
-            raise Dropped("no usable chest CT", error.what) from error
+            reading = reader.read(scan, points_lps_mm=case.points_lps_mm, on_stage=on_stage)
+        return _ReadScan(case, root, reading, logged, clinical, self._classifier)
 
-        case = replace(case, legend=_CT)
-        predictions = [_describe_search(case, reading, list(clinical))]
+
+class _NoduleClassifier(NamedTuple):
+    ensemble: ClassifierEnsemble
+    takes_position: bool
+
+    def classify(
+        self, case: FolderCase, scan: Scan, finding: Finding, clinical: Mapping[str, Array]
+    ) -> ClassifiedImage:
+        model = self.ensemble.model
+        cube = _cut_out(scan, finding, model.crop_vox, model.spacing_zyx_mm[0])
+        case = replace(case, name=f"{case.name}_finding{finding.rank}", legend=_CT)
+        constants = clinical_constants(clinical, model)
+        if self.takes_position:
+            constants = [*position_in_scan(cube.geometry, scan.geometry)[0], *constants]
+        return ClassifiedImage(self.ensemble, prepare_image(case, cube, scan, model), constants)
+
+
+@dataclass(frozen=True)
+class _ReadScan(ImageResult):
+    case: FolderCase
+    root: Path
+    reading: ScanReading
+    logged: Sequence[str]
+    clinical: Mapping[str, Array]
+    classifier: _NoduleClassifier | None
+
+    @property
+    def warnings(self) -> list[str]:
+        return [text.removesuffix(".") for text in (*self.reading.limitations, *self.logged)]
+
+    def write(self, folder: Path, name: str, outputs: Outputs) -> list[Prediction]:
+        case, reading = self.case, self.reading
+        with _dropping_unusable():
+            self._write_masks(folder, name, outputs)
+        predictions = [_describe_search(case, reading, list(self.clinical))]
         for finding in reading.findings:
             results = [_box(reading, finding)]
             if finding.ratings:
                 results.append(_ratings(reading, finding))
-            if self._classifier and finding.segmentation and not finding.is_indeterminate:
-                results.append(self._classes(case, reading.scan, finding, clinical, folder))
+            if self.classifier and finding.segmentation and not finding.is_indeterminate:
+                classified = self.classifier.classify(case, reading.scan, finding, self.clinical)
+                results += classified.write(folder, classified.image.case.name, outputs)
             for row in itertools.chain.from_iterable(result.rows for result in results):
-                row.update(image=case.name, finding=finding.rank)
+                row.update(image=name, finding=finding.rank)
             predictions += results
-        shown = reading.findings[:_MAX_PICTURES]
-        return CasePredictions(
-            predictions,
-            lambda: [_draw(case, reading.scan, finding) for finding in shown],
-            warnings=[sentence.removesuffix(".") for sentence in reading.limitations],
-        )
+        return predictions
 
-    def _classes(
-        self,
-        case: FolderCase,
-        scan: Scan,
-        finding: Finding,
-        clinical: Mapping[str, Array],
-        folder: Path,
-    ) -> Prediction:
-        assert self._classifier is not None
-        model = self._classifier.model
-        cube = _cut_out(scan, finding, model.crop_vox, model.spacing_zyx_mm[0])
-        case = replace(case, name=f"{case.name}_finding{finding.rank}")
-        constants = clinical_constants(clinical, model)
-        if self._classifier_takes_position:
-            constants = [*position_in_scan(cube.geometry, scan.geometry)[0], *constants]
-        image = ClassifiedImage(self._classifier, prepare_image(case, cube, scan, model), constants)
-        return image.explain(folder) if self._outputs.heat_maps else image.summarize()
+    def draw(self, contours: Contours, all_names: Sequence[str]) -> list[Markup]:
+        case = replace(self.case, legend=_CT)
+        shown = self.reading.findings[:_MAX_PICTURES]
+        return [_draw(case, self.reading.scan, finding) for finding in shown]
 
-    def _write_masks(
-        self, case: FolderCase, root: Path, findings: Sequence[Finding], folder: Path
-    ) -> None:
+    def _write_masks(self, folder: Path, name: str, outputs: Outputs) -> None:
         """Write the findings on the grid of the image's files, with their numbers as labels."""
-        scans = folder_reading.open_scans(case, root)
-        grid = folder_reading.read_grid(case, scans).geometry
+        scans = folder_reading.open_scans(self.case, self.root)
+        grid = folder_reading.read_grid(self.case, scans).geometry
         if grid.nifti and grid.nifti.is_sheared:
             # The findings are placed on the upright grid, which the sform doesn't describe.
             grid = grid.with_nifti(None)
         masks = []
-        for finding in findings:
+        for finding in self.reading.findings:
             if nodule := finding.segmentation:
                 structure = Structure(f"finding {finding.rank}", (finding.rank,), finding.rank)
                 mask = mask_on_grid(nodule.mask, nodule.geometry, grid)
                 masks.append(NewMask.of(structure, mask))
         scan = scans[0] if scans else None
-        files = MaskFiles(case.name, grid, ".nii.gz", scan, self._outputs.dicom)
+        files = MaskFiles(name, grid, ".nii.gz", scan, outputs.dicom)
         files.write(folder, Legend(structures=tuple(mask.structure for mask in masks)), masks)
+
+
+@contextlib.contextmanager
+def _dropping_unusable() -> Iterator[None]:
+    try:
+        yield
+    except InputError as error:
+        raise Dropped("no usable chest CT", error.what) from error
 
 
 def _describe_search(

@@ -13,7 +13,7 @@ from quorum.core.errors import InputError
 from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
 from quorum.learning.training.model_files import load_model, pretrained_path
 from quorum.learning.training.task import create_task
-from quorum_ct_reader.export.screening_models import ScreeningGraph
+from quorum_ct_reader.graphs.chest_reader import ScreeningGraph
 from quorum_ct_reader.models.loading import load_models
 from quorum_ct_reader.paths import PRETRAINED
 

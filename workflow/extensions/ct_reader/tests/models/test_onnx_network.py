@@ -25,7 +25,7 @@ def test_a_file_without_metadata_is_refused(tmp_path):
     model = onnx.load(RATER)
     del model.metadata_props[:]
     onnx.save(model, tmp_path / "rating.onnx")
-    with pytest.raises(InputError, match="that Quorum exported"):
+    with pytest.raises(InputError, match="wasn't exported by Quorum"):
         Network(tmp_path / "rating.onnx", RatingMetadata)
 
 

@@ -25,7 +25,6 @@ from quorum.learning.training.crops import center_crops
 from quorum.learning.training.model_files import TrainedModel, load_model, pretrained_path
 from quorum.learning.training.run_spec import NumericColumn
 from quorum.learning.training.task import create_task
-from quorum_ct_reader.export.screening_models import ScreeningGraph, model_metadata
 from quorum_ct_reader.prediction.chest_networks import ChestRun, EnsembleNetwork
 
 pytestmark = pytest.mark.slow
@@ -149,11 +148,10 @@ def test_position_clinical_data_and_crf_are_applied_as_in_evaluation(tmp_path):
         plain, mirrored = to_probability(model.load_network()(inputs), calibration.temperature)
     expected = crf_probability((plain + mirrored.flip(-1)).numpy() / 2, inputs[0, 0].numpy())
 
-    metadata = model_metadata(model)
-    runs = [ChestRun(tmp_path, model, ScreeningGraph(model), metadata)]
+    run = ChestRun.of(tmp_path, model)
     scan = Geometry.regular((101, 200, 200), (2, 2, 2), (-200, -200, -200))
     crop = cube_geometry(scan, center_lps_mm, shape=image.shape[1:], spacing_mm=1)
-    network = EnsembleNetwork(runs, type(metadata), clinical).at(crop, scan)
+    network = EnsembleNetwork([run], type(run.metadata), clinical).at(crop, scan)
     np.testing.assert_allclose(network.predict(image), expected, atol=1e-4)
 
     model.save(tmp_path / "model.pt")

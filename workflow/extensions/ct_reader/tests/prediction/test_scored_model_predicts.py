@@ -114,5 +114,4 @@ def test_a_chest_ct_gets_the_same_flips_and_post_processing(models, image_hu, tm
     runs = [ChestRun.of(tmp_path, model) for model in models]
     network = EnsembleNetwork(runs, SegmentationMetadata, {})
     assert network.predict(image_hu[None])[8, 8, 7] == pytest.approx(1 / 3)
-    assert network.metadata.fills_holes
-    assert not network.metadata.keeps_nearest_component
+    assert network.metadata.postprocess == "holes"

@@ -1,7 +1,7 @@
 """Masses: where in a whole scan is an opacity that should be aerated lung?"""
 
 from quorum.config.augmentation import AugmentationKind
-from quorum.config.task import TASKS, TaskConfig
+from quorum.config.task import CHEST_READER, TASKS, TaskConfig
 
 
 @TASKS.register
@@ -16,6 +16,7 @@ class MassesConfig(TaskConfig):
     source = (
         "Hu 2023, Label-free liver tumor segmentation (arXiv 2303.14869), for synthetic tumours"
     )
+    inferer = CHEST_READER
 
     def required_fields(self) -> tuple[str, ...]:
         """Return the boxes around the nodules, by which backgrounds are chosen."""

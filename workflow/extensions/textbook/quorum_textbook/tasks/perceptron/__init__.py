@@ -14,3 +14,4 @@ class PerceptronConfig(TaskConfig):
 
     source = "Rosenblatt 1958, The perceptron (10.1037/h0042519)"
     is_explainable = True
+    inferer = "classifier"

@@ -1,51 +1,44 @@
 """Segment lesions at given points, anywhere in a CT, with an ensemble that learned from cubes."""
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
-from typing import NamedTuple
+from typing import IO, NamedTuple
 
 import numpy as np
 from markupsafe import Markup
 
 from quorum.chest.nodule_masks import CLICK_RADIUS_VOX
 from quorum.chest.positions import position_in_scan
-from quorum.core.arrays import BoolArray, paste
 from quorum.core.errors import Dropped
-from quorum.core.logs import collecting_warnings
 from quorum.core.tables import Row
-from quorum.data.datasets.folder.lesions import to_scan
 from quorum.folders.cases import FolderCase
-from quorum.folders.voxels.grids import from_canonical
+from quorum.folders.voxels.as_scan import mask_on_grid, to_scan
 from quorum.folders.voxels.writing import MaskWriter, NewMask
-from quorum.images.geometry import Geometry, cube_geometry
+from quorum.images.geometry import Geometry
 from quorum.images.instances import PredictedObject
 from quorum.images.lesions import label_components
 from quorum.images.mask import Mask
 from quorum.images.points import Point
 from quorum.images.scans import Scan, read_grid
-from quorum.images.series_masks import to_series
-from quorum.images.whole_series import axial_geometry, uneven_slices
-from quorum.inference.card import ModelCard
-from quorum.inference.clinical import clinical_columns
+from quorum.images.whole_series import uneven_slices
 from quorum.inference.crops import NetworkImage
-from quorum.inference.description import (
-    clinical_constants,
-)
-from quorum.inference.masks import DicomFormat, MaskFiles, draw_objects, structure_legend
+from quorum.inference.description import PointSegmenterDescription
+from quorum.inference.image_result import Contours, ImageResult, Outputs
+from quorum.inference.inferers import INFERERS, EnsembleInferer
+from quorum.inference.masks import MaskFiles, draw_objects, structure_legend
 from quorum.inference.objects import (
     OBJECTS_TABLE,
     instance_map,
     numbered,
     object_row,
 )
-from quorum.inference.page import NO_DETECTION, draw_contours
-from quorum.inference.point_segmenting import PointSegmenter
+from quorum.inference.page import NO_DETECTION, ShownEnsemble, draw_contours
+from quorum.inference.point_segmenting import PointSegmenter, crop_at
 from quorum.inference.points import NO_POINTS
 from quorum.inference.postprocessing import SizeUnit
 from quorum.inference.preparation import CheckedImage, read_checked_image
-from quorum.inference.results import POINTS_TABLE, CasePredictions, Prediction, lowest
+from quorum.inference.results import POINTS_TABLE, CloseUp, Prediction, lowest
 
 _SIZE_COLUMNS = ("longest_diameter_mm", "volume_ml", "num_voxels")
 _SEGMENTED = "segmented"
@@ -72,44 +65,101 @@ class PointResult(NamedTuple):
     """Whether the lesion reaches the edge of the model's crop, so that its size is unknown."""
 
 
-class LesionPredictor:
-    """Applies a segmenter of cubes. Unlike the CT reader, it needs no lungs, and rates nothing.
+class SegmentedPoints(ImageResult):
+    """A scan with the lesions at its points.
 
     Args:
-        segmenter: The ensemble, in torch or ONNX Runtime.
-        card: Its data and scores.
-        dicom: How the masks of DICOM series are written besides NIfTI.
+        model: It names their structure.
+        image: The scan.
+        results: For each of its points, whatever the other points gave.
     """
 
-    classifier = None
+    def __init__(
+        self, model: PointSegmenterDescription, image: CheckedImage, results: Sequence[PointResult]
+    ) -> None:
+        self.image = image
+        self.results = results
+        self._legend = structure_legend(model)
+        self._distinct, self._objects = _without_repeats(results)
 
-    def __init__(self, segmenter: PointSegmenter, card: ModelCard, dicom: DicomFormat) -> None:
-        self._segmenter = segmenter
-        self.model = segmenter.model
-        (self._name,) = self.model.structures
-        self.models = [self.model]
-        self.cards = (card,)
-        self.contour_names = [self._name]
-        self._dicom = dicom
+    @property
+    def warnings(self) -> list[str]:
+        """What was assumed about the scan, and each point's warnings."""
+        return [*self.image.case.assumptions, *_warnings(self.results)]
 
-    def read_case(self, case: FolderCase, root: Path) -> Callable[[Path], CasePredictions]:
-        """Read a scan of `with_points`, and return a function that predicts it into a folder.
+    def write(self, folder: Path, name: str, outputs: Outputs) -> list[Prediction]:
+        """Write the masks and instances, and return the rows of the lesions and of the points."""
+        case, original, scan = self.image
+        legend, geometry = self._legend, original.geometry
+        (structure,) = legend.structures
+        union = Mask.merge(geometry.shape, (lesion.mask for lesion in self._objects))
+        files = MaskFiles(name, geometry, ".nii.gz", scan, outputs.dicom)
+        files.write(folder, legend, [NewMask.of(structure, union)])
+        writer = MaskWriter(name, legend, geometry, ".nii.gz")
+        writer.write_instances(folder / "instances", instance_map(self._objects, union.shape), None)
 
-        Raises:
-            Dropped: If it has no points, or doesn't suit the model.
-        """
+        object_rows = list(map(self._object_row, self._objects))
+        point_rows = _point_rows(case, self._distinct)
+        remarks = [_describe(row, object_rows) for row in point_rows]
+        agreement = lowest(result.agreement for result in self.results)
+        contours = {structure.name: lambda: union}
+        return [
+            Prediction(OBJECTS_TABLE, object_rows, None, [], {}),
+            Prediction(POINTS_TABLE, point_rows, agreement, remarks, contours),
+        ]
+
+    def draw(self, contours: Contours, all_names: Sequence[str]) -> list[Markup]:
+        """Return the scan's planes with the contours."""
+        return draw_contours(self.image.case, self.image.original, contours, all_names)
+
+    def draw_close_ups(self) -> list[CloseUp]:
+        """Return the `draw_objects` of its lesions."""
+        case, original, _ = self.image
+        unit = SizeUnit.of(original.geometry, has_spacing=True)
+        return draw_objects(self._objects, case, original, self._legend, unit)
+
+    def _object_row(self, lesion: PredictedObject) -> Row:
+        case, original, scan = self.image
+        row = object_row(
+            lesion,
+            case.name,
+            original.values,
+            original.geometry,
+            units=[channel.unit for channel in case.legend.channels],
+            has_spacing=True,
+            slices=uneven_slices(scan),
+        )
+        row["is_truncated"] = lesion.mask.is_truncated(original.coverage)
+        at_edge = [each.lesion for each in self._distinct if each.exceeds_crop]
+        if any(other and other.number == lesion.number for other in at_edge):
+            row.update(dict.fromkeys(_SIZE_COLUMNS), is_truncated=True)
+        return row
+
+
+@INFERERS.register
+class PointInferer(EnsembleInferer[PointSegmenterDescription, CheckedImage]):
+    """Applies a segmenter of cubes. Unlike the CT reader, it needs no lungs, and rates nothing."""
+
+    description = PointSegmenterDescription
+    kind = "masks"
+
+    @property
+    def shown(self) -> Sequence[ShownEnsemble]:
+        """What the page says of its ensemble."""
+        return [each._replace(needs_points=True) for each in super().shown]
+
+    def contour_names(self, outputs: Outputs) -> Sequence[str]:
+        """Return the name of its structure."""
+        return self.model.structures
+
+    def read(self, case: FolderCase, root: Path) -> CheckedImage:
+        """Read a scan of `with_points`. One without points is `Dropped`."""
         if not (case.points_lps_mm or case.dropped):
             raise Dropped(NO_POINTS, NO_DETECTION)
-        with collecting_warnings() as warnings:
-            image = read_checked_image(case, root, self.model)
-        return lambda folder: self.write(image, self.segment(image), folder, warnings)
+        return read_checked_image(case, root, self.model)
 
-    def segment(self, image: CheckedImage) -> list[PointResult]:
-        """Return the result at each of an image's points, whatever the other points give.
-
-        Raises:
-            Dropped: If all points are outside the scan, or its clinical data don't suit the model.
-        """
+    def apply(self, image: CheckedImage, storage: IO[bytes] | None) -> SegmentedPoints:
+        """Segment at each of a scan's points. If all are outside it, it is `Dropped`."""
         case, original, _ = image
         geometry = original.geometry
         if not any(map(geometry.contains, case.points_lps_mm)):
@@ -119,53 +169,12 @@ class LesionPredictor:
             points = ", ".join(str(list(point)) for point in case.points_lps_mm)
             detail = f"the scan reaches from {extent} in LPS mm, but its points are {points}"
             raise Dropped("points outside the scan", detail)
-        clinical = clinical_constants(clinical_columns(case, self.model), self.model)
+        clinical = self.constants(case)
         scan = to_scan(case, original)
-        return [self._segment_at(point, clinical, scan, geometry) for point in case.points_lps_mm]
-
-    def write(
-        self,
-        image: CheckedImage,
-        results: Sequence[PointResult],
-        folder: Path,
-        reading_warnings: Sequence[str],
-    ) -> CasePredictions:
-        """Write the masks of `segment` into a folder, and return the rows of the tables."""
-        case, original, scan = image
-        results, objects = _without_repeats(results)
-        legend = structure_legend(self.model)
-        union = Mask.merge(original.geometry.shape, (lesion.mask for lesion in objects))
-        with collecting_warnings() as writing_warnings:
-            files = MaskFiles(case.name, original.geometry, ".nii.gz", scan, self._dicom)
-            files.write(folder, legend, [NewMask.of(legend.structures[0], union)])
-        writer = MaskWriter(case.name, legend, original.geometry, ".nii.gz")
-        writer.write_instances(folder / "instances", instance_map(objects, union.shape), None)
-
-        units = [channel.unit for channel in case.legend.channels]
-        measure = partial(object_row, units=units, has_spacing=True, slices=uneven_slices(scan))
-        object_rows = [
-            measure(lesion, case.name, original.values, original.geometry) for lesion in objects
+        results = [
+            self._segment_at(point, clinical, scan, geometry) for point in case.points_lps_mm
         ]
-        cut_off = {each.lesion.number for each in results if each.lesion and each.exceeds_crop}
-        for row, lesion in zip(object_rows, objects, strict=True):
-            row["is_truncated"] = lesion.mask.is_truncated(original.coverage)
-            if lesion.number in cut_off:
-                row.update(dict.fromkeys(_SIZE_COLUMNS), is_truncated=True)
-        point_rows = _point_rows(case, results)
-        remarks = [_describe(row, object_rows) for row in point_rows]
-        agreement = lowest(result.agreement for result in results)
-        predictions = [
-            Prediction(OBJECTS_TABLE, object_rows, None, [], {}),
-            Prediction(POINTS_TABLE, point_rows, agreement, remarks, {}),
-        ]
-
-        def draw() -> list[Markup]:
-            return draw_contours(case, original, {self._name: lambda: union}, self.contour_names)
-
-        warnings = [*reading_warnings, *case.assumptions, *_warnings(results), *writing_warnings]
-        unit = SizeUnit.of(original.geometry, has_spacing=True)
-        close_ups = partial(draw_objects, objects, case, original, legend, unit)
-        return CasePredictions(predictions, draw, warnings, draw_close_ups=close_ups)
+        return SegmentedPoints(self.model, image, results)
 
     def _segment_at(
         self, point_lps_mm: Point, clinical: Sequence[float], scan: Scan, grid: Geometry
@@ -174,16 +183,13 @@ class LesionPredictor:
             return PointResult(_OUTSIDE, warnings=[_OUTSIDE])
         model = self.model
         spacing_mm = model.spacing_zyx_mm[0]
-        # As in the study, the point is on this voxel: the centre of the next cube with odd sides.
-        point = np.array(model.crop_vox) // 2
-        odd_vox = (2 * point + 1).tolist()
-        cube = cube_geometry(scan.geometry, point_lps_mm, shape=odd_vox, spacing_mm=spacing_mm)
-        cube = cube.continued((0, 0, 0), model.crop_vox)
+        cube, point = crop_at(scan.geometry, point_lps_mm, model.crop_vox, spacing_mm)
         image_hu, coverage = read_grid(scan, cube)
         image = NetworkImage(image_hu[None], coverage > 0)
         position = position_in_scan(cube, scan.geometry)[0] if model.takes_position else []
         crop = image.crop((0, 0, 0), model.crop_vox, [*position, *clinical])
-        in_crop, probability, agreement = next(self._segmenter.segment(crop[None], point[None]))
+        segmenter = PointSegmenter(model, self.networks)
+        in_crop, probability, agreement = next(segmenter.segment(crop[None], point[None]))
 
         inside = in_crop & image.coverage
         mask = mask_on_grid(inside, cube, grid)
@@ -202,15 +208,8 @@ class LesionPredictor:
         if label_components(inside).max() > 1:
             warnings.append("the mask has several components, which are measured as one lesion")
         peak = round(float(probability[inside].max()), 6)
-        lesion = PredictedObject(mask, self._name, peak)
+        lesion = PredictedObject(mask, model.structures[0], peak)
         return PointResult(_SEGMENTED, lesion, agreement, warnings, exceeds_crop)
-
-
-def mask_on_grid(mask: BoolArray, crop: Geometry, grid: Geometry) -> Mask:
-    """Return a crop's mask (z, y, x) on the grid of its scan's files, whatever their axes."""
-    upright = axial_geometry(grid).canonical()
-    placed = to_series(mask, crop, upright)
-    return Mask.of(from_canonical(paste(placed.array, placed.start, upright.shape), grid))
 
 
 def _without_repeats(
