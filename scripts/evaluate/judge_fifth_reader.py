@@ -70,7 +70,8 @@ def judge_fifth_reader(
 
     Only the first access to the test set, by the network that the plan names, gets a verdict.
     Simulated or cut-out images, cross-validation, and too few seeds, patients or readers get
-    none. Instances and boxes have no `scores`, and no such test yet: their tables stay empty.
+    none. Instances and boxes are tested by their F1 and their count. They have no `scores`, so
+    their tables of subgroups and of results stay empty.
 
     Subgroups are the plan's, if the samples have its columns; otherwise thirds of each number, and
     the values of each text.
@@ -102,24 +103,22 @@ def judge_fifth_reader(
     bootstrap = Bootstrap(config.bootstrap_resamples)
     accesses = read_test_set_accesses(access_log)
     write_table(accesses, out_test_set_accesses, "test_set_accesses")
-    if scores and read_table(scores[0], "scores").empty:
-        write_table([], out_fifth_reader, "fifth_reader")
-        write_table([], out_sensitivity, "fifth_reader_sensitivity")
-        write_table([], out_power, "fifth_reader_power")
-        write_table([], out_by_group, "by_group")
-        write_table([], out_results, "sample_results")
-        return
-
+    all_votes = read_tables(votes, "votes")
+    has_objects = bool(scores) and read_table(scores[0], "scores").empty
     cohort = _read_cohort(samples, splits)
     groups = sample_groups(cohort, frozen.plan.groups)
-    fold_scores = _read_part(scores, CROSS_VALIDATION, cohort)
-    is_external_test = (fold_scores["part"] == ALL_PARTS).all()
-    scores_by_part = {ALL_PARTS if is_external_test else CROSS_VALIDATION: fold_scores}
-    if test_scores:
-        scores_by_part[TEST_PART] = _read_part(test_scores, TEST_PART, cohort)
+    if has_objects:
+        is_of_test_set = all_votes["part"] == TEST_PART
+        fold_scores = all_votes[~is_of_test_set]
+        scores_by_part = {CROSS_VALIDATION: fold_scores, TEST_PART: all_votes[is_of_test_set]}
+    else:
+        fold_scores = _read_part(scores, CROSS_VALIDATION, cohort)
+        is_external_test = (fold_scores["part"] == ALL_PARTS).all()
+        scores_by_part = {ALL_PARTS if is_external_test else CROSS_VALIDATION: fold_scores}
+        if test_scores:
+            scores_by_part[TEST_PART] = _read_part(test_scores, TEST_PART, cohort)
 
     leakage = {run.experiment: run.attributes.get("leakage") for run in map(Predictions, external)}
-    all_votes = read_tables(votes, "votes")
     subgroups = _deciding_subgroups(groups)
     tests: list[Row] = []
     sensitivity: list[Row] = []
@@ -140,13 +139,15 @@ def judge_fifth_reader(
             test_columns = run_columns | trial.as_row() | {"num_runs": len(runs)}
             is_of_part = (all_votes["part"] == TEST_PART) == (part == TEST_PART)
             its_votes = all_votes[is_of_part & (all_votes["experiment"] == experiment)]
-            for test in StructureTest.all_of(its_votes, frozen.plan):
+            for test in StructureTest.all_of(its_votes, frozen.plan, has_objects=has_objects):
                 rows, analyses = test.judge(trial.obstacle(), subgroups)
                 tests += [row | test_columns for row in rows]
                 sensitivity += [row | run_columns for row in analyses]
                 # The readers are the same for all experiments.
-                if not results:
+                if all(row["structure"] != test.structure for row in power):
                     power += [row | run_columns for row in test.power_rows()]
+            if has_objects:
+                continue
             by_group += [
                 row | run_columns
                 for row in group_rows(its_scores, groups, bootstrap, frozen.plan.bootstrap)
@@ -162,7 +163,7 @@ def judge_fifth_reader(
     write_table(sensitivity, out_sensitivity, "fifth_reader_sensitivity")
     write_table(power, out_power, "fifth_reader_power")
     write_table(by_group, out_by_group, "by_group")
-    write_table(pd.concat(results), out_results, "sample_results")
+    write_table(pd.concat(results) if results else [], out_results, "sample_results")
 
 
 def _read_cohort(samples: Path, splits: Path | None) -> pd.DataFrame:

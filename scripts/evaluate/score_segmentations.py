@@ -24,6 +24,7 @@ import numpy as np
 import pandas as pd
 
 from quorum.agreement.lesion_scores.scoring import ImageScores
+from quorum.agreement.objects import CaseObjects
 from quorum.agreement.rules import ScoringRules
 from quorum.agreement.scoring import (
     ALL_SCORES,
@@ -96,7 +97,7 @@ def score_segmentations(
     On whole images, the average training mask is scored too, as a baseline. Structures that are
     lesions are also scored lesion by lesion (quorum.agreement.lesion_scores).
 
-    Instances and boxes are only scored object by object, so the other tables stay empty.
+    Instances and boxes are only scored object by object, so the tables of masks stay empty.
 
     Source: surface distances are defined as in MONAI (quorum.agreement.measures).
 
@@ -124,15 +125,13 @@ def score_segmentations(
     samples = open_shards(shards, consensus_files)
     split_table = read_table(splits, "splits") if splits else make_table([], "splits")
     run = Predictions(predictions)
-    scorer_type = _scorer_type(samples)
     rules = ScoringRules(consensus)
     if frozen_plan:
         rules = read_frozen_plan(frozen_plan).plan.rules(consensus)
     if run.part == TEST_PART:
         frozen = read_frozen_plan(frozen_plan)
         frozen.check_predictions(run.attributes.get("analysis_plan_sha256"))
-        needs_verdict = scorer_type.can_give_verdict and not without_verdict
-        if needs_verdict and read_test_set_accesses(access_log).empty:
+        if not without_verdict and read_test_set_accesses(access_log).empty:
             _require_possible_verdict(run, samples, frozen.plan)
         log_test_set_access(access_log, run.experiment, predictions=[predictions], frozen=frozen)
     predicted = run.indices_in(samples)
@@ -152,7 +151,7 @@ def score_segmentations(
         distance_mm = _readers_distance_mm(read_table(agreement, "agreement"), samples, patients)
         rules = replace(rules, readers_distance_mm=distance_mm)
 
-    scorer = scorer_type(run, samples, rules)
+    scorer = _scorer_type(samples)(run, samples, rules)
     for index in progress(indices, "samples"):
         scorer.add_sample(index)
     rows = scorer.rows
@@ -181,8 +180,6 @@ class _Scorer(ABC):
         rows: By the name of their table.
         bins: Per bin of probability: the voxels, their summed probability and share of readers.
     """
-
-    can_give_verdict = True
 
     def __init__(self, run: Predictions, samples: SampleSet, rules: ScoringRules) -> None:
         self._run = run
@@ -308,14 +305,18 @@ class _WholeImageScorer(_Scorer):
 class _ObjectScorer(_Scorer):
     """Instances and boxes are only scored object by object."""
 
-    can_give_verdict = False
-
     def add_sample(self, index: int) -> None:
         run, samples = self._run, self._samples
         sample_id = str(samples.sample_id[index])
         key = run.run | {"sample_id": sample_id, "patient_id": str(samples.patient_id[index])}
         scorer = instance_scorer(samples, index)
-        self._add_lesions(scorer.score_model(run.objects(sample_id) or (), key))
+        predicted = run.objects(sample_id) or ()
+        self._add_lesions(scorer.score_model(predicted, key))
+        if self._has_several_readers:
+            key |= {"is_located": False, "is_truncated": False}
+            objects = CaseObjects.beside(scorer, predicted)
+            votes = objects.vote_rows(scorer.structures, scorer.geometry.shape)
+            self.rows["votes"] += [row | key for row in votes]
 
 
 def _scorer_type(samples: SampleSet) -> type[_Scorer]:

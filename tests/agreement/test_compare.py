@@ -12,13 +12,17 @@ from PIL import Image
 from rare_failures import treat_as_many_patients
 
 import quorum
+from quorum.agreement.model_tests import comparison_criteria
 from quorum.agreement.page.contours import draw_panels
+from quorum.agreement.settings import ComparisonConfig
 from quorum.agreement.structure import StructureMasks
 from quorum.cli import main
 from quorum.core.errors import InputError
 from quorum.core.output_folders import atomic_folder
+from quorum.core.paths import CONFIG
 from quorum.images.geometry import Geometry
 from quorum.images.mask import Mask
+from quorum.results.evaluation.analysis_plan import AnalysisPlan
 
 SPACING_XYZ_MM = (0.5, 0.8, 2.5)  # a voxel has 1 mm³
 
@@ -90,8 +94,11 @@ def test_the_counts_of_lesions_are_printed(tmp_path, capsys, line, flags, is_pri
     flags += ["--model", f"everything={model}", "--out-folder", str(tmp_path / "out")]
     main(["compare", str(folder), *flags, "--num-pictures", "0"])
     printed = capsys.readouterr().out
-    assert ("bob against the others: 1 of 2 lesions found, with 0 false" in printed) == is_printed
-    assert ("readers: 0 of 2 lesions found, with 1 false positive" in printed) == is_printed
+    of_bob = "1 of 2 lesions found, with 0 false positives that no other reader marked"
+    assert (of_bob in printed) == is_printed
+    assert ("0 of 2 lesions found, with 1 false positive that no reader" in printed) == is_printed
+    if is_printed:
+        assert "False-positive lesions against a single reader (mean over the readers)" in printed
 
 
 @pytest.mark.slow
@@ -141,6 +148,7 @@ def test_models_get_their_verdicts_and_change_nothing_about_the_readers(
     write_cases(tmp_path, {"good": 12, "poor": 3}, 10)
     write_cases(tmp_path, {"rare": 12}, 3)
     flags = [f"--model={name}={tmp_path / name}" for name in ("good", "poor", "rare")]
+    flags += ["--min-patients", "10"]
     main(["compare", str(readers), "--out-folder", str(tmp_path / "out"), *flags])
 
     tests = pd.read_csv(tmp_path / "out/fifth_reader.csv").query("endpoint == 'others'")
@@ -169,6 +177,12 @@ def test_a_copy_of_a_consensus_that_depends_on_distances_gets_no_verdict(tmp_pat
     result = quorum.compare(readers, models={"copy": tmp_path / "first/consensus" / method})
     assert set(result.fifth_reader["verdict"]) == {"none"}
     assert result.fifth_reader["no_verdict_reason"].str.contains("the readers' consensus").all()
+
+
+def test_the_default_test_is_that_of_the_analysis_plan():
+    """So `quorum evaluate` gives the same masks the same verdict."""
+    plan = AnalysisPlan.read(CONFIG / "analysis_plan.yaml")
+    assert comparison_criteria(ComparisonConfig(), has_objects=False) == plan.criteria
 
 
 def test_a_model_pays_for_a_mask_where_no_reader_drew(tmp_path):

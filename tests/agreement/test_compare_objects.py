@@ -8,14 +8,15 @@ import pandas as pd
 import pytest
 from labelled_folders import save
 from PIL import Image
+from rare_failures import treat_as_many_patients
+from simulated_counts import SimulatedReaders
 
 import quorum
-from quorum.agreement.folder import ComparedFolder
+from quorum.agreement.lesion_scores.instances import InstanceScorer
 from quorum.agreement.objects import CaseObjects
 from quorum.cli import main
 from quorum.core.errors import InputError
 from quorum.core.tables import make_table, write_table
-from quorum.folders.settings import FolderSettings
 from quorum.images.geometry import Geometry
 from quorum.images.instances import Instance, PredictedObject
 from quorum.images.legend import Legend, Structure
@@ -66,24 +67,73 @@ def test_touching_instances_are_matched_however_readers_number_them(tmp_path):
     assert pairs.loc[("ann", "bob"), "panoptic_quality"] == pytest.approx(1.8 / 3.5)
     assert pairs.loc[("net", "ann"), "num_matched"] == 2, "a merger finds only one of two"
     assert result.structures["dice"].item() == pytest.approx(2 * 22 / 53)
-    assert result.fifth_reader.empty
+    tests = result.fifth_reader.set_index("endpoint")[["model", "reader"]]
+    assert tests.loc["f1"].tolist() == pytest.approx([(2 / 5 + 2 / 4) / 2, 6 / 7])
+    assert tests.loc["count"].tolist() == pytest.approx([(6 / 5 + 4 / 4) / 2, 2 / 7])
     assert result.lesions.empty
-    assert "no fifth-reader verdict" in (tmp_path / "out" / "index.html").read_text()
+    assert "F1 with single readers" in (tmp_path / "out" / "index.html").read_text()
     consensus = np.asarray(Image.open(tmp_path / "out" / "consensus" / "instances" / "p1.png"))
     assert len({*consensus[10, [5, 15, 35, 50]]} - {0}) == 4
 
 
-def test_a_model_of_plain_masks_gets_a_warning_among_instances(tmp_path):
-    cells = numbered({1: (0, 10), 2: (20, 30), 3: (40, 50)})
+@pytest.mark.parametrize("label", [1, 255])
+def test_the_objects_of_a_binary_mask_are_its_connected_components(tmp_path, label):
+    cells = numbered({1: (0, 30), 2: (35, 37), 3: (50, 52)})
+    split = numbered({1: (0, 30), 2: (35, 37)}).clip(0, 1)
     for case in ("p1", "p2"):
-        write_png(tmp_path / "readers" / "ann" / f"{case}.png", cells)
-        write_png(tmp_path / "plain" / f"{case}.png", cells.clip(0, 1))
-        write_png(tmp_path / "numbered" / f"{case}.png", cells)
-    models = {name: tmp_path / name for name in ("plain", "numbered")}
-    settings = FolderSettings.parse({"instances": True, "masks": "{reader}/{case}.png"}, "test")
-    facts = ComparedFolder.describe(tmp_path / "readers", models, settings, "kept").facts
-    (warning,) = (fact for fact in facts if "separate parts" in fact)
-    assert "the masks of plain" in warning
+        write_png(tmp_path / "readers/ann" / f"{case}.png", cells.clip(0, 1) * label)
+        write_png(tmp_path / "plain" / f"{case}.png", split * label)
+    # Among numbered masks, a single number is one object, even in two parts.
+    write_png(tmp_path / "readers/bob/p1.png", cells)
+    write_png(tmp_path / "readers/bob/p2.png", split)
+    description = {"instances": True, "masks": "{reader}/{case}.png"}
+    models = {"plain": tmp_path / "plain"}
+    pairs = quorum.compare(
+        tmp_path / "readers", models=models, description=description
+    ).object_pairs
+    counts = pairs.set_index(["case", "reader_a", "reader_b"])[["num_objects_a", "num_objects_b"]]
+    assert counts.loc["p1", "ann", "bob"].tolist() == [3, 3]
+    assert counts.loc["p2", "ann", "bob"].tolist() == [3, 1]
+    assert counts.loc["p2", "plain", "ann"].tolist() == [2, 3]
+
+
+@pytest.mark.parametrize(("min_iou", "num_matched"), [(0.1, 3), (0.5, 2), (0.7, 1)])
+def test_the_overlap_that_makes_a_match_can_be_chosen(min_iou, num_matched):
+    ann = [bar(0, 10, "red"), bar(20, 30, "red"), bar(40, 50, "red")]
+    bob = [bar(0, 9, "red"), bar(20, 26, "red"), bar(40, 42, "red")]
+    (row,) = CaseObjects({"ann": ann, "bob": bob}, {}, min_iou=min_iou).pair_rows("red")
+    assert row["num_matched"] == num_matched
+    grid = Geometry.regular((1, *SHAPE), (1, 1, 1))
+    objects = [PredictedObject(each.mask, "red", 0.5) for each in bob]
+    for kind in ("instances", "boxes"):
+        scorer = InstanceScorer({"ann": ann}, kind, ["red"], grid, min_iou=min_iou)
+        assert scorer.count(scorer.match(objects))[0]["num_found"] == num_matched
+
+
+def test_models_of_objects_get_their_verdicts(tmp_path, monkeypatch):
+    treat_as_many_patients(monkeypatch)
+    monkeypatch.setattr("quorum.agreement.fifth_reader.power.STUDY_SIZES", (20,))
+    # Each reader misses another one of eight objects.
+    kept = {"readers/ann": range(7), "readers/bob": range(1, 8), "good": range(1, 8)}
+    for number, (name, starts) in enumerate((kept | {"poor": range(2, 6)}).items()):
+        for case in range(20):
+            mask = np.zeros(SHAPE, np.uint8)
+            for start in starts:
+                mask[2 : 8 + case + number, 8 * start : 8 * start + 5] = 255
+            write_png(tmp_path / name / f"p{case}.png", mask)
+    models = {name: tmp_path / name for name in ("good", "poor")}
+    result = quorum.compare(tmp_path / "readers", models=models, description={"instances": True})
+    verdicts = result.fifth_reader.groupby("name")["verdict"].first().to_dict()
+    assert verdicts == {"good": "not_inferior", "poor": "inferior"}
+
+
+@pytest.mark.parametrize("num_patients", [20, 200])
+@pytest.mark.parametrize("endpoint", ["f1", "count"])
+def test_a_model_of_objects_rarely_passes_at_the_margin(endpoint, num_patients):
+    readers = SimulatedReaders(mean_objects=20, sensitivity_loss=0.1, num_cases=500)
+    coverage, false_passes = readers.check_intervals(endpoint, num_patients, num_studies=300)
+    assert coverage > 0.93
+    assert false_passes < 0.045
 
 
 def test_an_object_with_two_classes_is_unmatched_in_both():
@@ -131,7 +181,7 @@ def test_boxes_are_only_scored_as_boxes_and_the_dropped_ones_do_not_count(tmp_pa
     assert pairs["f1"].to_dict()["red", "net", "bob"] == 1
     assert pairs["mean_iou"].to_dict()["white", "ann", "bob"] == pytest.approx(0.8)
     console = capsys.readouterr().out
-    assert "no fifth-reader verdict" in console
+    assert "No verdict" in console
     assert not (out / "consensus").exists()
     shown = [path for path in out.iterdir() if path.suffix in (".csv", ".html", ".md")]
     for text in [console, *(path.read_text() for path in shown)]:

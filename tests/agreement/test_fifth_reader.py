@@ -186,7 +186,8 @@ def test_the_verdict_and_the_table_count_the_same_lesions(tmp_path, min_lesion_m
         ([mask | metastases for mask in panel.readers(2)], panel.blob(GOOD)) for _ in range(10)
     ]
     readers, models = write_folders(tmp_path, cases, spacing_xyz_mm=(4, 4, 5))
-    result = quorum.compare(readers, models=models, lesions=["all"], min_lesion_mm=min_lesion_mm)
+    settings = {"lesions": ["all"], "min_lesion_mm": min_lesion_mm, "min_patients": 10}
+    result = quorum.compare(readers, models=models, **settings)
     missed = result.fifth_reader.set_index("endpoint").loc["missed"]
     assert missed["num_lesions"] == len(result.lesions) == 10 + num_missed
     assert missed["model"] * missed["num_lesions"] == pytest.approx(num_missed)
@@ -277,7 +278,8 @@ def test_a_model_that_invents_a_label_passes_on_no_structure(tmp_path):
     readers, models = write_folders(tmp_path / "clean", cases)
     extra_label = 2 * panel.dots([(80, 80)], 9)
     _, painting = write_folders(tmp_path, [((), model + extra_label) for _, model in cases])
-    tests = quorum.compare(readers, models=models | {"painting": painting["model"]}).fifth_reader
+    models |= {"painting": painting["model"]}
+    tests = quorum.compare(readers, models=models, min_patients=10).fifth_reader
     first = tests.drop_duplicates("name").set_index("name")
     assert first["verdict"].to_dict() == {"model": "not_inferior", "painting": "inconclusive"}
     assert "label 2 in 12 cases" in first.loc["painting", "no_pass_reason"]
@@ -309,7 +311,7 @@ def test_failures_on_cases_with_one_reader_count_and_each_mean_says_what_it_omit
     cases += [(panel.readers(1), EMPTY) for _ in range(3)]
     readers, models = write_folders(tmp_path, cases)
     flags = [f"--model=net={models['model']}", "--out-folder", str(tmp_path / "out")]
-    main(["compare", str(readers), *flags, "--num-pictures", "1"])
+    main(["compare", str(readers), *flags, "--num-pictures", "1", "--min-patients", "10"])
     row = pd.read_csv(tmp_path / "out/fifth_reader.csv").iloc[0]
     assert (row["name"], row["verdict"], row["num_failed_cases"]) == ("net", "inconclusive", 3)
     model = pd.read_csv(tmp_path / "out/readers.csv").iloc[-1]

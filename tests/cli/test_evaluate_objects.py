@@ -89,9 +89,9 @@ def save_cells(folder, kind, seeds=(0, 1)):
     return folder
 
 
-def score(folder, model):
+def score(folder, model, **flags):
     out = folder.parent / "out"
-    evaluate(folder=folder, models=[model], out_folder=out, max_cases=1, threads=1)
+    evaluate(folder=folder, models=[model], out_folder=out, max_cases=1, threads=1, **flags)
     return read_table(out / "summary.csv", "external_summary").set_index("measure")["value"]
 
 
@@ -129,13 +129,16 @@ def test_a_plain_segmenter_is_scored_on_the_union_of_instances(tmp_path, save_mo
     assert "panoptic_quality" not in measures
 
 
-@pytest.mark.parametrize(
-    ("of_model", "of_folder", "message"),
-    [(None, "boxes", "has boxes"), ("instances", None, "instances: true")],
-)
-def test_plain_masks_are_not_taken_for_objects(tmp_path, save_model, of_model, of_folder, message):
-    with pytest.raises(InputError, match=message):
-        score(save_cells(tmp_path / "other", of_folder), save_model(of_model))
+def test_plain_masks_are_not_scored_against_boxes(tmp_path, save_model):
+    with pytest.raises(InputError, match="has boxes"):
+        score(save_cells(tmp_path / "other", "boxes"), save_model(None))
+
+
+def test_instances_are_scored_against_a_binary_masks_components(tmp_path, save_model, capsys):
+    """The reference has two touching cells as one, which each prediction half covers."""
+    measures = score(save_cells(tmp_path / "other", None), save_model("instances"), min_iou=0.4)
+    assert measures[["f1", "count_error"]].tolist() == [0.4, 1]
+    assert "connected component" in capsys.readouterr().out
 
 
 def test_a_training_image_with_boxes_is_excluded(tmp_path, save_model):

@@ -249,8 +249,15 @@ def test_points_are_refused(tmp_path):
         describe_folder(tmp_path)
 
 
-def test_a_binary_mask_of_several_objects_is_asked_about(tmp_path):
+def test_a_binary_mask_has_an_object_for_each_component(tmp_path):
     save_pairs(tmp_path, [squares([255] * 3)], photo, ".png")
+    assert len(objects_of(describe(tmp_path, instances=True))) == 3
+
+
+def test_labels_that_are_classes_are_asked_about(tmp_path):
+    save_pairs(tmp_path, [squares([1, 1, 2, 2])], photo, ".png")
+    named = describe(tmp_path, instances=True, structures={"red": 1, "white": 2})
+    assert [name for name, _ in objects_of(named)] == ["red", "red", "white", "white"]
     with pytest.raises(InputError, match="separate parts"):
         describe(tmp_path, instances=True)
     assert describe(tmp_path, instances=True, trusts_masks=True).cases

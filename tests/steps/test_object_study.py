@@ -154,14 +154,17 @@ def test_a_study_of_boxes_reports_average_precisions_and_no_mask_dice_or_volume(
     assert "dice" not in {measure for _, measure in held_out}
 
 
-def test_a_study_of_several_readers_instances_has_a_panoptic_quality_and_no_verdict(tmp_path):
+def test_a_study_of_several_readers_instances_has_a_panoptic_quality_and_their_test(tmp_path):
     save_instances(tmp_path / "data")
     pages = finish_study(tmp_path / "data", tmp_path / "results")
 
     assert "a panoptic quality of 0.67" in pages["results.txt"]
     assert re.search(r"absolute error of the count +1.000", pages["results.txt"])
-    for name in ("index.html", "readers.html", "methods.md"):
-        assert "no fifth-reader verdict" in pages[name]
+    assert "No verdict on" in pages["index.html"], "it is cross-validation"
+    assert "F1 with single readers" in pages["models.html"]
+    tests = read_table(tmp_path / "results/judge_fifth_reader/fifth_reader.csv", "fifth_reader")
+    assert tests["endpoint"].tolist() == ["f1", "count"]
+    assert tests["reader"].tolist() == pytest.approx([7 / 9, 4 / 9])
     assert "Dice" not in pages["readers.html"]
 
 

@@ -67,6 +67,8 @@ codes:
     invented: share of false-positive lesions
     hd95: HD95 with single readers
     hausdorff: Hausdorff distance to single readers
+    f1: F1 with each single reader
+    count: relative error of the count
   verdict:
     not_inferior: not inferior to these {reader}s
     inferior: inferior to these {reader}s

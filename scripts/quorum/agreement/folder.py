@@ -15,7 +15,6 @@ import pandas as pd
 from quorum.agreement.consensus import MAJORITY, ConsensusMethod, consensus_method
 from quorum.agreement.consensus.methods.majority import MajorityVote
 from quorum.agreement.consensus.readings import ImageReadings
-from quorum.agreement.lesion_scores.scoring import covered_part
 from quorum.agreement.measuring import measure_structure
 from quorum.agreement.objects import CaseObjects
 from quorum.agreement.scoring import CONSENSUS
@@ -39,7 +38,6 @@ from quorum.folders.settings import FolderSettings
 from quorum.folders.summary import list_facts
 from quorum.folders.voxels.reading import CaseMasks, open_scans, read_channels, read_masks
 from quorum.folders.voxels.writing import MaskWriter, NewMask
-from quorum.images.instances import majority_instances
 from quorum.images.lesions import number_masks
 from quorum.images.mask import Mask
 from quorum.images.whole_series import uneven_slices
@@ -183,17 +181,16 @@ class ComparedFolder:
             stored={CONSENSUS: consensus} if consensus else None,
         )
 
-    def objects(self, case: FolderCase, masks: CaseMasks) -> CaseObjects:
+    def objects(self, case: FolderCase, masks: CaseMasks, min_iou: float) -> CaseObjects:
         """Return the objects of the models and of the first readings, without ignored voxels."""
-        coverage = None if masks.ignored is None else ~masks.ignored
-        covered = {}
-        for name, instances in masks.instances.items():
-            parts = (replace(each, mask=covered_part(each.mask, coverage)) for each in instances)
-            covered[name] = [part for part in parts if part.mask.num_voxels]
-        return CaseObjects(
-            readers={name: first for name, (first, *_) in self._readings(case, covered).items()},
-            models={name: covered[name] for name in self.models if name in covered},
+        by_name = masks.instances
+        objects = CaseObjects(
+            readers={name: first for name, (first, *_) in self._readings(case, by_name).items()},
+            models={name: by_name[name] for name in self.models if name in by_name},
+            kind=case.legend.object_kind or "instances",
+            min_iou=min_iou,
         )
+        return objects.within(None if masks.ignored is None else ~masks.ignored)
 
     def _measure_case(
         self, case: FolderCase, config: MeasuringConfig, consensus: Path | None
@@ -229,7 +226,7 @@ class ComparedFolder:
             if isinstance(value, str | int | float)
         }
         kind = case.legend.object_kind
-        objects = self.objects(case, masks)
+        objects = self.objects(case, masks, config.min_iou)
         methods = compared_methods(config)
         drawn = masks.without(self.models).by_structure
         readings = ImageReadings.of_names(
@@ -246,6 +243,8 @@ class ComparedFolder:
                 continue
             key["structure"] = structure.name
             yield from (("object_pairs", row | key) for row in objects.pair_rows(structure.name))
+            if kind:
+                yield "votes", objects.votes(structure.name, masks.geometry.shape).as_row() | key
             if kind == "boxes":
                 is_2d = 1 in masks.geometry.shape
                 yield "cases", {"num_readers": len(objects.readers), "is_2d": is_2d, **key}
@@ -322,9 +321,8 @@ def _write_instances(
     """Write an instance map of the majority's objects for each class."""
     suffix = masks.file_format.removeprefix(".seg") if masks.scan is None else ".nii.gz"
     writer = MaskWriter(case.name, case.legend, masks.geometry, suffix)
-    majority = majority_instances(list(objects.readers.values()), "instances")
     for structure in case.legend.structures:
-        of_class = [each.mask for each in majority if each.structure == structure.name]
+        of_class = objects.majority(structure.name)
         writer.write_instances(folder, number_masks(of_class, masks.geometry.shape), structure)
 
 

@@ -34,8 +34,8 @@ def measure_structure(
     """Return rows by the table's name, without the columns that name the case and the structure.
 
     `consensus` has the structure's mask by each of `COMPARED_METHODS`. If the masks are unions of
-    instances, their connected components don't count as lesions, and there are no votes for the
-    fifth-reader test.
+    instances, their connected components don't count as lesions, and their votes are left to
+    `CaseObjects`.
     """
     rules = ScoringRules(min_lesion=config.min_lesion)
     measure = partial(_measure, tolerance_mm=config.tolerance_mm)

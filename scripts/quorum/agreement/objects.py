@@ -6,16 +6,31 @@ match. The panoptic quality is that of Kirillov 2019 (arXiv 1801.00868), and the
 """
 
 import math
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import chain, combinations, product
 
 import numpy as np
 import pandas as pd
 
+from quorum.agreement.lesion_scores.instances import InstanceScorer
+from quorum.agreement.lesion_scores.scoring import covered_part
+from quorum.agreement.scoring import MODEL
+from quorum.agreement.votes import Votes
+from quorum.core.arrays import BoolArray
 from quorum.core.tables import Row
-from quorum.images.instances import SAME_OUTLINE_IOU, Instance, match_instances, pairwise_iou
+from quorum.images.instances import (
+    SAME_OUTLINE_IOU,
+    Instance,
+    PredictedObject,
+    majority_instances,
+    match_instances,
+    pairwise_iou,
+)
+from quorum.images.legend import ObjectKind
+from quorum.images.mask import Mask
+from quorum.images.settings import MIN_READERS_IOU
 from quorum.metrics.bootstrap import Bootstrap, Estimate
 from quorum.metrics.intervals import bounded_estimate
 from quorum.metrics.overlap import dice_of_counts
@@ -32,6 +47,59 @@ class CaseObjects:
 
     readers: Mapping[str, Sequence[Instance]]
     models: Mapping[str, Sequence[Instance]]
+    kind: ObjectKind = "instances"
+    min_iou: float = MIN_READERS_IOU
+    """From this IoU on, two objects can match."""
+
+    @staticmethod
+    def beside(
+        scorer: InstanceScorer,
+        predicted: Sequence[PredictedObject],
+        min_iou: float = MIN_READERS_IOU,
+    ) -> "CaseObjects":
+        """Return a scorer's readers with a model's kept objects, on the voxels that count."""
+        kept = [each for each in predicted if not each.is_dropped]
+        objects = CaseObjects(scorer.readers, {MODEL: kept}, scorer.kind, min_iou)
+        return objects.within(scorer.coverage)
+
+    def within(self, coverage: BoolArray | None) -> "CaseObjects":
+        """Return the objects' parts on the voxels (z, y, x) that count; None stands for all."""
+
+        def covered(objects: Sequence[Instance]) -> list[Instance]:
+            parts = (replace(each, mask=covered_part(each.mask, coverage)) for each in objects)
+            return [part for part in parts if part.mask.num_voxels]
+
+        return replace(
+            self,
+            readers={name: covered(objects) for name, objects in self.readers.items()},
+            models={name: covered(objects) for name, objects in self.models.items()},
+        )
+
+    def majority(self, structure: str) -> list[Mask]:
+        """Return a class's objects that at least half of the readers marked, as in training."""
+        return [each.mask for each in self._majority if each.structure == structure]
+
+    def vote_rows(self, structures: Iterable[str], shape: tuple[int, ...]) -> list[Row]:
+        """Return each class's `votes` as a row, with its `structure`."""
+        return [self.votes(name, shape).as_row() | {"structure": name} for name in structures]
+
+    def votes(self, structure: str, shape: tuple[int, ...]) -> Votes:
+        """Return what the fifth-reader test needs of a class, given the grid's shape."""
+        masks = {
+            name: [each.mask for each in self.of_class(name, structure)] for name in self.by_name
+        }
+        names = list(masks)
+        num_matched = np.diag([len(each) for each in masks.values()])
+        for (a, b), matches in self._matches.items():
+            count = sum(one.structure == other.structure == structure for one, other in matches)
+            first, second = names.index(a), names.index(b)
+            num_matched[first, second] = num_matched[second, first] = count
+        return Votes.count_objects(
+            {name: masks[name] for name in self.readers},
+            {name: masks[name] for name in self.models},
+            num_matched,
+            Mask.merge(shape, self.majority(structure)),
+        )
 
     @property
     def by_name(self) -> dict[str, Sequence[Instance]]:
@@ -74,10 +142,14 @@ class CaseObjects:
         return unmatched
 
     @cached_property
+    def _majority(self) -> list[Instance]:
+        return majority_instances(list(self.readers.values()), self.kind)
+
+    @cached_property
     def _matches(self) -> dict[tuple[str, str], list[tuple[Instance, Instance]]]:
         matches = {}
         for a, b in (*combinations(self.readers, 2), *product(self.models, self.readers)):
-            groups = match_instances([self.by_name[a], self.by_name[b]])
+            groups = match_instances([self.by_name[a], self.by_name[b]], self.min_iou)
             matches[a, b] = [(marks[0], marks[1]) for marks in groups if len(marks) == 2]
         return matches
 

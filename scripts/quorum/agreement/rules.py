@@ -6,7 +6,8 @@ from typing import Literal, TypeAlias
 from quorum.agreement.consensus import MAJORITY, Setting, method_name
 from quorum.agreement.measures import EmptyMasks
 from quorum.agreement.structure import StructureMasks
-from quorum.images.settings import MIN_LESION, MinLesionSize
+from quorum.core.errors import InputError
+from quorum.images.settings import MIN_LESION, MIN_READERS_IOU, MinLesionSize
 from quorum.metrics.masks import diagonal_mm
 
 Reference: TypeAlias = Literal["consensus", "readers", "others", "latent", "repeats"]
@@ -24,9 +25,22 @@ class ScoringRules:
     """The size below which a component is a speck."""
     readers_distance_mm: float | None = None
     """The second tolerance of the surface Dice, if it is known."""
+    min_iou: float | None = None
+    """The overlap at which two instances or boxes match, if the user has chosen it."""
 
     def __post_init__(self) -> None:
         method_name(self.consensus)  # raises an InputError for an unknown one
+        if self.min_iou is not None and not 0 < self.min_iou < 1:
+            raise InputError(
+                f"--min-iou is {self.min_iou:g}",
+                "an intersection over union above 0 and below 1",
+                "write it as in --min-iou 0.5",
+            )
+
+    @property
+    def pairs_iou(self) -> float:
+        """The IoU at which a model's or a reader's object matches that of a single reader."""
+        return self.min_iou or MIN_READERS_IOU
 
     def empty_masks(self, masks: StructureMasks, reference: Reference) -> EmptyMasks:
         """Return how empty masks count in a case."""

@@ -5,7 +5,7 @@ from typing import Literal, TypeAlias
 from pydantic import Field, NonNegativeFloat, NonNegativeInt
 
 from quorum.core.settings import Settings
-from quorum.images.settings import MIN_LESION_MM, MinLesionSize
+from quorum.images.settings import MIN_LESION_MM, MIN_READERS_IOU, MinLesionSize
 
 Ties: TypeAlias = Literal["inside", "outside"]
 BOTH_TIES: tuple[Ties, ...] = ("inside", "outside")
@@ -13,7 +13,7 @@ COMPARED_METHODS = ("majority", "staple", "shape")
 """The consensus methods whose masks and volumes a comparison always has."""
 ReaderNames: TypeAlias = Literal["kept", "letters"]
 EndpointName: TypeAlias = Literal[
-    "others", "readers", "volume", "missed", "invented", "hd95", "hausdorff"
+    "others", "readers", "volume", "missed", "invented", "hd95", "hausdorff", "f1", "count"
 ]
 
 
@@ -40,6 +40,8 @@ class MeasuringConfig(Settings):
     Smaller components count as lesions neither in the tables nor in the fifth-reader test, unless
     they have at least 27 voxels, or 9 pixels in 2D.
     """
+    min_iou: float = Field(default=MIN_READERS_IOU, gt=0, lt=1)
+    """The intersection over union at which two instances or boxes match."""
 
     @property
     def min_lesion(self) -> MinLesionSize:
@@ -63,12 +65,18 @@ class ComparisonConfig(MeasuringConfig):
     margin_lesions: float = Field(default=0.05, gt=0, lt=1)
     """The margin for missed and for false-positive lesions, as a share of a reader's lesions.
 
+    For instances and boxes, it is that of the F1 and of the relative error of the count.
     Source: the margin for sensitivity in McKinney 2020, doi 10.1038/s41586-019-1799-6.
     """
     margin_boundary: float = Field(default=0.25, gt=0)
     """By what share a model's Hausdorff distances may be longer than a reader's.
 
     Source: the customary limit for a ratio of geometric means, from studies of bioequivalence.
+    """
+    min_patients: int = Field(default=20, ge=10)
+    """With fewer patients, the fifth-reader test gives no verdict. It is at least 10.
+
+    Source: config/analysis_plan.yaml, which studies and `quorum evaluate` follow.
     """
     lesions: tuple[str, ...] = ()
     """The structures that are lesions: names, `all`, `none`, or `auto` to tell by the masks.

@@ -7,11 +7,8 @@ from typing import NamedTuple
 
 import pandas as pd
 
-from quorum.agreement.fifth_reader.endpoints import Criteria, read_cases, readers_only
-from quorum.agreement.fifth_reader.judging import judge
-from quorum.agreement.fifth_reader.power import estimate_power
-from quorum.agreement.fifth_reader.safeguards import false_positive_structures, for_structure
 from quorum.agreement.measuring import PAIR_MEASURES
+from quorum.agreement.model_tests import PLANNED_BOOTSTRAP, comparison_criteria, judge_models
 from quorum.agreement.objects import OBJECT_COUNTS, estimate_agreement
 from quorum.agreement.ratings import compare_ratings, icc_statistics
 from quorum.agreement.settings import ComparisonConfig
@@ -89,6 +86,7 @@ class ReaderComparison:
         ratings: Kappa, AC1, alpha and the ICC of classes and ratings.
         object_kind: What readers marked one by one, if anything. For instances, the masks are the
             unions of each class. For boxes, the tables of masks are empty.
+        min_iou: The IoU at which two of them match.
     """
 
     pairs: pd.DataFrame
@@ -109,6 +107,7 @@ class ReaderComparison:
     power: pd.DataFrame
     ratings: pd.DataFrame
     object_kind: ObjectKind | None
+    min_iou: float
 
     def filled_tables(self) -> dict[str, pd.DataFrame]:
         """Return the tables that have rows, by name. Boxes lack the volumes of `cases`."""
@@ -186,30 +185,30 @@ def summarize(
             "structure",
             "after --lesions, name structures that your masks contain, or write all, none or auto",
         )
-    declared = (*lesions.names, "none") if lesions.is_declared else ("auto",)
-    config = config.replace(lesions=config.lesions or declared)
-    named = {*config.lesions, *(lesions.names if "auto" in config.lesions else ())}
+    criteria = comparison_criteria(config, has_objects=bool(lesions.object_kind))
+    if lesions.is_declared and not config.lesions:
+        criteria = criteria.with_declared_lesions(lesions.names)
+    named = {*criteria.lesions, *(lesions.names if "auto" in criteria.lesions else ())}
 
     rows: dict[str, list[Row]] = {name: [] for name in _SUMMARY_TABLES}
     rows["objects"] += _object_summaries(tables["object_pairs"], subgroups, lesions.object_kind)
     with_masks = tables["masks"]["structure"].unique()
-    by_structure = [_StructureTables(name, tables) for name in with_masks]
-    votes = [case for structure in by_structure for case in structure.votes]
-    objections = {model: false_positive_structures(votes, model) for model in models}
-    for structure in by_structure:
+    for structure in (_StructureTables(name, tables) for name in with_masks):
         is_lesion = "all" in named or structure.key["structure"] in named
         rows["structures"].append(structure.summary() | {"is_lesion": is_lesion})
         rows["readers"] += map(structure.reader_summary, structure.names())
         rows["summary"] += structure.model_summaries()
         rows["subgroups"] += structure.subgroup_summaries(subgroups)
-        for table, row in structure.fifth_reader_test(objections, config, subgroups):
-            rows[table].append(row | structure.key)
+    for table, row in judge_models(tables["votes"], dict.fromkeys(models), criteria, subgroups):
+        rows[table].append(row)
     if ratings is not None:
         patients = cases["patient_id"].to_dict()
         rows["ratings"] = compare_ratings(ratings, patients, BOOTSTRAP, config.scale, subgroups)
     # These only serve the summary and the test.
     shown = {name: table for name, table in tables.items() if name not in ("scores", "votes")}
-    return ReaderComparison(**shown, **as_tables(rows), object_kind=lesions.object_kind)
+    return ReaderComparison(
+        **shown, **as_tables(rows), object_kind=lesions.object_kind, min_iou=config.min_iou
+    )
 
 
 def mean_columns(rows: pd.DataFrame, columns: Iterable[str]) -> Row:
@@ -250,7 +249,6 @@ class _StructureTables:
         self.masks = masks.assign(dice_others=masks["dice_others"].where(is_present))
         self.scores = rows_of("scores")
         self.repeats = rows_of("repeats")
-        self.votes = read_cases(rows_of("votes"), "case")
         self.lesions = rows_of("lesions")
         self.cases = rows_of("cases")
         kinds = self.cases.drop_duplicates("is_2d")
@@ -314,7 +312,9 @@ class _StructureTables:
     def model_summaries(self) -> Iterator[Row]:
         """Yield its rows of the table `summary`."""
         for name, scores in self.scores.groupby("name", sort=False):
-            for row in summarize_cases(separate_absent_structures(scores)):
+            for row in summarize_cases(
+                separate_absent_structures(scores), planned=PLANNED_BOOTSTRAP
+            ):
                 yield {**self.key, "name": name, **row}
 
     def subgroup_summaries(self, subgroups: Mapping[str, list[str]]) -> Iterator[Row]:
@@ -325,34 +325,6 @@ class _StructureTables:
             if dice.num_samples:
                 counts = {"num_cases": dice.num_samples, "num_patients": dice.num_patients}
                 yield {**self.key, "subgroup": label, **_columns("dice", dice), **counts}
-
-    def fifth_reader_test(
-        self,
-        objections: Mapping[str, str | None],
-        config: ComparisonConfig,
-        subgroups: Mapping[str, list[str]],
-    ) -> Iterator[tuple[str, Row]]:
-        """Yield rows with their tables' names; none unless a case has two readers.
-
-        `objections` has every model, with what prevents its pass on any structure, or None.
-        """
-        if all(len(case.votes.readers) < 2 for case in self.votes):
-            return
-        margins = (config.margin_dice, config.margin_volume, config.margin_lesions)
-        criteria = Criteria(
-            *margins, BOOTSTRAP, margin_boundary=config.margin_boundary, lesions=config.lesions
-        )
-        pilot = readers_only(self.votes)
-        power = estimate_power(pilot, for_structure(criteria, pilot))
-        yield from (("power", row) for row in power)
-        for model, objection in objections.items():
-            cases = [case.select(case.votes.readers, [model]) for case in self.votes]
-            if not any(case.votes.sizes.any() for case in cases):
-                continue  # such as a label that only another model uses
-            asked = for_structure(criteria, cases)
-            judgement = judge(cases, asked, subgroups, objection=objection)
-            yield from (("fifth_reader", row | {"name": model}) for row in judgement.rows())
-            yield from (("sensitivity", row | {"name": model}) for row in judgement.analysis_rows())
 
 
 def _object_summaries(

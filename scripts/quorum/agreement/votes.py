@@ -33,7 +33,7 @@ class Votes:
         models: Those of the models with a mask. Their masks follow the readers'.
         patterns: Whose masks have the voxels of each pattern: (patterns, masks).
         num_voxels: Each pattern's size: (patterns,).
-        num_lesions: (masks,).
+        num_lesions: (masks,). Instances and boxes count as lesions, and are matched one to one.
         num_missed: At [a, b] of (masks, masks), how many of b's lesions a misses.
         num_specks: Each mask's components that are too small for lesions: (masks,).
         hd95_mm: Of every two masks, (masks, masks); see `hausdorff_distances`.
@@ -92,6 +92,44 @@ class Votes:
             ),
             elongation=measure_elongation(np.logical_or.reduce(masks[: len(readers)]), spacing_mm),
             voxel_mm3=float(spacing_mm.prod()),
+        )
+
+    @classmethod
+    def count_objects(
+        cls,
+        readers: Mapping[str, Sequence[Mask]],
+        models: Mapping[str, Sequence[Mask]],
+        num_matched: IntArray,
+        consensus: Mask,
+    ) -> Self:
+        """Count the votes in the instances or boxes of one class. They get no distances.
+
+        Args:
+            readers: Each one's objects.
+            models: Likewise.
+            num_matched: How many objects every two of them have in common: (masks, masks).
+            consensus: The union of the majority's objects.
+        """
+        objects = [*readers.values(), *models.values()]
+        unions = [Mask.merge(consensus.shape, each) for each in objects]
+        everything = Mask.merge(consensus.shape, unions)
+        votes = [union.within(everything.box)[everything.inside] for union in unions]
+        patterns, numbers = find_patterns(votes)
+        counts = np.array([len(each) for each in objects])
+        copied = [union.dice(consensus) for union in unions[len(readers) :]]
+        return cls(
+            tuple(readers),
+            tuple(models),
+            patterns,
+            num_voxels=np.bincount(numbers),
+            num_lesions=counts,
+            num_missed=counts - num_matched,
+            num_specks=np.zeros_like(counts),
+            hd95_mm=np.ones(num_matched.shape),
+            hausdorff_mm=np.ones(num_matched.shape),
+            consensus_dice=np.append(np.zeros(len(readers)), copied),
+            elongation=np.nan,
+            voxel_mm3=1.0,
         )
 
     @classmethod
@@ -164,6 +202,17 @@ class Votes:
         """The Dice of every two masks: (masks, masks)."""
         return self.dice_with(self.patterns)
 
+    @functools.cached_property
+    def pair_f1(self) -> FloatArray:
+        """The F1 of every two masks' instances or boxes: (masks, masks); 1 if both have none."""
+        counts = self.num_lesions
+        return dice_of_counts(counts - self.num_missed, counts[:, None] + counts, if_empty=1)
+
+    @functools.cached_property
+    def count_errors(self) -> FloatArray:
+        """The difference of every two masks' counts over their mean: (masks, masks)."""
+        return _relative_errors(self.num_lesions[:, None], self.num_lesions)
+
     def dice_with(self, references: BoolArray) -> FloatArray:
         """Return each mask's Dice with each of (patterns, references); 1 for two empty masks."""
         shared = (self.patterns.T * self.num_voxels) @ references
@@ -182,11 +231,13 @@ class Votes:
         by_reader = self.patterns[:, : len(self.readers)]
         by_tie = [majorities_of_others(by_reader.T, rule) for rule in BOTH_TIES]
         majorities = np.concatenate(by_tie).T  # (patterns, rules × readers)
-        mask_sizes, majority_sizes = self.sizes[:, None], self.num_voxels @ majorities
-        # Over the mean of both sizes, too little costs as much as too much.
-        size_error = (
-            2 * np.abs(mask_sizes - majority_sizes) / np.maximum(mask_sizes + majority_sizes, 1)
-        )
+        size_error = _relative_errors(self.sizes[:, None], self.num_voxels @ majorities)
         by_rule = (len(self.sizes), len(BOTH_TIES), len(self.readers))
         dice = self.dice_with(majorities)
         return dice.reshape(by_rule).mean(axis=1), size_error.reshape(by_rule).mean(axis=1)
+
+
+def _relative_errors(first: IntArray, second: IntArray) -> FloatArray:
+    # Over the mean of both, too little costs as much as too much.
+    errors: FloatArray = 2 * np.abs(first - second) / np.maximum(first + second, 1)
+    return errors

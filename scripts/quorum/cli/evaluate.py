@@ -1,5 +1,6 @@
 """The command `quorum evaluate`."""
 
+from dataclasses import replace
 from pathlib import Path
 
 import tyro
@@ -38,6 +39,7 @@ def evaluate(
     description: Path | None = None,
     analysis_plan: Path | None = None,
     consensus: str | None = None,
+    min_iou: float | None = None,
     keep_all: bool = False,
     scale: Scale = "auto",
     threshold: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
@@ -71,6 +73,8 @@ def evaluate(
             model's study or, for an exported file, config/analysis_plan.yaml.
         consensus: How the readers' masks are combined, if not as in the model's study: `majority`,
             `staple`, `shape`, a share such as `0.75`, `reader1` and so on, or your own method.
+        min_iou: The intersection over union at which two instances or boxes match. By default, it
+            is 0.5, but 0.1 for boxes in a volume and in the fifth-reader test.
         keep_all: Skip post-processing, as in quorum predict.
         scale: Whether to `resize` 2D images without a pixel size, or to `keep` their scale, as in
             quorum predict.
@@ -89,14 +93,18 @@ def evaluate(
     loaded = load_models(models, threads, keep_all=keep_all, scale=scale)
     plan = choose_plan(loaded, analysis_plan)
     rules = plan.rules(consensus or loaded.predictor.cards[0].consensus)
+    rules = replace(rules, min_iou=min_iou)
     settings = settings_from_flags(description, images, masks)
     described = describe_for(loaded, folder, settings, threads)
     say(*summarize(described))
     test = prepare_test(loaded, described, rules, threads, user_threshold)
     say(*(f"note: {note}" for note in test.notes))
     say(*describe_scales(test.predictor.models))
+    criteria = plan.criteria.with_declared_lesions(described.settings.lesions)
+    if test.predictor.models[0].legend.object_kind:
+        criteria = replace(criteria, objects_iou=rules.pairs_iou)
     page = ExternalTestPage(
-        test.predictor, described, plan.criteria, test.warnings, test.notes, max(max_cases, 0)
+        test.predictor, described, criteria, test.warnings, test.notes, max(max_cases, 0)
     )
     excluded = test.batch.predict(page, out_folder)
     for line in [*test.warnings, *count_reasons(excluded)]:

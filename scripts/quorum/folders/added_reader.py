@@ -35,6 +35,7 @@ from quorum.folders.files.grouping import mask_source
 from quorum.folders.files.pairing import case_aliases, find_case
 from quorum.folders.issues.checks import check_instances
 from quorum.folders.masks import boxes, matching
+from quorum.folders.masks.binary_instances import mark_binary_masks
 from quorum.folders.masks.mask_facts import conflict_warnings, preprocessing_facts
 from quorum.folders.masks.matching import MaskKey, Matches
 from quorum.folders.masks.segments import fill_absent, match_segment
@@ -221,6 +222,8 @@ class ModelMasks:
             self._require_same_convention(cases)
         if not self.matches:
             raise self._no_match_error(keys)
+        if self.legend.object_kind == "instances":
+            self._mark_binary_masks()
 
         if is_by_number and not names and not self.user_rules:
             self.invented = sorted(labels.intersection(spare))
@@ -296,6 +299,17 @@ class ModelMasks:
         ]:
             effect = "never predicted, and so missed" if kind else "missing and so not scored"
             yield Fact(f"{topic}, {effect}", joined(lacking), remedy)
+
+    def _mark_binary_masks(self) -> None:
+        matched = [
+            replace(case, masks=tuple(self._sources(case, self.matches)))
+            for case in self.cases.values()
+        ]
+        for case in mark_binary_masks(matched, self.files, self.legend.background):
+            binary = {source.path for source in case.masks if not source.is_numbered}
+            sources = self.cases[case.name].masks
+            masks = (replace(each, is_numbered=each.path not in binary) for each in sources)
+            self.cases[case.name] = replace(case, masks=tuple(masks))
 
     def _only_own_masks(self, case: FolderCase) -> FolderCase:
         return replace(case, masks=tuple(mask for mask in case.masks if mask.reader == self.name))

@@ -52,7 +52,10 @@ class MaskSource:
     is_model: bool = False
     """Whether it is a model's. That may have labels of no structure, and can't ignore voxels."""
     is_numbered: bool = False
-    """Whether each of its labels, outlines or segments is an object of its own."""
+    """Whether each of its labels, outlines or segments is an object of its own.
+
+    Among instances, each connected component is one otherwise.
+    """
     boxes: tuple[BoxVox, ...] = ()
     """With the coding `boxes`: its boxes. It has no `path` if the lack of a file says "none"."""
 

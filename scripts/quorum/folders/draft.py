@@ -21,6 +21,7 @@ from quorum.folders.files.unreadable import exclude_unreadable
 from quorum.folders.issues import folder_faults
 from quorum.folders.issues.unlabelled_slices import find_skipping_cases, with_skipped_slices
 from quorum.folders.masks import boxes, channels, numbered_lesions, readers, segments, structures
+from quorum.folders.masks.binary_instances import mark_binary_masks
 from quorum.folders.masks.lesion_structures import find_lesion_structures
 from quorum.folders.names import natural_order
 from quorum.folders.parsers.declarations import Declaration, read_declaration
@@ -246,6 +247,11 @@ class FolderDraft:
             self._refine(self._without_blank_readings)
         self.origins["readers"] = self.table.reader_origin or self.table.origin
         self.cases, repeats = readers.name_repeats(self.cases)
+        if self.legend.object_kind == "instances":
+            outside = (*self.legend.background, *self.legend.ignored)
+            self.cases = mark_binary_masks(self.cases, files, outside)
+            if not all(source.is_numbered for case in self.cases for source in case.masks):
+                self.origins["structures"] += "; in binary masks, each connected component is one"
         if self.is_missing_absent:
             self.cases = [segments.fill_absent(case, self.legend.structures) for case in self.cases]
         names = {source.reader for case in self.cases for source in case.masks}

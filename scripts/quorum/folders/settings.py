@@ -144,7 +144,8 @@ class FolderSettings(Settings):
     instances: bool | None = None
     """Whether each number in a mask, each mask file or each outline is an object of its own.
 
-    The structures are then the objects' classes. If masks look numbered, Quorum asks for this.
+    In binary masks, each connected component is one. The structures are then the objects' classes.
+    If masks look numbered, Quorum asks for this.
     """
     boxes: bool | None = None
     """Whether to learn the folder's boxes. By default they are, unless it has masks or classes."""

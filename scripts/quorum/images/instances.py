@@ -17,11 +17,9 @@ from quorum.core.arrays import IntArray
 from quorum.images.geometry import Geometry, joint_box
 from quorum.images.legend import ObjectKind
 from quorum.images.mask import Mask
+from quorum.images.settings import MIN_READERS_IOU
 from quorum.images.shape_average import combine_pair, with_neighbours
 
-# ASSUME: two readers mean the same object from this IoU on, unless one has a better match (the
-# threshold of nnDetection, Baumgartner 2021, doi 10.1007/978-3-030-87240-3_51).
-MIN_READERS_IOU = 0.1
 # ASSUME: above this IoU they have drawn the same outline, even if they name different classes (the
 # threshold of panoptic quality, Kirillov 2019, doi 10.1109/CVPR.2019.00963).
 SAME_OUTLINE_IOU = 0.5
@@ -76,7 +74,9 @@ def pairwise_iou(first: Sequence[Instance], second: Sequence[Instance]) -> list[
     return rows
 
 
-def match_instances(readers: Sequence[Sequence[Instance]]) -> list[Marks]:
+def match_instances(
+    readers: Sequence[Sequence[Instance]], min_iou: float = MIN_READERS_IOU
+) -> list[Marks]:
     """Match the objects of one or more readers one to one. Each is in exactly one of the results.
 
     Pairs with the same outline come first, then those of one class, then those with the higher IoU.
@@ -89,7 +89,7 @@ def match_instances(readers: Sequence[Sequence[Instance]]) -> list[Marks]:
                 pair = readers[first][row], readers[second][column]
                 is_same_class = pair[0].structure == pair[1].structure
                 is_same_outline = iou > SAME_OUTLINE_IOU
-                if is_same_outline or (is_same_class and iou >= MIN_READERS_IOU):
+                if iou >= min_iou and (is_same_outline or is_same_class):
                     # Ties go by position, so that the objects' order doesn't decide.
                     rank = (is_same_outline, is_same_class, iou, sorted(_boxes(pair).tolist()))
                     pairs.append((rank, (first, row), (second, column)))

@@ -1,4 +1,4 @@
-"""Settings of the check of a series, and the size from which a lesion counts."""
+"""Settings of the check of a series, the size from which a lesion counts, and a match's IoU."""
 
 from pydantic import Field, NonNegativeFloat
 
@@ -7,6 +7,9 @@ from quorum.core.settings import Settings
 # ASSUME: a component below 2 mm is a speck (choice: LIDC-IDRI outlines nodules from 3 mm, and such
 # an outline can enclose less than a ball of that size).
 MIN_LESION_MM = 2.0
+# ASSUME: two readers mean the same object from this IoU on, unless one has a better match (the
+# threshold of nnDetection, Baumgartner 2021, doi 10.1007/978-3-030-87240-3_51).
+MIN_READERS_IOU = 0.1
 
 
 class MinLesionSize(Settings):

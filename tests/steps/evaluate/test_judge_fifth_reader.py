@@ -195,7 +195,7 @@ def test_the_pipeline_and_quorum_compare_give_the_same_test(fault, tmp_path):
         elif number % 2:
             readers[0] = EMPTY
     volumes = [(list(map(as_volume, readers)), as_volume(model)) for readers, model in cases]
-    (test,) = StructureTest.all_of(votes_table(volumes, seed=-1), PLAN.replace(seed=0))
+    (test,) = StructureTest.all_of(votes_table(volumes, seed=-1), AnalysisPlan.read(ANALYSIS_PLAN))
     ours = pd.DataFrame(test.judge(obstacle=None)[0])
     readers, models = write_folders(tmp_path, cases)
     theirs = quorum.compare(readers, models=models).fifth_reader

@@ -5,8 +5,8 @@ columns:
   - structure
   - {name: name, dtype: string, meaning: "name of the model"}
   - {name: verdict, dtype: string, meaning: "on all endpoints together: not_inferior, inferior, inconclusive or none"}
-  - {name: question, dtype: string, meaning: "overlap, size, lesions or boundary"}
-  - {name: endpoint, dtype: string, meaning: "others: Dice with the other readers' majority; readers: Dice with single readers; volume: error of the size against that majority, over the mean of both sizes; missed, invented: lesions, as a share of those that a reader marked; hd95, hausdorff: the 95th percentile and the maximum of the distances to single readers, in mm or pixels"}
+  - {name: question, dtype: string, meaning: "overlap, size, lesions or boundary; for instances and boxes, detection or count"}
+  - {name: endpoint, dtype: string, meaning: "others: Dice with the other readers' majority; readers: Dice with single readers; volume: error of the size against that majority, over the mean of both sizes; missed, invented: lesions, as a share of those that a reader marked; hd95, hausdorff: the 95th percentile and the maximum of the distances to single readers, in mm or pixels; f1: F1 of the instances or boxes with single readers; count: difference from a single reader's count, over the mean of both"}
   - {name: answer, dtype: string, meaning: "on this endpoint alone, in the verdict's terms"}
   - {name: model, dtype: number, nullable: true, meaning: "the model's mean; for distances, the geometric mean"}
   - {name: reader, dtype: number, nullable: true, meaning: "the readers' mean on the same cases"}

@@ -8,6 +8,11 @@
 - Boundary. `hd95` and `hausdorff`: the 95th percentile and the maximum of the distances to single
   readers, beside those between two readers. Their logarithms are averaged, and the advantage is the
   share by which the model's geometric mean is shorter.
+
+Instances and boxes are asked two other questions instead, both against single readers.
+
+- Detection. `f1`: the F1 of the objects, beside that between two readers.
+- Count. `count`: the relative error of their number, beside that between two readers.
 """
 
 import functools
@@ -44,15 +49,21 @@ QUESTIONS: dict[EndpointName, str] = {
     "invented": "lesions",
     "hd95": "boundary",
     "hausdorff": "boundary",
+    "f1": "detection",
+    "count": "count",
 }
 """The question of each endpoint."""
 
 ENDPOINTS = tuple(QUESTIONS)
 """The order of the endpoints in all arrays."""
 
+OBJECT_QUESTIONS = ("detection", "count")
+SCORE_ENDPOINTS = ("others", "readers", "f1")
+"""Those of which a higher value is better. The others are errors."""
+
 ONE_SIDED_ALPHA = INTERVAL[0] / 100
 
-_SIGNS = np.array([1 if question == "overlap" else -1 for question in QUESTIONS.values()])
+_SIGNS = np.array([1 if endpoint in SCORE_ENDPOINTS else -1 for endpoint in ENDPOINTS])
 # ASSUME: the variance of a count is that with two more events on each side, as in Agresti and Coull
 # 1998 (doi 10.1080/00031305.1998.10480550). So no events give an interval too.
 _ADDED_EVENTS = 4
@@ -65,6 +76,8 @@ _BOUNDS = dict.fromkeys(ENDPOINTS, UNBOUNDED) | {
     "volume": Bounds(-2, 1),
     "missed": LEAD_OVER_READERS,
     "invented": LEAD_OVER_READERS,
+    "f1": LEAD_OVER_READERS,
+    "count": Bounds(-2, 1),
 }
 _ROUNDING = 1e-9
 _NUM_TERMS = 3 * len(QUESTIONS)
@@ -92,12 +105,13 @@ class Criteria:
         margin_dice: How far a model's Dice may be below a reader's.
         margin_volume: How far its relative error of the size may be above a reader's.
         margin_lesions: Likewise, for the shares of missed and false-positive lesions. None if that
-            question doesn't apply.
+            question doesn't apply. It is also the margin of both endpoints of instances and boxes.
         bootstrap: For the intervals.
         min_patients: With fewer, there is no verdict.
         margin_boundary: By what share its distances may be longer than a reader's. None if that
             question doesn't apply.
         lesions: The setting by which `for_structure` decides which of these two questions apply.
+        objects_iou: For instances and boxes, the IoU at which they were matched; None for masks.
     """
 
     margin_dice: float
@@ -107,10 +121,29 @@ class Criteria:
     min_patients: int = MIN_PATIENTS
     margin_boundary: float | None = None
     lesions: Sequence[str] = ("auto",)
+    objects_iou: float | None = None
+
+    @property
+    def pair_score(self) -> str:
+        """The name of what `pair_scores` returns."""
+        return "F1" if self.objects_iou else "Dice"
+
+    def pair_scores(self, votes: Votes) -> FloatArray:
+        """Return how well every two masks of a case agree: (masks, masks)."""
+        return votes.pair_f1 if self.objects_iou else votes.pair_dice
+
+    def with_declared_lesions(self, names: Sequence[str] | None) -> "Criteria":
+        """Return criteria that follow a folder's setting `lesions`, in place of `auto`."""
+        if names is None or tuple(self.lesions) != ("auto",):
+            return self
+        return replace(self, lesions=(*names, "none"))
 
     @property
     def margins(self) -> dict[EndpointName, float]:
         """The margin of each endpoint that applies, in the order of `QUESTIONS`."""
+        if self.objects_iou:
+            margin = self.margin_lesions or self.margin_dice
+            return {"f1": margin, "count": margin}
         margins: dict[EndpointName, float] = {
             "others": self.margin_dice,
             "readers": self.margin_dice,
@@ -208,6 +241,8 @@ def case_terms(panels: Sequence[Votes]) -> FloatArray:
     num_missed = np.array([votes.num_missed for votes in panels])
     hd95 = np.log([votes.hd95_mm for votes in panels])
     hausdorff = np.log([votes.hausdorff_mm for votes in panels])
+    f1 = np.array([votes.pair_f1 for votes in panels])
+    count_errors = np.array([votes.count_errors for votes in panels])
 
     readers_dice = (pair_dice[:, :-1, :-1].sum(axis=(1, 2)) - num_readers) / num_pairs
     # Between readers, each lesion that one misses is a false positive of the other.
@@ -222,6 +257,8 @@ def case_terms(panels: Sequence[Votes]) -> FloatArray:
         (num_missed[:, :-1, -1].mean(axis=1), readers_missed, num_lesions),
         (_mean_of_model(hd95[..., :-1]), _mean_of_pairs(hd95), ones),
         (_mean_of_model(hausdorff[..., :-1]), _mean_of_pairs(hausdorff), ones),
+        (_mean_of_model(f1[..., :-1]), _mean_of_pairs(f1), ones),
+        (_mean_of_model(count_errors[..., :-1]), _mean_of_pairs(count_errors), ones),
     ]
     return np.moveaxis(np.array(terms), -1, 0)
 

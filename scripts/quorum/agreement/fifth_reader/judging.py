@@ -190,13 +190,15 @@ def judge(
     ignores_specks = criteria.margin_lesions or criteria.margin_boundary
     if ignores_specks and (specks := ignored_specks(testable)):
         notes.append(specks)
+    if criteria.objects_iou:
+        notes.append(f"this test matches objects at an IoU of at least {criteria.objects_iou:g}")
 
     no_pass_reason = None
     if verdict in ("not_inferior", "inconclusive"):
         objections = [
             objection,
             _failure_objection(failures, criteria),
-            _single_reader_objection(cases, results[1]),
+            _single_reader_objection(cases, results, criteria),
             *(analysis.objection() for analysis in analyses if verdict == "not_inferior"),
             by_subgroup.objection,
         ]
@@ -276,10 +278,13 @@ def _failure_objection(failures: FailedCases, criteria: Criteria) -> str | None:
     return f"it fails completely in {counts}, which is more often than a reader does"
 
 
-def _single_reader_objection(cases: Sequence[CaseVotes], paired: EndpointResult) -> str | None:
-    """Object if the cases with one reader would pull the endpoint `readers` beyond its margin."""
+def _single_reader_objection(
+    cases: Sequence[CaseVotes], results: Sequence[EndpointResult], criteria: Criteria
+) -> str | None:
+    """Object if the cases with one reader would pull `readers` or `f1` beyond its margin."""
+    (paired,) = (result for result in results if result.endpoint in ("readers", "f1"))
     dice_by_case = {
-        case.name: case.votes.pair_dice[0, 1]
+        case.name: criteria.pair_scores(case.votes)[0, 1]
         for case in cases
         if len(case.votes.readers) == 1 and case.votes.models and case.votes.sizes.any()
     }
@@ -288,7 +293,8 @@ def _single_reader_objection(cases: Sequence[CaseVotes], paired: EndpointResult)
     total = num_paired * paired.advantage.value + (dices - paired.reader).sum()
     if not len(dices) or total / (num_paired + len(dices)) >= -paired.margin:
         return None
-    return f"in the {len(dices)} cases with a single reader, its Dice is only {dices.mean():.2f}"
+    score = f"its {criteria.pair_score} is only {dices.mean():.2f}"
+    return f"in the {len(dices)} cases with a single reader, {score}"
 
 
 def _deciding_readers(analyses: Sequence[Analysis], verdict: Verdict) -> list[str]:

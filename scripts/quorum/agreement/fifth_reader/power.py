@@ -33,8 +33,16 @@ _NUM_ASSIGNMENTS = 24
 _SHARED_READER = 0.25
 # ASSUME: a third of the variance of a pair's Dice lies between cases, and cancels in a paired test.
 # Two readers alone can't show that share (measured on LIDC-IDRI; for sizes it is about 0, and for
-# distances about a half).
-_WITHIN_CASES = {"others": 2 / 3, "readers": 2 / 3, "volume": 1, "hd95": 0.6, "hausdorff": 0.4}
+# distances about a half). The F1 is taken to vary like the Dice, and the count like the size.
+_WITHIN_CASES = {
+    "others": 2 / 3,
+    "readers": 2 / 3,
+    "volume": 1,
+    "hd95": 0.6,
+    "hausdorff": 0.4,
+    "f1": 2 / 3,
+    "count": 1,
+}
 
 
 def estimate_power(cases: Sequence[CaseVotes], criteria: Criteria) -> list[Row]:
@@ -78,8 +86,12 @@ def passing_studies(sums: FloatArray, counts: FloatArray, criteria: Criteria) ->
     has_passed = np.ones(sums.shape[-1], bool)
     for endpoint, margin in criteria.margins.items():
         index = ENDPOINTS.index(endpoint)
-        resampled = resampled_advantages(endpoint, sums[index], counts[index], criteria)
-        has_passed &= np.percentile(resampled, INTERVAL[0], axis=0) > -margin
+        # Most small studies fail at once, and need no further endpoint.
+        terms = sums[index][:, has_passed], counts[index][:, has_passed]
+        resampled = resampled_advantages(endpoint, *terms, criteria)
+        has_passed[has_passed] = np.percentile(resampled, INTERVAL[0], axis=0) > -margin
+        if not has_passed.any():
+            break
     return has_passed
 
 
@@ -92,12 +104,13 @@ def _readers_as_models(votes: Votes, criteria: Criteria) -> FloatArray:
     num_readers = len(votes.readers)
     dice, size_error = votes.against_others()
     is_pair = ~np.eye(num_readers, dtype=bool)
-    pair_dice, hd95, hausdorff = (
+    distances = np.log(votes.hd95_mm), np.log(votes.hausdorff_mm)
+    pair_dice, hd95, hausdorff, f1, count_error = (
         values.mean(axis=1, where=is_pair)
-        for values in (votes.pair_dice, np.log(votes.hd95_mm), np.log(votes.hausdorff_mm))
+        for values in (votes.pair_dice, *distances, votes.pair_f1, votes.count_errors)
     )
     scores = np.column_stack(
-        [dice.diagonal(), pair_dice, -size_error.diagonal(), -hd95, -hausdorff]
+        [dice.diagonal(), pair_dice, -size_error.diagonal(), -hd95, -hausdorff, f1, -count_error]
     )
     if num_readers == 2:
         # Both have the same scores, so their variance between cases has to serve.

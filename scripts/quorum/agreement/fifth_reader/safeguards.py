@@ -45,6 +45,7 @@ _MAX_ORGAN_COMPONENTS = 2
 
 _OUTLIER_NOTES = {
     "readers": "{} has a Dice of {:.2f} with the other readers, who have {:.2f} with each other",
+    "f1": "{} has an F1 of {:.2f} with the other readers, who have {:.2f} with each other",
     "missed": "{} misses {:.0%} of the other readers' lesions, and they miss {:.0%}",
     "invented": "{} adds {:.0%} to the other readers' lesions, and they add {:.0%}",
 }
@@ -105,9 +106,11 @@ class ReaderDiagnostics:
             outliers.append(outlier[0])
             notes.append(outlier[1])
 
-        dice = float(np.mean([_readers_dice(case.votes) for case in cases]))
+        dice = float(np.mean([_readers_score(case.votes, criteria) for case in cases]))
         if MIN_READERS_DICE <= dice < _GOOD_DICE:
-            notes.append(f"the readers agree poorly, with a mean Dice of {dice:.2f}")
+            notes.append(
+                f"the readers agree poorly, with a mean {criteria.pair_score} of {dice:.2f}"
+            )
         problem = next(_panel_problems(cases, dice, as_models(*readers), rest, criteria), None)
         return ReaderDiagnostics(tuple(readers), tuple(outliers), problem, tuple(notes))
 
@@ -219,8 +222,10 @@ def for_structure(
     """Return criteria that ask about lesions or about the boundary, by the setting `lesions`.
 
     With `auto`, both are asked if the readers' masks could be those of an organ or of lesions.
-    Neither is asked if the model was told where each lesion is.
+    Neither is asked if the model was told where each lesion is. Objects have other questions.
     """
+    if criteria.objects_iou:
+        return criteria
     if is_located:
         return replace(criteria, margin_lesions=None, margin_boundary=None)
     if "all" in criteria.lesions or any(case.structure in criteria.lesions for case in cases):
@@ -301,13 +306,14 @@ def _panel_problems(
     trusted: Sequence[str],
     criteria: Criteria,
 ) -> Iterator[str]:
-    """Yield why readers with this mean Dice can't serve as a reference.
+    """Yield why readers with this mean Dice, or F1 of objects, can't serve as a reference.
 
     `as_models` has the cases with each reader `_as_model`. `trusted` are the non-outliers.
     """
     readers = list(as_models)
     if dice < MIN_READERS_DICE:
-        yield f"the readers agree too little to be a reference, with a mean Dice of {dice:.2f}"
+        score = f"a mean {criteria.pair_score} of {dice:.2f}"
+        yield f"the readers agree too little to be a reference, with {score}"
     if len(trusted) < 2:
         yield "without the reader who left masks empty, there are no two readers to compare"
 
@@ -317,13 +323,12 @@ def _panel_problems(
 
     both_nonempty = [case for case in cases if case.votes.sizes.all()]
     if len(readers) == 2 and both_nonempty:
-        sizes = [case.select(readers).votes.sizes for case in both_nonempty]
+        pairs = [case.select(readers).votes for case in both_nonempty]
+        sizes = [votes.num_lesions if criteria.objects_iou else votes.sizes for votes in pairs]
         ratio = np.exp(abs(np.median(np.diff(np.log(sizes)))))
         if ratio > _MAX_SIZE_RATIO:
-            yield (
-                f"the sizes of the masks of {' and '.join(readers)} differ by a factor of "
-                f"{ratio:.1f}"
-            )
+            what = "counts" if criteria.objects_iou else "sizes of the masks"
+            yield f"the {what} of {' and '.join(readers)} differ by a factor of {ratio:.1f}"
 
     if criteria.margin_lesions is not None:
         num_lesions = sum(case.votes.num_lesions.mean() for case in cases)
@@ -383,11 +388,11 @@ def _readers_with_empty_masks(votes: Votes) -> list[str]:
     return [name for name, empty in zip(votes.readers, is_empty, strict=True) if empty]
 
 
-def _readers_dice(votes: Votes) -> float:
-    """Return the mean Dice over the pairs of readers, except those with two empty masks."""
+def _readers_score(votes: Votes, criteria: Criteria) -> float:
+    """Return the mean score over the pairs of readers, except those with two empty masks."""
     first, second = np.triu_indices(len(votes.readers), 1)
     has_voxels = votes.sizes[first] + votes.sizes[second] > 0
-    return float(votes.pair_dice[first, second][has_voxels].mean())
+    return float(criteria.pair_scores(votes)[first, second][has_voxels].mean())
 
 
 def _mean_missed(votes: Votes) -> float:

@@ -7,7 +7,12 @@ from typing import NamedTuple
 
 from markupsafe import Markup
 
-from quorum.agreement.fifth_reader.endpoints import QUESTIONS, combine
+from quorum.agreement.fifth_reader.endpoints import (
+    OBJECT_QUESTIONS,
+    QUESTIONS,
+    SCORE_ENDPOINTS,
+    combine,
+)
 from quorum.core.many_structures import name_structures
 from quorum.pages.formatting import NO_BREAK_SPACE, Record, capitalize, format_count, format_number
 from quorum.pages.templating import render_fragment
@@ -27,6 +32,8 @@ ENDPOINT_LABELS = {
     "invented": "False-positive lesions",
     "hd95": "HD95",
     "hausdorff": "Hausdorff distance",
+    "f1": "F1 with single readers",
+    "count": "Relative count error",
 }
 
 NOTE_SEPARATOR = " | "
@@ -127,7 +134,7 @@ def format_value(endpoint: str, value: float | None, *, has_sign: bool = False) 
     """Return a Dice or a distance as it is, and all else in percent. Advantages have a sign."""
     if endpoint in _DISTANCES and not has_sign:
         return format_number(value, 2)
-    is_dice = endpoint in ("others", "readers")
+    is_dice = endpoint in SCORE_ENDPOINTS
     text = format_number(value if is_dice or value is None else 100 * value, 3 if is_dice else 1)
     sign = "+" if has_sign and value is not None and text[0] != "−" else ""
     return f"{sign}{text}" if is_dice or has_sign else f"{text}{NO_BREAK_SPACE}%"
@@ -139,7 +146,8 @@ def format_advantage(row: Record) -> str:
         format_value(row["endpoint"], row[column], has_sign=True)
         for column in ("difference", "low", "high")
     )
-    unit = {"overlap": "", "boundary": f"{NO_BREAK_SPACE}%"}.get(row["question"], " points")
+    units = {"overlap": "", "detection": "", "boundary": f"{NO_BREAK_SPACE}%"}
+    unit = units.get(row["question"], " points")
     return f"{value}{unit}" if row["low"] is None else f"{value}{unit} ({low} to {high})"
 
 
@@ -186,11 +194,12 @@ def _evidence(row: Record) -> str:
     model, reader = (format_value(endpoint, row[side]) for side in ("model", "reader"))
     label = ENDPOINT_LABELS[endpoint]
     if total := row["num_lesions"]:
-        # A count is the mean over the readers that it is measured against.
         model, reader, total = (
             f"{round(share * total, 1):g}" for share in (row["model"], row["reader"], 1)
         )
-        label += f", of {total}" if endpoint == "missed" else ""
+        label += f", of a single reader's {total}" if endpoint == "missed" else ""
+        label += " against a single reader" if endpoint == "invented" else ""
+        label += " (mean over the readers)"
     margin = format_value(endpoint, -row["margin"], has_sign=True)
     return (
         f"{label}: {model} for the model, {reader} for a reader. "
@@ -208,9 +217,9 @@ def _counts(rows: Sequence[Record]) -> list[str]:
     if num_tested + first["num_missing_cases"] < first["num_annotated_cases"]:
         tested += " A case with a single reader, or with only empty masks, can't be tested."
     asked = _questions(rows)
-    if unasked := [
-        question for question in dict.fromkeys(QUESTIONS.values()) if question not in asked
-    ]:
+    is_of_objects = asked[0] in OBJECT_QUESTIONS
+    of_masks = [each for each in dict.fromkeys(QUESTIONS.values()) if each not in OBJECT_QUESTIONS]
+    if not is_of_objects and (unasked := [each for each in of_masks if each not in asked]):
         tested += f" Not tested for this structure: {_listed(unasked)}."
     if not first["num_scored_cases"]:
         return [tested]

@@ -24,6 +24,7 @@ from quorum.core.arrays import BoolArray
 from quorum.core.tables import Row
 from quorum.images.geometry import Geometry
 from quorum.images.instances import (
+    SAME_OUTLINE_IOU,
     Instance,
     PredictedObject,
     consensus_instance,
@@ -67,6 +68,8 @@ class InstanceScorer:
         structures: The classes to score.
         geometry: The grid of all masks.
         coverage: The voxels (z, y, x) that count, if some are ignored or have no data.
+        min_iou: The IoU that a box needs to be found, or that an instance must exceed. By default
+            it is 0.5, or 0.1 for boxes in a volume.
     """
 
     readers: Mapping[str, Sequence[Instance]]
@@ -74,6 +77,7 @@ class InstanceScorer:
     structures: Sequence[str]
     geometry: Geometry
     coverage: BoolArray | None = None
+    min_iou: float | None = None
 
     def score_model(self, predicted: Sequence[PredictedObject], key: Row) -> ImageScores:
         """Score a model against all readers, and beside each reader against the other ones.
@@ -153,7 +157,7 @@ class InstanceScorer:
                 num_predicted_specks=0,
             )
             summed_iou = sum(each.iou or 0 for each in of_class if each.outcome == FOUND)
-            rule = {"object_kind": self.kind, "min_iou": round(self._min_iou, 2)}
+            rule = {"object_kind": self.kind, "min_iou": round(self._min_iou, 4)}
             rows.append(
                 {"structure": structure, **counts._asdict(), "summed_iou": summed_iou, **rule}
             )
@@ -164,13 +168,16 @@ class InstanceScorer:
         """The thresholds of the average precision."""
         if self.kind == "instances":
             return ()
-        is_2d = 1 in self.geometry.shape
-        return COCO_IOUS_PERCENT if is_2d else (VOLUME_IOU_PERCENT, *COCO_IOUS_PERCENT)
+        is_loose = self._min_iou <= VOLUME_IOU_PERCENT / 100
+        return (VOLUME_IOU_PERCENT, *COCO_IOUS_PERCENT) if is_loose else COCO_IOUS_PERCENT
 
     @property
     def _min_iou(self) -> float:
-        # Instances need more than a half, which makes their matching unique.
-        return self._percents[0] / 100 if self._percents else math.nextafter(0.5, 1)
+        if self.kind == "instances":
+            # More than a half makes their matching unique.
+            return math.nextafter(self.min_iou or SAME_OUTLINE_IOU, 1)
+        is_2d = 1 in self.geometry.shape
+        return self.min_iou or (COCO_IOUS_PERCENT[0] if is_2d else VOLUME_IOU_PERCENT) / 100
 
     def _references(self, left_out: str | None) -> tuple[list[Instance], list[Instance]]:
         """Return the objects to be found, and a minority's; as in `LesionScorer._is_required`."""

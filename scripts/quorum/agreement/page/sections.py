@@ -15,7 +15,6 @@ from quorum.agreement.presence import SPECIFICITY
 from quorum.agreement.settings import COMPARED_METHODS
 from quorum.agreement.tables import ReaderComparison
 from quorum.core.files import safe_file_name
-from quorum.images.instances import MIN_READERS_IOU
 from quorum.images.legend import UNNAMED_STRUCTURE
 from quorum.pages.figures import RenderedChart
 from quorum.pages.formatting import (
@@ -47,7 +46,7 @@ _STATISTIC_LABELS = {
 _LESION_HEADINGS = {
     "num_lesions_found": "Lesions found",
     "num_lesions_missed": "Missed",
-    "num_lesions_extra": "False positives",
+    "num_lesions_extra": "Marked by no other reader",
 }
 _OBJECT_MEASURES = {"f1": "F1", "mean_iou": "mean IoU", "panoptic_quality": "panoptic quality"}
 _NUM_SHOWN_LESIONS = 5
@@ -123,8 +122,11 @@ class StructureSection:
                 row["num_lesions_extra"],
             )
             cases = format_count(masks["reader"].eq(row["reader"]).sum(), "case")
-            reference = "the readers" if row["is_model"] else "the others"
-            lines.append(f"  {row['reader']} against {reference}: {counts} in {cases}")
+            readers = "reader" if row["is_model"] else "other reader"
+            lines.append(
+                f"  {row['reader']} against the majority in {cases}: {counts} that no {readers} "
+                "marked"
+            )
         return lines
 
     def sample_size_advice(self) -> str:
@@ -331,8 +333,8 @@ def object_sentences(comparison: ReaderComparison) -> list[str]:
     if not kind:
         return []
     sentences = [
-        f"The {kind} were matched one to one, at an IoU of at least {MIN_READERS_IOU}. "
-        f"There is no fifth-reader verdict for {kind} yet."
+        f"The {kind} were matched one to one, at an IoU of at least {comparison.min_iou:g}, and "
+        "pooled over the cases."
     ]
     for row in python_rows(objects[objects["reader_b"].isna() & objects["subgroup"].isna()]):
         subject = f"{row['reader_a']} against the readers" if row["reader_a"] else "between readers"

@@ -177,7 +177,7 @@ def _write_pictures(
         case, masks, image = next(cases)
         marked: CaseObjects | StructureMasks
         if case.legend.object_kind:
-            marked = source.objects(case, masks)
+            marked = source.objects(case, masks, comparison.min_iou)
             views = contours.draw_objects(marked, structure, case, image, masks.geometry, colors)
             template = "objects.svg.j2"
             values: dict[str, object] = {"views": views}

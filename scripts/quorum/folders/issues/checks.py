@@ -35,7 +35,7 @@ from quorum.images.sparse_masks import are_strokes
 SCATTERED_OBJECTS = (
     "many objects consist of separate parts, as if the masks' labels were classes; but the masks "
     "are read as instances, where each label counts as one object, so give every object a number "
-    "of its own"
+    "of its own, or name each class's label under `structures` in quorum.yaml"
 )
 
 # ASSUME: readers of one structure reach a median Dice of 0.3, and half of what other readers do.

@@ -35,6 +35,7 @@ from quorum.images.dicom_masks.reading import read_segments
 from quorum.images.geometry import Geometry
 from quorum.images.instances import Instance
 from quorum.images.legend import COLOURS, HU, Legend, format_label
+from quorum.images.lesions import split_components
 from quorum.images.limits import BadFile
 from quorum.images.mask import Mask
 from quorum.images.padding import PADDING_BELOW_HU
@@ -337,6 +338,8 @@ def read_masks(
             case = case.without_file(path, fault)
             continue
         for source, source_parts in zip(sources, masks, strict=True):
+            if case.legend.object_kind == "instances" and not source.is_numbered:
+                source_parts = split_components(Mask.merge(shape, source_parts))
             parts[source.structure, source.reader] += source_parts
 
     # One part of a mask isn't the mask.

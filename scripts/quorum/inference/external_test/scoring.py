@@ -12,6 +12,7 @@ from typing import NamedTuple, TypeVar
 from quorum.agreement.consensus import MAJORITY, consensus_method, single_reader
 from quorum.agreement.consensus.readings import ImageReadings
 from quorum.agreement.lesion_scores.instances import InstanceScorer
+from quorum.agreement.objects import CaseObjects
 from quorum.agreement.rules import ScoringRules
 from quorum.agreement.scoring import (
     ALL_SCORES,
@@ -230,9 +231,14 @@ class Scorer:
             for reader in _first_readings(case, masks.instances)
         }
         objects = _as_scored(predicted.objects, outputs, kind)
-        scorer = InstanceScorer(readers, kind, list(outputs), masks.geometry, _coverage(masks))
+        scorer = InstanceScorer(
+            readers, kind, list(outputs), masks.geometry, _coverage(masks), self.rules.min_iou
+        )
         lesions, counts = scorer.score_model(objects, {})
         rows = defaultdict(list, {LESION_SCORES: lesions, LESION_COUNTS: counts})
+        marked = CaseObjects.beside(scorer, objects, self.rules.pairs_iou)
+        if len(case.legend.readers) > 1:
+            rows[VOTES] = marked.vote_rows(outputs, masks.geometry.shape)
         if kind == "instances":
             consensus = self._consensus(case, masks)
             for name, scored in self._score_labelled(case, masks, predicted, consensus):

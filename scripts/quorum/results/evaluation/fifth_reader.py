@@ -4,7 +4,7 @@ The test itself is `quorum.agreement.fifth_reader`.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import compress
 
 import pandas as pd
@@ -23,6 +23,7 @@ from quorum.agreement.fifth_reader.safeguards import for_structure
 from quorum.core.tables import Row
 from quorum.data.samples.shards import NODULE
 from quorum.data.splits.split import ALL_PARTS, TEST_PART
+from quorum.images.settings import MIN_READERS_IOU
 from quorum.pages.formatting import format_count
 from quorum.results.evaluation.analysis_plan import AnalysisPlan, FrozenPlan
 from quorum.results.evaluation.comparison import NO_CLAIM, untruncated
@@ -38,15 +39,19 @@ class StructureTest:
         votes: The rows of the table `votes` that the plan includes.
         plan: The analysis plan.
         left_out: The columns that count the other samples.
+        has_objects: Whether it is a class of instances or boxes.
     """
 
     structure: str
     votes: pd.DataFrame
     plan: AnalysisPlan
     left_out: Row
+    has_objects: bool = False
 
     @staticmethod
-    def all_of(votes: pd.DataFrame, plan: AnalysisPlan) -> Iterator["StructureTest"]:
+    def all_of(
+        votes: pd.DataFrame, plan: AnalysisPlan, *, has_objects: bool = False
+    ) -> Iterator["StructureTest"]:
         """Yield the tests of one experiment's and part's `votes`, wherever two readers drew."""
         for structure, rows in votes.groupby("structure", sort=False):
             whole = untruncated(rows)
@@ -65,7 +70,7 @@ class StructureTest:
                 "num_truncated": num_all - num_whole,
                 "num_too_few_readers": num_whole - num_included,
             }
-            yield StructureTest(structure, included, plan, left_out)
+            yield StructureTest(structure, included, plan, left_out, has_objects)
 
     def judge(
         self, obstacle: str | None, subgroups: Mapping[str, Collection[str]] | None = None
@@ -108,6 +113,8 @@ class StructureTest:
         return [row | {"structure": self.structure} for row in rows]
 
     def _criteria(self, cases: list[CaseVotes]) -> Criteria:
+        if self.has_objects:
+            return replace(self.plan.criteria, objects_iou=MIN_READERS_IOU)
         is_located = bool(self.votes["is_located"].all())
         return for_structure(self.plan.criteria, cases, is_located=is_located)
 

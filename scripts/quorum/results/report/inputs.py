@@ -53,7 +53,6 @@ _NUM_CONTOUR_COLORS = 6  # the classes `tone0`, ... of contours.css
 _VOXEL_TABLES = (
     *("scores", "distributions", "calibration", "offsets", "bland_altman", "reader_pairs"),
     *("pairs", "spread", "ranks", "by_group", "sample_results", "volumes"),
-    *("fifth_reader", "fifth_reader_sensitivity", "fifth_reader_power"),
 )
 _VOXEL_COLUMNS = "^(volume_.*_mm3|(pairs|others|validation)_dice|round_trip_.*)$"
 

@@ -12,9 +12,11 @@ from typing import ClassVar
 
 import pandas as pd
 
+from quorum.agreement.fifth_reader.wording import summarize_verdicts
+from quorum.data.splits.split import TEST_PART
 from quorum.metrics.bootstrap import Estimate
 from quorum.pages.figures import RenderedChart
-from quorum.pages.formatting import Record, capitalize, python_value
+from quorum.pages.formatting import Record, capitalize, python_rows, python_value
 from quorum.pages.tables import Heading, Table
 from quorum.results.report.inputs import ReportInputs
 
@@ -126,6 +128,18 @@ class Summary(ABC):
         """Return an experiment's `display_name` for the start of a sentence."""
         name = self.inputs.display_name(experiment)
         return name if name == self.inputs.method_name(experiment) else capitalize(name)
+
+    def verdict(self, experiment: str) -> str:
+        """Return the result of the fifth-reader test, on the test set if that was used."""
+        tests = self.inputs.tables.get("fifth_reader")
+        if tests is None or experiment not in set(tests["experiment"]):
+            return ""
+        tests = tests[tests["experiment"] == experiment]
+        on_test_set = tests[tests["part"] == TEST_PART]
+        model = self.terms.title_of(experiment)
+        if on_test_set.empty:
+            return summarize_verdicts(model, python_rows(tests))
+        return f"Test set: {summarize_verdicts(model, python_rows(on_test_set))}"
 
 
 def estimate_in(row: pd.Series | Record, columns: Sequence[str] = ()) -> Estimate:

@@ -50,7 +50,7 @@ class ObjectSummary(Summary):
             rows=[ResultRow(experiment, estimate_in(first)), *others],
             figure=None if others else self._draw_distribution(experiment),
             lists_other_measures=True,
-            note=self._note(),
+            note=self._note(experiment),
             num_samples=first["num_samples"],
             num_patients=first["num_patients"],
             other_measures=self._by_name(model.iloc[1:]) | self._by_name(on_test_set, "test set: "),
@@ -73,11 +73,8 @@ class ObjectSummary(Summary):
         title = f"F1 of each {self.terms.sample}"
         return charts.histogram("f1-distribution", title, f1, x_label="F1 with the reference")
 
-    def _note(self) -> str:
+    def _note(self, experiment: str) -> str:
         if self.inputs.require_samples().num_readers.max() < 2:
             return ""
-        return (
-            "The reference consists of the objects that at least half of the readers marked. "
-            f"For {self.terms.object_kind}, Quorum can't yet test whether a model is as good as a "
-            "reader, so there is no fifth-reader verdict."
-        )
+        reference = "The reference has the objects that at least half of the readers marked."
+        return f"{reference} {self.verdict(experiment)}".strip()

@@ -7,15 +7,12 @@ from dataclasses import replace
 import pandas as pd
 
 from quorum.agreement.consensus import single_reader
-from quorum.agreement.fifth_reader.wording import summarize_verdicts
 from quorum.agreement.lesion_scores.summary import LESION_MEASURES, MAIN_LESION_MEASURES
 from quorum.agreement.presence import PRESENCE_MEASURES, SPECIFICITY
 from quorum.core.many_structures import MAX_LISTED, list_scores
-from quorum.data.splits.split import TEST_PART
 from quorum.metrics.bootstrap import Estimate
 from quorum.pages import charts
 from quorum.pages.figures import RenderedChart
-from quorum.pages.formatting import python_rows
 from quorum.results.report import SUMMARIES
 from quorum.results.report.method_table import MAX_NAMED_STRUCTURES, method_table, shown_subsets
 from quorum.results.report.summary import (
@@ -134,7 +131,7 @@ class SegmentationSummary(Summary):
             ],
             note=f"To compare them fairly, each {reader} is left out in turn. That {reader} and "
             "the model are then both scored against the majority of the other readers. "
-            f"{self._verdict(experiment)}".strip(),
+            f"{self.verdict(experiment)}".strip(),
             num_samples=model["num_samples"],
             num_patients=model["num_patients"],
             is_beside_reader=True,
@@ -199,18 +196,6 @@ class SegmentationSummary(Summary):
         each = "structure in each " if len(self.inputs.structure_labels) > 1 else ""
         title = f"Dice of each {each}{self.terms.sample}"
         return charts.histogram("dice-distribution", title, dice, x_label="Dice with the reference")
-
-    def _verdict(self, experiment: str) -> str:
-        """Return the result of the fifth-reader test, on the test set if that was used."""
-        tests = self.inputs.tables.get("fifth_reader")
-        if tests is None or experiment not in set(tests["experiment"]):
-            return ""
-        tests = tests[tests["experiment"] == experiment]
-        on_test_set = tests[tests["part"] == TEST_PART]
-        model = self.terms.title_of(experiment)
-        if on_test_set.empty:
-            return summarize_verdicts(model, python_rows(tests))
-        return f"Test set: {summarize_verdicts(model, python_rows(on_test_set))}"
 
 
 def _average_mask(by_measure: pd.DataFrame) -> ResultRow | None:

@@ -1,0 +1,56 @@
+"""Find the masks that don't number their objects, although they are read as instances."""
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from quorum.folders.cases import FolderCase, MaskSource
+from quorum.folders.parsers.declarations import read_instance_classes
+from quorum.folders.parsers.outlines import has_outlines
+from quorum.folders.parsers.soft_masks import WHITE
+from quorum.folders.voxels.survey import MaskValues
+
+
+def mark_binary_masks(
+    cases: Sequence[FolderCase], files: Mapping[str, MaskValues], background: Sequence[int]
+) -> list[FolderCase]:
+    """Return cases whose binary masks lack `is_numbered`, so that their components are objects.
+
+    A reader's masks are binary if none has several labels, segments or files for one class.
+    Among numbered masks, one with a single label is a single object, unless that label is white.
+
+    Args:
+        cases: Their masks have structures and readers.
+        files: The values of the readers' mask files to consider, by path.
+        background: The labels that are no objects.
+    """
+
+    def labels_of(source: MaskSource) -> set[int]:
+        labels = set(source.values or ())
+        if source.path in files:
+            present = set(files[source.path].labels).difference(background)
+            labels = present if source.values is None else labels & present
+        return labels
+
+    num_parts: Counter[tuple[str, str, str]] = Counter()
+    for case in cases:
+        for source in case.masks:
+            num_parts[source.reader, case.name, source.structure] += len(labels_of(source))
+    who_numbers = {reader for (reader, *_), count in num_parts.items() if count > 1}
+
+    def marked(case: FolderCase, source: MaskSource) -> MaskSource:
+        is_alone = num_parts[source.reader, case.name, source.structure] == 1
+        is_binary = source.reader not in who_numbers or (is_alone and labels_of(source) == {WHITE})
+        if is_binary and not _lists_objects(source.path):
+            return replace(source, is_numbered=False)
+        return source
+
+    return [
+        replace(case, masks=tuple(marked(case, source) for source in case.masks)) for case in cases
+    ]
+
+
+def _lists_objects(path: str) -> bool:
+    """Return whether a file's format says what each object is, whatever its number of parts."""
+    return has_outlines(path) or read_instance_classes(Path(path)) is not None
