@@ -1,7 +1,6 @@
 """`quorum doctor` on described GPUs, with a scripted sinfo and a local S3 server."""
 
 import contextlib
-import functools
 import os
 import shutil
 import socket
@@ -19,7 +18,6 @@ from quorum.cli.doctor import doctor
 from quorum.data.samples.source import DATASETS
 from quorum.jobs import readiness
 from quorum.jobs.call import SnakemakeCall
-from quorum.jobs.dry_run import plan_run
 from quorum.jobs.profiles import SLURM_PROFILE, Profile
 from quorum.jobs.readiness import Level
 from quorum.learning.training import devices
@@ -48,7 +46,9 @@ def no_programs(tmp_path, monkeypatch):
 def install_sinfo(folder, *lines: str):
     """Write a program `sinfo` that prints these lines, each partition|state|time limit|GPUs."""
     program = folder / "sinfo"
-    program.write_text("\n".join(["#!/bin/sh", *(f"echo '{line}'" for line in lines), ""]))
+    program.write_text(
+        "\n".join(["#!/bin/sh", *(f"echo '{line}|64|512000'" for line in lines), ""])
+    )
     program.chmod(0o755)
 
 
@@ -166,35 +166,28 @@ def test_an_unfit_partition_is_an_error_only_if_the_profile_is_used(tmp_path, gp
     assert readiness.check_partitions(profile, is_used=False)[0].level == Level.WARNING
 
 
-# The dry runs don't depend on the partitions, so the cases below share them.
-cached_plan_run = functools.cache(plan_run)
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("cpu_limit", "gpu_limit", "level", "phrase"),
     [
-        ("infinite", "1:00:00", "error", "predict_samples asks for 120 minutes"),
-        ("infinite", "4:00:00", "warning", "last retry of predict_samples asks for 360 minutes"),
+        ("infinite", "1:00:00", "ok", "the partitions fit"),
         ("2:00:00", "infinite", "error", "with make_samples asks for 160 minutes"),
-        ("8:00:00", "12:00:00", "ok", "the partitions fit"),
+        ("4:00:00", "infinite", "warning", "with make_samples asks for 360 minutes"),
     ],
 )
 def test_the_rules_own_times_must_fit_the_partitions(
     tmp_path, monkeypatch, capsys, cpu_limit, gpu_limit, level, phrase
 ):
-    """Downloads may take 12 hours too, but they aren't submitted."""
+    """Each rule adapts to its partition, but the rules of a group add up."""
     monkeypatch.setenv("PATH", f"{tmp_path}{os.pathsep}{os.defpath}")
     monkeypatch.setattr(readiness, "check_servers", lambda study: [])
     monkeypatch.setattr(devices, "inspect_machine", lambda: A100)
-    monkeypatch.setattr(readiness, "plan_run", cached_plan_run)
     install_sinfo(tmp_path, f"cpu|up|{cpu_limit}|(null)", f"gpu|up|{gpu_limit}|gpu:1")
     flags = ["--workflow-profile", str(SLURM_PROFILE), "--config", "seeds=[0]", "run_folds=[0]"]
     with contextlib.suppress(SystemExit):
         doctor(study="lidc", snakemake_flags=flags)
     lines = capsys.readouterr().out.splitlines()
     assert [line.split()[0] for line in lines if phrase in line] == [level], lines
-    assert not any("train_model asks" in line for line in lines), "it adapts to its partition"
     assert (lines[-1] == "ready") == (level != "error")
 
 

@@ -14,6 +14,7 @@ from snakemake_interface_executor_plugins.settings import SharedFSUsage
 
 from quorum.core.errors import InputError
 from quorum.jobs import slurm
+from quorum.jobs.allocation_sizes import AllocationSize, per_node_request
 from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.hooks import check_test_set_is_logged
 from quorum.jobs.profiles import SLURM_PROFILE, ClusterSite
@@ -53,7 +54,7 @@ def test_a_flag_changes_one_entry_of_the_profile_and_keeps_the_others():
     flags = [*profile_flags, "--default-resources", "gpu_partition=a100"]
     # The merged entries follow the first three words, which end with --default-resources.
     site = ClusterSite.parse(SnakemakeCall.build(flags).flags[3:])
-    assert site.gpu_resources() == {"gpu": 1, "slurm_partition": "a100"}
+    assert site.gpu_resources() == {"gpu": 1, "nodes": 1, "slurm_partition": "a100"}
     assert SnakemakeCall.build(profile_flags).flags == tuple(profile_flags)
 
 
@@ -62,8 +63,8 @@ def test_a_flag_changes_one_entry_of_the_profile_and_keeps_the_others():
     [
         ("", {"gpu": 0}),
         ("gpus_per_job=0 gpu_partition=gpu", {"gpu": 0}),
-        ("gpus_per_job=1 gpu_account='012'", {"gpu": 1, "slurm_account": "012"}),
-        ("gpus_per_job=1 gpu_gres=gpu:a100:1", {"gpu": 0, "gres": "gpu:a100:1"}),
+        ("gpus_per_job=1 gpu_account='012'", {"gpu": 1, "nodes": 1, "slurm_account": "012"}),
+        ("gpus_per_job=1 gpu_gres=gpu:a100:1", {"gpu": 0, "nodes": 1, "gres": "gpu:a100:1"}),
     ],
 )
 def test_a_site_names_its_gpus_once(entries, resources):
@@ -86,25 +87,81 @@ def test_the_gpu_types_that_are_refused_are_those_that_the_executor_refuses(entr
 
 def test_a_retry_gets_more_time_up_to_the_sites_limit():
     runtime = ClusterSite.parse(["max_runtime=500"]).runtime(240)
-    assert [runtime(None, attempt) for attempt in (1, 2, 3)] == [240, 480, 500]
+    assert [runtime(None, attempt, "any_rule") for attempt in (1, 2, 3)] == [240, 480, 500]
 
 
 @pytest.mark.parametrize(
     ("entries", "work_tflop", "minutes"),
     [
         ("", None, 240),
-        # Ten hours of steps, with the margin and an hour more.
-        ("", 360_000, 960),
+        # Two hours of steps, with the margin and an hour more.
+        ("", 324_000, 240),
+        ("", 3_240_000, 720),
         ("training_gflop_per_s=20000", 360_000, 510),
-        ("max_runtime=480", 360_000, 480),
-        ("gpu_partition=short", 360_000, 120),
+        ("max_runtime=480", 3_240_000, 480),
+        ("slurm_partition=short", 360_000, 120),
     ],
 )
 def test_a_trainings_time_follows_its_plan(monkeypatch, entries, work_tflop, minutes):
-    partitions = {"short": slurm.Partition("short", True, 120, 1)}
+    partitions = {"short": slurm.Partition("short", True, 120, 1, 8, 64_000)}
     monkeypatch.setattr("quorum.jobs.profiles.read_partitions", lambda: partitions)
-    site = ClusterSite.parse(["gpus_per_job=1", *entries.split()])
-    assert site.training_runtime(lambda wildcards: work_tflop)(None, 1) == minutes
+    site = ClusterSite.parse(["gpu=1", *entries.split()])
+    assert site.training_runtime(lambda wildcards: work_tflop)(None, 1, "train") == minutes
+
+
+SACCTMGR = """#!/bin/sh
+case $4 in
+  qos) printf 'normal|\\nshort|04:00:00\\nlong|7-00:00:00\\nof_partition|06:00:00\\n' ;;
+  user) echo lab ;;
+  association) printf 'lab||short|short,long|\\ncourse|||normal|01:00:00\\n' ;;
+esac
+"""
+
+
+@pytest.mark.parametrize(
+    ("entries", "partition_qos", "minutes"),
+    [
+        ("", "N/A", 240),
+        ("qos=long", "N/A", 720),
+        ("qos=long", "of_partition", 360),
+        ("slurm_account=course", "N/A", 60),
+    ],
+)
+def test_a_job_stays_within_its_qos(tmp_path, monkeypatch, entries, partition_qos, minutes):
+    programs = {
+        "sacctmgr": SACCTMGR,
+        "scontrol": f"#!/bin/sh\necho AllowQos=ALL QoS={partition_qos}",
+        "sinfo": "#!/bin/sh\necho 'gpu|up|infinite|gpu:4|64|512000'",
+    }
+    for name, script in programs.items():
+        (tmp_path / name).write_text(script)
+        (tmp_path / name).chmod(0o755)
+    monkeypatch.setenv("PATH", f"{tmp_path}{os.pathsep}{os.defpath}")
+    site = ClusterSite.parse(["slurm_partition=gpu"], lambda rule: entries.split())
+    assert site.runtime(720)(None, 1, "any_rule") == minutes
+
+
+@pytest.mark.parametrize(
+    ("entries", "gres"),
+    [
+        ("gpu=4 nodes=1", None),
+        ("gpu=8 nodes=2 gpu_model=a100", "gpu:a100:4"),
+        ("gpu=4 nodes=1 gres=gpu:a100:1", "gpu:a100:4"),
+        ("gpu=0 nodes=2 gres=gpu:2", "gpu:2"),
+        ("gpu=0 nodes=2 mpi=srun tasks=4", None),
+    ],
+)
+def test_gpus_are_requested_per_node_and_keep_their_type(entries, gres):
+    resources = ClusterSite.parse(entries.split()).defaults
+    changed = resources | per_node_request(resources)
+    assert changed.get("gres") == gres
+    assert AllocationSize.of(changed) == AllocationSize.of(resources)
+    assert changed | per_node_request(changed) == changed
+
+
+def test_gpus_that_the_nodes_cannot_share_equally_are_refused():
+    with pytest.raises(InputError, match="3 GPUs on 2 nodes"):
+        per_node_request({"gpu": 3, "nodes": 2})
 
 
 @pytest.fixture

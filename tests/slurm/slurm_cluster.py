@@ -24,8 +24,9 @@ from ports import free_port
 
 DEFAULT_CONF = Path("/etc/slurm/slurm.conf")
 PROGRAMS = ("munged", "slurmctld", "slurmd", "sbatch", "squeue", "sinfo", "scontrol")
-CPUS = 2
 MEMORY_MB = 8000
+# SLURM needs a device file for each GPU.
+DEVICE_FILES = ("/dev/null", "/dev/zero", "/dev/full", "/dev/urandom")
 MARK = "quorum_slurm"  # part of the name of each test cluster's folder
 LOOPBACK = "127.0.0.1"
 # The two ends of an offline cluster's link. The range is reserved for tests (RFC 2544).
@@ -63,14 +64,28 @@ MinJobAge=300
 SchedulerParameters=sched_interval=2,batch_sched_delay=1
 MpiDefault=none
 GresTypes=gpu
+SlurmdParameters=config_overrides
 NodeName={nodes} NodeHostname={host} NodeAddr={node_address} {ports} CPUs={cpus} \
-RealMemory={memory} Gres=gpu:1 State=UNKNOWN
+RealMemory={memory} Gres=gpu:{gpus} State=UNKNOWN
 PartitionName=cpu Nodes=ALL Default=YES MaxTime=INFINITE State=UP
 PartitionName=gpu Nodes=ALL MaxTime=INFINITE State=UP
+PartitionName=short Nodes=ALL MaxTime=2:00:00 State=UP
 PartitionName=urgent Nodes=ALL MaxTime=INFINITE PriorityTier=10 State=UP
 PreemptType=preempt/partition_prio
 PreemptMode=REQUEUE
 """
+
+
+class Node(NamedTuple):
+    """What each node claims to have."""
+
+    num_gpus: int = 1
+    num_cpus: int = 2
+    memory_mb: int = MEMORY_MB
+
+
+SMALL_NODE = Node()
+GPU_SERVER = Node(num_gpus=4, num_cpus=16, memory_mb=32_000)
 
 
 def missing_reason() -> str:
@@ -102,10 +117,13 @@ class Job(NamedTuple):
 class Cluster:
     """A running cluster in its own folder; use `start_cluster`."""
 
-    def __init__(self, folder: Path, num_nodes: int = 1, *, is_offline: bool = False):
+    def __init__(
+        self, folder: Path, num_nodes: int = 1, *, node: Node = SMALL_NODE, is_offline: bool = False
+    ):
         self.folder = Path(folder)
         self.is_offline = is_offline
         self.num_nodes = num_nodes
+        self.node = node
         self.host = socket.gethostname().split(".")[0]
         self.processes: dict[str, subprocess.Popen] = {}
         self.ctld_port = free_port()
@@ -141,11 +159,13 @@ class Cluster:
             slurmd_port=self.slurmd_port,
             nodes=nodes,
             ports=ports,
-            cpus=CPUS,
-            memory=MEMORY_MB,
+            gpus=self.node.num_gpus,
+            cpus=self.node.num_cpus,
+            memory=self.node.memory_mb,
         )
         (self.folder / "slurm.conf").write_text(text)
-        (self.folder / "gres.conf").write_text("Name=gpu Count=1 File=/dev/null\n")
+        gpus = [f"Name=gpu File={file}\n" for file in DEVICE_FILES[: self.node.num_gpus]]
+        (self.folder / "gres.conf").write_text("".join(gpus))
         key = self.folder / "munge" / "munge.key"
         key.write_bytes(os.urandom(128))
         key.chmod(0o400)
@@ -267,9 +287,11 @@ def wait_for(condition, timeout_s: float, message: str):
 
 
 @contextlib.contextmanager
-def start_cluster(folder: Path, num_nodes: int = 1, *, is_offline: bool = False):
+def start_cluster(
+    folder: Path, num_nodes: int = 1, *, node: Node = SMALL_NODE, is_offline: bool = False
+):
     """Run a cluster during the block; wait if another one is running on this machine."""
-    cluster = Cluster(folder, num_nodes, is_offline=is_offline)
+    cluster = Cluster(folder, num_nodes, node=node, is_offline=is_offline)
     with open("/var/lock/quorum_slurm", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         try:

@@ -77,7 +77,7 @@ def test_only_networks_ask_for_gpus_and_set_resources_overrides_a_trainings_requ
         return block
 
     for rule in ("train_model", "predict_samples"):
-        for part in ("gpu=1", "slurm_partition=gpu", "QUORUM_DEVICE=cuda"):
+        for part in ("nodes=1", "slurm_partition=gpu", "QUORUM_DEVICE=cuda"):
             assert part in job(rule, "unet")
     for rule in ("fit_baseline", "predict_baseline"):
         assert "slurm_partition=cpu" in job(rule, "ball")

@@ -4,8 +4,6 @@ import shutil
 
 import pytest
 from learning import assert_two_ranks_have_equal_weights
-from needs import require
-from slurm_cluster import MARK, missing_reason, start_cluster
 from slurm_runs import (
     TRAINED,
     TRAINING_LOG,
@@ -18,18 +16,9 @@ from slurm_runs import (
 pytestmark = pytest.mark.release
 
 
-@pytest.fixture(scope="module")
-def two_nodes(tmp_path_factory):
-    """A cluster of two nodes, both on this machine."""
-    reason = missing_reason()
-    require(not reason, reason)
-    with start_cluster(tmp_path_factory.mktemp(MARK), num_nodes=2) as running:
-        yield running
-
-
 def test_a_training_spans_two_nodes(two_nodes, tiny_copy):
     shutil.rmtree(tiny_copy / "results" / "train_model" / "unet")
-    spread = ("mpi=srun", "nodes=2", "tasks=2", "gpu=0", "slurm_partition=cpu")
+    spread = ("gpu=2", "nodes=2")
     flags = ["--set-resources", *(f"train_model:{value}" for value in spread)]
     flags += ["--set-threads", "train_model=1", *training_flags(40)]
     # Only SLURM knows the nodes' names here, so the first process' address is set.

@@ -84,11 +84,11 @@ def test_requests_follow_the_listed_images_as_far_as_the_partition_allows(tmp_pa
     assert resources.for_samples(1000, kb_per_image=10)(UNET, 1) == 2200
     assert measure_sizes(study, Counter()).peak_disk_gb == pytest.approx(20.6)
 
-    partitions = {"cpu": SimpleNamespace(max_runtime_min=90)}
+    partitions = {"cpu": SimpleNamespace(name="cpu", max_runtime_min=90)}
     monkeypatch.setattr(profiles, "read_partitions", lambda: partitions)
-    site = profiles.ClusterSite({"slurm_partition": "cpu"})
+    site = profiles.ClusterSite.parse(["slurm_partition=cpu"])
     runtime = site.runtime(20, resources.minutes("fold", ms_per_image=100))
-    assert [runtime(UNET, attempt) for attempt in (1, 2)] == [60, 90]
+    assert [runtime(UNET, attempt, "any_rule") for attempt in (1, 2)] == [60, 90]
 
 
 def test_a_job_does_not_list_the_folder_again(tmp_path, monkeypatch):

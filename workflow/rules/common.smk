@@ -4,6 +4,7 @@ from quorum.config.sweeps import EXPERIMENT_NAME
 from quorum.core.errors import one_line_errors
 from quorum.core.paths import PROJECT, THEME
 from quorum.jobs.gpus import count_gpus
+from quorum.jobs.hooks import load_site
 from quorum.jobs.inputs.data import DataInputs
 from quorum.jobs.inputs.paths import config_file, one_of, optional_path
 from quorum.jobs.inputs.resources import JobResources
@@ -19,13 +20,12 @@ from quorum.jobs.params import (
     step_code,
     untracked_flags,
 )
-from quorum.jobs.profiles import ClusterSite
-from quorum.jobs.snakemake_internals import default_resources, untracked
+from quorum.jobs.snakemake_internals import untracked
 from quorum.learning.planning.costs import expected_voxels
 from quorum.results.report.folders import REPORT_TEMPLATES
 
 CONFIG = STUDY.config
-SITE = ClusterSite.parse(default_resources(workflow))
+SITE = load_site(workflow)
 DATA = DataInputs(STUDY, checkpoints)
 RUNS = RunInputs(STUDY)
 

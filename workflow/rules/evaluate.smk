@@ -31,9 +31,7 @@ rule predict_samples:
         **ON_GPU,
         # Measured: 710 MB; 50 s per run for 113 real nodules on 2 cores, a network with 4 flips.
         mem_mb=RESOURCES.for_prediction(3000),
-        runtime=SITE.runtime(
-            120, RESOURCES.minutes("fold", ms_per_image=500, ns_per_file_vox=2000), on_gpu=True
-        ),
+        runtime=SITE.runtime(120, RESOURCES.minutes("fold", ms_per_image=500, ns_per_file_vox=2000)),
     params:
         scripts=SCRIPTS,
         files=file_flags,

@@ -90,11 +90,11 @@ rule train_model:
     conda:
         "../../envs/quorum.yaml"
     # Two threads take 0.58 of the time of one for a step of a U-Net of 16 channels.
-    threads: RESOURCES.threads
+    threads: SITE.training_threads(RESOURCES.threads)
     resources:
         **ON_GPU,
         # Measured: 1.8 GB and 16 minutes for 4,000 steps on 476 real nodules, 2 cores.
-        mem_mb=RESOURCES.for_training(3500),
+        mem_mb=SITE.training_memory(RESOURCES.for_training(3500)),
         runtime=SITE.training_runtime(RESOURCES.work_tflop),
     params:
         scripts=SCRIPTS,
@@ -114,7 +114,7 @@ rule train_model:
     shell:
         "trap '' TERM; {params.python} {params.scripts:q}/train/train_model.py {params.files}"
         " --checkpoints {params.checkpoints:q} {params.saving} {params.expected_digests}"
-        " --fold {wildcards.fold} --seed {wildcards.seed} --threads {threads} {params.hardware}"
+        " --fold {wildcards.fold} --seed {wildcards.seed} {params.hardware}"
         " {params.absence} {params.patients} {params.settings} 2>&1 | tee {log:q}"
 
 

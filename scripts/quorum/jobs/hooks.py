@@ -4,6 +4,7 @@ Like all that the Snakefile imports, it needs only Snakemake's own dependencies 
 """
 
 import contextlib
+import functools
 import gc
 import os
 import shutil
@@ -26,6 +27,7 @@ from quorum.core.terminal import say
 from quorum.core.user_code import allow_classes
 from quorum.core.yaml_files import Block
 from quorum.data.samples.project_key import require_key_of
+from quorum.jobs.allocation_sizes import per_node_request
 from quorum.jobs.console import other_study_lines, outcome_lines
 from quorum.jobs.deployment import adopt_deployment
 from quorum.jobs.edited_files import keep_edits
@@ -38,6 +40,7 @@ from quorum.jobs.environment import (
     set_job_environment,
 )
 from quorum.jobs.locks import register_run, wait_for_leftover_jobs
+from quorum.jobs.params import hardware_flags
 from quorum.jobs.precedence import (
     check_named_files,
     command_line_warnings,
@@ -59,6 +62,7 @@ from quorum.jobs.slurm import check_gpu_type, check_slurm, keep_slurm_conf
 from quorum.jobs.snakemake_internals import (
     before_dag,
     before_replacing,
+    change_resources,
     check_major_version,
     check_reruns,
     command_line_files,
@@ -76,6 +80,8 @@ from quorum.jobs.snakemake_internals import (
     is_whole_study_forced,
     keeps_temporary_files,
     mend_partial_runs,
+    rule_resources,
+    rules_with_param,
     use_folders,
 )
 from quorum.jobs.status import StartedJob
@@ -121,6 +127,12 @@ def load_study(workflow: "WorkflowExecutorInterface", config: Block) -> Study:
     return study
 
 
+def load_site(workflow: "WorkflowExecutorInterface") -> ClusterSite:
+    """Return the cluster that the profile and the command line describe."""
+    of_rule = functools.partial(rule_resources, workflow)
+    return ClusterSite.parse(default_resources(workflow), of_rule)
+
+
 def study_warnings(workflow: "WorkflowExecutorInterface", study: Study) -> list[str]:
     """Return what to know before the first job: settings without effect, and outdated shards."""
     if not workflow.is_main_process:
@@ -140,6 +152,7 @@ def prepare_jobs(workflow: "WorkflowExecutorInterface", study: Study) -> None:
     with one_line_errors():
         set_job_environment()
     before_dag(workflow, lambda: allow_classes(study.named_classes(command_line_targets(workflow))))
+    before_dag(workflow, lambda: _request_gpus_per_node(workflow))
     methods = _deployment_methods(workflow)
     os.environ[DEPLOYED_BY] = " ".join(sorted(methods)).lower().replace("_", "-")
     if "CONDA" in methods:
@@ -159,7 +172,7 @@ def start_run(workflow: "WorkflowExecutorInterface", study: Study) -> None:
         if executor == "slurm":
             keep_slurm_conf()
             check_slurm()
-            check_gpu_type(ClusterSite.parse(default_resources(workflow)).gpu_resources())
+            check_gpu_type(load_site(workflow).gpu_resources())
         if any(is_claimed(config.results) for config in configs):
             check_reruns()
         wait_for_leftover_jobs(Path(), wait_s=0)
@@ -208,6 +221,12 @@ def end_on_sigterm() -> None:
     thread holds it. It would also wait hours for a cluster's jobs.
     """
     signal.signal(signal.SIGTERM, _terminate_jobs)
+
+
+def _request_gpus_per_node(workflow: "WorkflowExecutorInterface") -> None:
+    site = load_site(workflow)
+    for rule in rules_with_param(workflow, hardware_flags):
+        change_resources(workflow, rule, per_node_request(site.resources_of(rule)))
 
 
 def _save_nnunets(results: Path) -> None:

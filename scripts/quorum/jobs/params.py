@@ -14,6 +14,7 @@ from quorum.core.extensions import find_script
 from quorum.core.paths import PROJECT, portable_path
 from quorum.core.registry import Plugin, Registry
 from quorum.core.settings import Settings
+from quorum.jobs.allocation_sizes import AllocationSize
 from quorum.jobs.slurm import requested_gpus
 from quorum.jobs.snakemake_internals import untracked
 
@@ -126,20 +127,23 @@ def python(wildcards: "Wildcards", resources: "ResourceList", threads: int) -> s
         device = os.environ.get("QUORUM_DEVICE") or "cuda"
         argv.append(f"QUORUM_DEVICE={shlex.quote(device)}")
     if resources.get("mpi"):
+        size = AllocationSize.of(dict(resources.items()))
         argv += [
             resources.mpi,
-            f"--nodes={resources.nodes}",
-            f"--ntasks-per-node={_gpus_per_node(resources)}",
+            f"--nodes={size.num_nodes}",
+            f"--ntasks-per-node={size.processes_per_node}",
             f"--cpus-per-task={threads}",
         ]
     return " ".join([*argv, "python"])
 
 
-def hardware_flags(wildcards: "Wildcards", resources: "ResourceList") -> str:
-    """Return the flags that tell a training its devices per node, its nodes and its memory."""
+def hardware_flags(wildcards: "Wildcards", resources: "ResourceList", threads: int) -> str:
+    """Return the flags that tell a training its threads per process, devices, nodes and memory."""
+    size = AllocationSize.of(dict(resources.items()))
     return format_flags(
-        devices=_gpus_per_node(resources),
-        nodes=resources.get("nodes", 1),
+        threads=max(threads // size.processes_per_task, 1),
+        devices=size.processes_per_node,
+        nodes=size.num_nodes,
         memory_mb=resources.mem_mb,
     )
 
@@ -152,14 +156,6 @@ def per_attempt(amount: int) -> Callable[["Wildcards", int], int]:
 def share_among(num_jobs: int) -> int:
     """Return a job's share of a resource that so many jobs may use at once; 0 sets no limit."""
     return _WHOLE_RESOURCE // num_jobs if num_jobs else 0
-
-
-def _gpus_per_node(resources: "ResourceList") -> int:
-    """Return a job's GPUs per node; 1 for a job without any, whose one device is the CPU."""
-    # A job on several nodes has one SLURM task per GPU.
-    if resources.get("mpi"):
-        return int(resources.tasks // resources.nodes)
-    return max(requested_gpus(resources), 1)
 
 
 def _format_value(value: object) -> list[str]:

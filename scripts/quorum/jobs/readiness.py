@@ -20,7 +20,7 @@ from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.dry_run import DryRunError, plan_run
 from quorum.jobs.events import JobStarted
 from quorum.jobs.profiles import Profile, ResourceValues
-from quorum.jobs.slurm import Partition, check_gpu_type, read_partitions, requested_gpus
+from quorum.jobs.slurm import Partition, check_gpu_type, gpus_per_node, read_partitions
 from quorum.jobs.study import Study
 
 BUCKET_TIMEOUT_S = 5.0
@@ -271,19 +271,7 @@ def _level(*, stops_run: bool) -> Level:
 
 
 def _submits_gpu_jobs(profile: Profile) -> bool:
-    return profile.uses_slurm and any(map(_gpus_per_node, profile.resources().values()))
-
-
-def _gpus_per_node(resources: ResourceValues) -> int:
-    """Return how many GPUs per node a profile's resources request, by `gpu` or `gres`.
-
-    Expressions aren't evaluated: they count as no GPU, and as one node.
-    """
-    numbers = {name: value for name, value in resources.items() if isinstance(value, int)}
-    # `gpu` counts the GPUs of all nodes together, and `gres` those of one node.
-    by_gpu = requested_gpus({"gpu": numbers.get("gpu", 0) // (numbers.get("nodes") or 1)})
-    by_gres = requested_gpus({"gres": resources.get("gres", "")})
-    return max(by_gpu, by_gres)
+    return profile.uses_slurm and any(map(gpus_per_node, profile.resources().values()))
 
 
 def _find_partition_problem(
@@ -292,7 +280,7 @@ def _find_partition_problem(
     """Return why none of the partitions that a rule names can run it; None if one can."""
     if "slurm_partition" not in resources:
         return None
-    num_gpus = _gpus_per_node(resources)
+    num_gpus = gpus_per_node(resources)
     runtime = resources.get("runtime")
     runtime_min = runtime if isinstance(runtime, int) else 0
     problems = []

@@ -1,5 +1,6 @@
 """What Snakemake's SLURM executor doesn't tell: jobs that can't start, and their time limits."""
 
+import getpass
 import math
 import os
 import re
@@ -44,13 +45,16 @@ _SBATCH_FLAG_BY_RESOURCE = {
     "constraint": "constraint",
     "nodes": "nodes",
     "tasks": "ntasks",
+    "tasks_per_node": "ntasks-per-node",
 }
 # Such as `30:00`, `4:00:00` or `2-00:00:00`.
 _TIME_LIMIT = re.compile(
     r"(?:(?P<days>\d+)-)?(?:(?P<hours>\d+):)?(?P<minutes>\d+):(?P<seconds>\d+)"
 )
 _TIMEOUT_S = 60
-_SINFO_TIMEOUT_S = 15
+_QUERY_TIMEOUT_S = 15
+# Name|state|time limit|GPUs|cores|memory.
+_PARTITION_FORMAT = "%R|%a|%l|%G|%c|%m"
 
 
 class QueuedJob(NamedTuple):
@@ -70,6 +74,9 @@ class Partition(NamedTuple):
     """Infinite if there is no limit."""
     gpus_per_node: int
     """The most that one of its nodes has."""
+    cores_per_node: int
+    """Those of such a node."""
+    memory_mb_per_node: int
 
     def describe(self) -> str:
         """Return its name, with its GPUs if it has any."""
@@ -221,15 +228,43 @@ def requeue() -> None:
 
 def read_partitions() -> dict[str, Partition]:
     """Return SLURM's partitions by their name; none if SLURM doesn't respond."""
-    listing = _run(["sinfo", "--all", "-h", "-o", "%R|%a|%l|%G"], _SINFO_TIMEOUT_S)
+    listing = _run(["sinfo", "--all", "--exact", "-h", "-o", _PARTITION_FORMAT], _QUERY_TIMEOUT_S)
     partitions: dict[str, Partition] = {}
-    # A partition has one line per kind of node. The one with the most GPUs is kept.
+    # A partition has one line per kind of node. That with the most GPUs, then cores, is kept.
     for line in listing.stdout.splitlines():
-        name, state, time_limit, gres = line.split("|")
-        num_gpus = requested_gpus({"gres": gres})
-        if name not in partitions or num_gpus > partitions[name].gpus_per_node:
-            partitions[name] = Partition(name, state == "up", _seconds(time_limit) / 60, num_gpus)
+        name, state, time_limit, gres, cores, memory_mb = line.split("|")
+        node = (requested_gpus({"gres": gres}), int(cores), int(memory_mb))
+        partition = Partition(name, state == "up", _seconds(time_limit) / 60, *node)
+        partitions[name] = max(partitions.get(name, partition), partition)
     return partitions
+
+
+def read_accounting_limit_min(partition: str, qos: str, account: str) -> float:
+    """Return the time limit [min] of a job's QOS, of its partition's QOS, or else of its account.
+
+    An empty QOS or account is the user's default. Without accounting, the limit is infinite.
+    """
+    limits = dict(_ask_accounting("qos", "format=Name,MaxWall"))
+    if not limits:
+        return math.inf
+    user = getpass.getuser()
+    accounts = [[account]] if account else _ask_accounting("user", user, "format=DefaultAccount")
+    fields = "format=Account,Partition,DefaultQOS,QOS,MaxWall"
+    associations = [
+        (of_partition, default_qos, allowed, max_wall)
+        for name, of_partition, default_qos, allowed, max_wall in _ask_accounting(
+            "association", f"user={user}", fields
+        )
+        if [name] in accounts and of_partition in ("", partition)
+    ]
+    # One for this partition goes before one for all.
+    _, default_qos, allowed, max_wall = max(associations, default=("", "", "", ""))
+    # As in slurmctld, a job without a QOS gets the default, else the only one, else `normal`.
+    qos = qos or default_qos or (allowed if allowed in limits else "normal")
+    settings = _run(["scontrol", "show", "partition", partition], _QUERY_TIMEOUT_S).stdout
+    names = [qos, *re.findall(r"\bQoS=(\S+)", settings)]
+    durations = [limits[name] for name in names if limits.get(name)] or [max_wall]
+    return min(map(_seconds, durations)) / 60
 
 
 def requested_gpus(resources: Mapping[str, int | float | str | None]) -> int:
@@ -237,6 +272,23 @@ def requested_gpus(resources: Mapping[str, int | float | str | None]) -> int:
     gres = str(resources.get("gres", ""))
     by_gres = 1 if gres == "gpu" else sum(int(count) for count in _GPUS_IN_GRES.findall(gres))
     return max(int(resources.get("gpu") or 0), by_gres)
+
+
+def gpus_per_node(resources: Mapping[str, int | float | str | None]) -> int:
+    """Return how many GPUs per node a job requests, by `gpu` or `gres`.
+
+    Expressions aren't evaluated: they count as no GPU, and as one node.
+    """
+    numbers = {name: value for name, value in resources.items() if isinstance(value, int)}
+    # `gpu` counts the GPUs of all nodes together, and `gres` those of one node.
+    by_gpu = math.ceil(numbers.get("gpu", 0) / (numbers.get("nodes") or 1))
+    return requested_gpus({"gpu": by_gpu, "gres": resources.get("gres", "")})
+
+
+def _ask_accounting(*query: str) -> list[list[str]]:
+    """Return the rows of `sacctmgr show`; none if the cluster has no accounting."""
+    listing = _run(["sacctmgr", "--noheader", "--parsable2", "show", *query], _QUERY_TIMEOUT_S)
+    return [] if listing.returncode else [line.split("|") for line in listing.stdout.splitlines()]
 
 
 def _refuse_endless_wait(job: JobStarted) -> None:
@@ -255,7 +307,7 @@ def _refuse_endless_wait(job: JobStarted) -> None:
         raise InputError(
             f"SLURM can't run {job.rule} with {' '.join(flags)} ({reason})",
             "a partition with suitable nodes and limits",
-            "open config.yaml in the folder that you pass as --profile. Under "
+            "open config.yaml in the folder that you pass as --workflow-profile. Under "
             "`default-resources`, choose another partition, or set `max_runtime` to the "
             "partition's time limit in minutes",
         )

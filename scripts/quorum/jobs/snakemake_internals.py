@@ -11,7 +11,7 @@ import importlib.metadata
 import subprocess
 import sys
 import tempfile
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -111,6 +111,22 @@ def default_resources(workflow: Any) -> list[str]:
     """Return the entries of `--default-resources` or of a profile, such as `gpu_partition=a100`."""
     defaults = workflow.resource_settings.default_resources
     return [] if defaults is None else list(defaults.args)
+
+
+def rule_resources(workflow: Any, rule: str) -> list[str]:
+    """Return a rule's resources in the same form, with `--set-resources` but without functions."""
+    return list(workflow.get_rule(rule).resources.args)
+
+
+def change_resources(workflow: Any, rule: str, changes: Mapping[str, int | str | None]) -> None:
+    """Set some of a rule's resources, even against `--set-resources`. None removes one."""
+    for name, value in changes.items():
+        workflow.get_rule(rule).resources[name] = value
+
+
+def rules_with_param(workflow: Any, function: Callable[..., object]) -> list[str]:
+    """Return the names of the rules that have a function among their params; see `before_dag`."""
+    return [rule.name for rule in workflow.rules if any(each is function for each in rule.params)]
 
 
 def command_line_settings(workflow: Any) -> dict[str, Any]:

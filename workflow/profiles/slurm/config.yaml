@@ -21,10 +21,10 @@ default-resources:
   # gpu_type: a100          # sbatch --gpus=a100:1
   # gpu_gres: gpu:a100:1    # sbatch --gres=gpu:a100:1
   # gpu_constraint: a100    # sbatch --constraint=a100
-  # If the partitions limit a job's time [min]:
+  # If your site limits a job's time more than its partitions and QOS do [min]:
   # max_runtime: 480
   # The speed from which a planned training's time is estimated [10^9 operations per second]:
-  # training_gflop_per_s: 10000
+  # training_gflop_per_s: 45000
 
 # If the cluster has no accounting, so that `sacct` doesn't work:
 # slurm-no-account: true

@@ -21,7 +21,7 @@ rule extract_features:
         **ON_GPU,
         # Measured: 0.7 GB and 2 minutes of CPU for 543 2D images.
         mem_mb=RESOURCES.for_samples(3000, bytes_per_vox=15, feature_copies=8),
-        runtime=SITE.runtime(240, RESOURCES.minutes(ms_per_image=100), on_gpu=True),
+        runtime=SITE.runtime(240, RESOURCES.minutes(ms_per_image=100)),
     params:
         scripts=SCRIPTS,
         files=file_flags,

@@ -30,9 +30,7 @@ rule score_other_tasks:
         **ON_GPU,
         # Measured: 2.0 GB and 14 minutes of CPU to find nodules in 40 phantom lungs; 30 s to rate 72.
         mem_mb=RESOURCES.for_samples(4000, bytes_per_vox=15, kb_per_image=20, feature_copies=3),
-        runtime=SITE.runtime(
-            240, RESOURCES.minutes(ms_per_image=20, ns_per_sample_vox=100), on_gpu=True
-        ),
+        runtime=SITE.runtime(240, RESOURCES.minutes(ms_per_image=20, ns_per_sample_vox=100)),
     params:
         scripts=SCRIPTS,
         files=file_flags,

@@ -28,8 +28,8 @@ from quorum.learning.planning.costs import FLOAT32_MEMORY_FACTOR
 Memory: TypeAlias = Callable[[Wildcards, int], int]
 """Returns a job's `mem_mb`, given the number of its attempt."""
 
-# ASSUME: on a cluster, a job on whole images gets 8 cores to feed its GPU, and at most 32 GB for
-# keeping its samples in memory. Larger sets are streamed (choice).
+# ASSUME: on a cluster, a job on whole images gets 8 cores to feed each GPU, and at most 32 GB for
+# keeping the samples of each in memory. Larger sets are streamed (choice).
 _CLUSTER_THREADS = 8
 _CLUSTER_SAMPLES_MB = 32_000
 # ASSUME: more threads don't make one network faster (choice).
@@ -161,7 +161,7 @@ class JobResources:
         return of_attempt
 
     def for_training(self, base_mb: int) -> Memory:
-        """Return the memory of a training: for its steps, its workers and its samples."""
+        """Return the memory of a training's process: for its steps, its workers and its samples."""
 
         def of_attempt(wildcards: Wildcards, attempt: int) -> int:
             experiment = self._planned(wildcards)
