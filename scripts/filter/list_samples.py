@@ -32,6 +32,7 @@ from quorum.core.tables import Row, write_table
 from quorum.data.datasets.folder import CaseSource, FolderSource
 from quorum.data.samples.description import describe_data_set, write_description
 from quorum.data.samples.expected_size import DataSetSize
+from quorum.data.samples.fields import has_target
 from quorum.data.samples.listing import write_listing
 from quorum.data.samples.measuring import measure_listed
 from quorum.data.samples.project_key import PROJECT_KEY_FILE, project_pseudonyms
@@ -117,7 +118,7 @@ def list_samples(
     if not usable:
         raise no_samples_error(pd.DataFrame(dropped_rows))
 
-    if config.spacing_mm is None:
+    if config.spacing_mm is None or has_target(source.sample_fields()):
         resolution = plan_resolution(
             source, usable, sizes, budget, has_linear_probe=has_linear_probe
         )

@@ -27,13 +27,14 @@ from quorum.core.tables import Row, read_table, write_table
 from quorum.data.samples.context import ReadContext
 from quorum.data.samples.cubes import CubeMaker
 from quorum.data.samples.description import DataSetDescription, read_description
+from quorum.data.samples.fields import has_target
 from quorum.data.samples.listing import read_listing
 from quorum.data.samples.maker import SampleMaker
 from quorum.data.samples.pseudonyms import dropped_row
 from quorum.data.samples.sample import ListedSample, listed_id
 from quorum.data.samples.shard_writer import ShardWriter
 from quorum.data.samples.source import SourceConfig
-from quorum.data.samples.whole_images import BoxMaker, InstanceMaker, WholeImageMaker
+from quorum.data.samples.whole_images import BoxMaker, InstanceMaker, PairMaker, WholeImageMaker
 from quorum.images.scans import ScanIndex
 
 
@@ -110,6 +111,8 @@ def make_samples(
 
 
 def _whole_image_maker(data_set: DataSetDescription, context: ReadContext) -> WholeImageMaker:
+    if has_target(data_set.fields):
+        return PairMaker(data_set, context)
     match data_set.legend.object_kind:
         case "instances":
             return InstanceMaker(data_set, context)

@@ -18,6 +18,7 @@ import pandas as pd
 import yaml
 from metastases import lay_out_metastases
 from PIL import Image
+from quarter_dose import lay_out_quarter_dose
 from sarcomas import lay_out_pet, lay_out_pet_ct
 from skimage.draw import polygon
 from sklearn.model_selection import KFold
@@ -45,10 +46,12 @@ def main() -> None:
         "bccd": _bccd,
         "brains": _brains,
         "breast": _breast,
+        "breast_clinical": _breast_clinical,
         "btcv": _btcv,
         "busi": _busi,
         "busi_classes": _busi_classes,
         "drishti": _drishti,
+        "flair": _flair,
         "hippocampus": _hippocampus,
         "isbi": _isbi,
         "kvasir": _kvasir,
@@ -56,6 +59,7 @@ def main() -> None:
         "lgg_sites": _lgg_sites,
         "metastases": lay_out_metastases,
         "monuseg": _monuseg,
+        "quarter_dose": lay_out_quarter_dose,
         "sarcomas-pet": lay_out_pet,
         "sarcomas-petct": lay_out_pet_ct,
     }
@@ -143,6 +147,18 @@ def _lgg_sites(sources: Path, out: Path) -> None:
     )
 
 
+def _flair(sources: Path, out: Path) -> None:
+    """T1 with FLAIR as its target, in every fourth slice; two hospitals are held out."""
+    for hospital, case, (t1, flair, _), mask in _read_lgg(sources):
+        # Where the set lacks a patient's T1, it repeats the FLAIR.
+        if np.array_equal(t1.dataobj, flair.dataobj):
+            continue
+        part = "held_out" if hospital in LGG_UNSEEN_HOSPITALS else "training"
+        for folder, volume in {"images": t1, "targets": flair, "masks": mask}.items():
+            nibabel.save(volume.slicer[..., ::4], _folder(out, part, folder) / f"{case}.nii.gz")
+    _write_description(out, targets="targets/{case}.nii.gz")
+
+
 def _read_lgg(
     sources: Path,
 ) -> Iterator[tuple[str, str, list[nibabel.Nifti1Image], nibabel.Nifti1Image]]:
@@ -208,6 +224,29 @@ def _breast(sources: Path, out: Path) -> None:
     cases = lesions["Image_filename"].str.removesuffix(".png")
     classes = pd.DataFrame({"case": cases, "class": lesions["Classification"]})
     classes.to_csv(out / "held_out/classes.csv", index=False)
+
+
+def _breast_clinical(sources: Path, out: Path) -> None:
+    """BrEaST's lesions with what is known before the ultrasound; every third one is held out."""
+    table = pd.read_excel(_find(sources, "breast_usg/*.xlsx")[0], na_values="not available")
+    lesions = table[table["Classification"] != "normal"].reset_index()
+    rows = pd.DataFrame({"image": lesions["Image_filename"], "class": lesions["Classification"]})
+    rows["age"] = lesions["Age"]
+    for column in ("Signs", "Symptoms"):
+        rows[column.lower()] = lesions[column].map(_present_or_absent, na_action="ignore")
+    is_held_out = rows.index % 3 == 2
+    training, held_out = rows[~is_held_out], rows[is_held_out]
+    for folder, part in (("training/images", training), ("held_out/images", held_out)):
+        for name in part["image"]:
+            shutil.copy(_find(sources, f"breast_usg/*/{name}")[0], _folder(out, folder))
+    training.to_csv(out / "training/labels.csv", index=False)
+    held_out.drop(columns="class").to_csv(out / "held_out/images/clinical.csv", index=False)
+    classes = {"case": held_out["image"].str.removesuffix(".png"), "class": held_out["class"]}
+    pd.DataFrame(classes).to_csv(out / "held_out/classes.csv", index=False)
+
+
+def _present_or_absent(cell: str) -> str:
+    return "absent" if cell == "no" else "present"
 
 
 def _bccd(sources: Path, out: Path) -> None:

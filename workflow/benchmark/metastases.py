@@ -39,7 +39,7 @@ def lay_out_metastases(sources: Path, out: Path) -> None:
         is_donor = (numbers >= FIRST_DONOR) & (numbers % 2 == seed)
         files = iter(random.permutation(donors.loc[is_donor, "file"]))
         for patient in patients:
-            scan = _Scan(sources / f"lidc/LIDC-IDRI-{patient:04}")
+            scan = LidcScan(sources / f"lidc/LIDC-IDRI-{patient:04}")
             lungs = scan.lung_voxels()
             num_pasted = 0
             while num_pasted < NODULES_PER_SCAN:
@@ -48,7 +48,9 @@ def lay_out_metastases(sources: Path, out: Path) -> None:
             scan.write(out / part, f"p{patient:04}.nii.gz")
 
 
-class _Scan:
+class LidcScan:
+    """A DICOM series, with the nodules that any reader outlined if it is LIDC-IDRI's."""
+
     def __init__(self, folder: Path) -> None:
         files = sitk.ImageSeriesReader.GetGDCMSeriesFileNames(str(folder))
         if not files:
@@ -91,6 +93,7 @@ class _Scan:
         return False
 
     def write(self, part: Path, name: str) -> None:
+        """Write the image and the mask into their folders."""
         for folder, array in ((part / "images", self.hu), (part / "masks", self.mask)):
             folder.mkdir(parents=True, exist_ok=True)
             image = sitk.GetImageFromArray(array)

@@ -38,6 +38,25 @@ sets:
       - "train_model={budget: null}"
     sources:
       lgg: the folder kaggle_3m of https://www.kaggle.com/datasets/mateuszbuda/lgg-mri-segmentation
+  quarter_dose:
+    title: Chest CT, full dose from a simulated quarter
+    measure: PSNR
+    unit: HU
+    # These runs also restore the clean targets, which they should leave alone.
+    tried_on_targets: [restoration]
+    sources:
+      chest_cts: a folder of DICOM files for each patient in quarter_dose.py, from https://www.cancerimagingarchive.net
+  flair:
+    title: LGG, FLAIR from T1, at two unseen hospitals
+    measure: PSNR
+    unit: grey levels
+    sources:
+      lgg: the folder kaggle_3m of https://www.kaggle.com/datasets/mateuszbuda/lgg-mri-segmentation
+  breast_clinical:
+    title: BrEaST, cancer in ultrasound
+    measure: AUROC
+    sources:
+      breast_usg: the images' folder and the workbook of https://www.cancerimagingarchive.net/collection/breast-lesions-usg
 
 # The first runs, with a budget of 1, by set. Each is an experiment: `null` for the bundled one of that
 # name, or else its settings.
@@ -147,3 +166,18 @@ sites:
       schedule: {name: polynomial, warmup_steps: 10}
       ema_decay: 0
     sites_without_privacy: {<<: *private, strategy: {name: private, epsilon: null}}
+
+# The extension `restoration`: its default, and RED-CNN with the same budget.
+restoration:
+  quarter_dose:
+    restoration: null
+    red_cnn: null
+  flair:
+    flair_from_t1: {task: {name: image_to_image}, budget: 0.5}
+
+# The default classifier with and without clinical data. run_clinical_alone.py fits these without images.
+clinical:
+  breast_clinical:
+    images_alone: {task: *classes}
+    clinical_alone: {clinical: &clinical [age, signs, symptoms]}
+    images_and_clinical: {task: *classes, clinical: *clinical}

@@ -6,6 +6,7 @@ from pathlib import Path
 import yaml
 from network_runs import FOLDER_RUNS, NETWORK_RUNS, NETWORK_SETS
 from records import describe_network, describe_origin, run_timed, write_record
+from score_restored import CLEAN_PREDICTIONS
 
 from quorum.core.files import write_text
 
@@ -38,6 +39,9 @@ def main() -> None:
     prediction_s = run_timed(
         study, f"{name}_prediction", "predict", data / "held_out/images", *paths
     )
+    if name in NETWORK_SETS[data_set].get("tried_on_targets", ()):
+        paths[-1] = str(predictions.with_name(CLEAN_PREDICTIONS))
+        run_timed(study, f"{name}_targets", "predict", data / "held_out/targets", *paths)
 
     record = {
         "set": data_set,

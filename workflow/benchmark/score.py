@@ -6,6 +6,7 @@ Every row has a `case`, its `patient` and a `value`. By the set's measure, a row
     AJI    an image
     AUROC  an image, with its probability of cancer, and whether that `is_true`
     AP50   a box of a `label`, with its confidence, and whether it `is_true`; a missed one has none
+    PSNR   a restored image; see score_restored.py
 """
 
 import argparse
@@ -23,6 +24,7 @@ from numpy.typing import NDArray
 from PIL import Image
 from pycocotools.mask import iou as box_ious
 from scipy import ndimage
+from score_restored import score_restored
 
 Array: TypeAlias = NDArray[Any]
 Rows: TypeAlias = Iterator[dict[str, object]]
@@ -124,7 +126,13 @@ def score_boxes(held_out: Path, predictions: Path) -> Rows:
                 yield {**row, "value": np.nan, "is_true": True}
 
 
-SCORERS = {"Dice": score_masks, "AJI": score_instances, "AUROC": score_classes, "AP50": score_boxes}
+SCORERS = {
+    "Dice": score_masks,
+    "AJI": score_instances,
+    "AUROC": score_classes,
+    "AP50": score_boxes,
+    "PSNR": score_restored,
+}
 
 
 def _mask_pairs(references: Path, predictions: Path) -> Iterator[tuple[str, Array, Array]]:

@@ -29,6 +29,8 @@ class TaskConfig(Settings):
     """The publication of its method."""
     predicts_masks: ClassVar[bool] = False
     """Whether predict_samples and score_segmentations score it, instead of score_other_tasks."""
+    predicts_images: ClassVar[bool] = False
+    """Whether it turns each image into the target that a folder has for it."""
     is_planned: ClassVar[bool] = False
     """Whether a budget chooses its steps, optimizer and augmentation, and not only its crops."""
     is_explainable: ClassVar[bool] = False

@@ -14,7 +14,7 @@ from quorum.folders.parsers.declarations import instances_file
 from quorum.folders.parsers.findings import split_findings
 from quorum.folders.parsers.outlines import file_of
 from quorum.folders.parsers.soft_masks import SoftMaskThreshold
-from quorum.images.legend import Legend
+from quorum.images.legend import Channel, Legend
 from quorum.images.points import Point
 from quorum.images.tiff_files import side_files
 from quorum.images.volume_files import detached_data_files
@@ -87,6 +87,19 @@ class UnusableMask(NamedTuple):
 
 
 @dataclass(frozen=True)
+class TargetImage:
+    """The image into which a case's image is to be turned. The files are as in `FolderCase`."""
+
+    images: tuple[str, ...]
+    series_files: tuple[tuple[str, ...], ...] = ()
+    channel_names: tuple[str, ...] = ()
+    channels: tuple[Channel, ...] = ()
+    """The names and units that the channels of all targets have."""
+    is_same_contrast: bool = False
+    """Whether the images differ from their targets only in fine detail, such as noise."""
+
+
+@dataclass(frozen=True)
 class FolderCase:
     """One image of a folder, in plain values, so that it can be sent to another job as JSON."""
 
@@ -100,6 +113,7 @@ class FolderCase:
     """If its image is a single DICOM file, such as an X-ray: that file's SOPInstanceUID."""
     masks: tuple[MaskSource, ...] = ()
     """A reader who has none for a structure didn't draw it. That differs from an empty mask."""
+    target_image: TargetImage | None = None
     field_of_view: str | None = None
     """A mask file outside of which all voxels are ignored."""
     skips_slices: bool = False
@@ -134,6 +148,21 @@ class FolderCase:
     def mask_files(self) -> list[str]:
         """The files of its masks, each once."""
         return list(dict.fromkeys(mask.path for mask in self.masks if mask.path))
+
+    @property
+    def target_case(self) -> "FolderCase":
+        """Its `target_image` as a case of its own, which can be read like any image."""
+        assert self.target_image
+        return FolderCase(
+            self.name,
+            self.patient,
+            self.target_image.images,
+            self.target_image.series_files,
+            legend=Legend(self.target_image.channels),
+            channel_names=self.target_image.channel_names,
+            spacing_mm=self.spacing_mm,
+            data_kind=self.data_kind,
+        )
 
     def target(self, names: Sequence[str]) -> list[float]:
         """Return for each class or finding 1 if the case has it, 0 if not, and nan if unknown."""
@@ -172,13 +201,14 @@ class FolderCase:
 
     def require_a_usable_mask(self) -> None:
         """Raise `Dropped` if the case had masks, but nothing is left to learn or compare."""
-        if self.unusable and not (self.masks or self.category):
+        if self.unusable and not (self.masks or self.category or self.target_image):
             raise Dropped(self.unusable[0].reason, self.unusable[0].detail)
 
     def all_files(self) -> list[str]:
-        """Return the files, and the series' UIDs, of its images and masks."""
+        """Return the files, and the series' UIDs, of its images, masks and target."""
         slices = chain.from_iterable(self.series_files)
-        return [*slices, *self.images, *self.mask_files, *filter(None, [self.field_of_view])]
+        files = [*slices, *self.images, *self.mask_files, *filter(None, [self.field_of_view])]
+        return files + (self.target_case.all_files() if self.target_image else [])
 
     def files_on_disk(self, root: Path) -> list[Path]:
         """Return the files that it is read from. `series_files` are relative to `root`."""
@@ -188,4 +218,5 @@ class FolderCase:
         paths = [Path(path) for path in dict.fromkeys(map(file_of, files))]
         others = [file for path in paths for file in detached_data_files(path) + side_files(path)]
         others += filter(os.path.isfile, (instances_file(Path(path)) for path in self.mask_files))
+        others += self.target_case.files_on_disk(root) if self.target_image else []
         return slices + paths + others

@@ -19,6 +19,7 @@ from quorum.folders.files.grouping import NO_MASK, to_cases
 from quorum.folders.files.listing import list_files
 from quorum.folders.files.unreadable import exclude_unreadable
 from quorum.folders.issues import folder_faults
+from quorum.folders.issues.checks import sample_evenly
 from quorum.folders.issues.unlabelled_slices import find_skipping_cases, with_skipped_slices
 from quorum.folders.masks import boxes, channels, numbered_lesions, readers, segments, structures
 from quorum.folders.masks.binary_instances import mark_binary_masks
@@ -32,6 +33,7 @@ from quorum.folders.settings import (
     StructureRule,
     UnclearRolesError,
 )
+from quorum.folders.voxels import targets
 from quorum.folders.voxels.reading import CaseMasks, grid_file, read_grid, read_masks
 from quorum.folders.voxels.survey import (
     CaseSurvey,
@@ -123,6 +125,8 @@ class FolderDraft:
         self.decide_grid_channel(threads)
         self.decide_spacing()
         self.decide_planes()
+        if self.needs_images and self.table.with_role("target"):
+            self.decide_targets()
         if self.needs_images:
             cases = self.described_cases()
             folder_faults.refuse_mask_as_channel(
@@ -319,6 +323,48 @@ class FolderDraft:
         planes = find_planes([self.surveys[case.name].geometry for case in self.cases])
         self.legend = replace(self.legend, planes=planes)
         self.surveys = {name: survey.reoriented(planes) for name, survey in self.surveys.items()}
+
+    def decide_targets(self) -> None:
+        """Check that each target lies on its image's grid, and find the targets' units.
+
+        Raises:
+            OpenQuestionError: If one doesn't, unless the user has allowed to skip it.
+        """
+        surveys: dict[str, CaseSurvey] = {}
+
+        def check(case: FolderCase) -> FolderCase:
+            image, target = self.images.survey(case), self.images.survey(case.target_case)
+            grid = read_grid(replace(case, legend=self.legend), image.scans, image.headers)
+            target_grid = read_grid(case.target_case, target.scans, target.headers)
+            targets.orientation_on_grid(case, target_grid.geometry, grid.geometry)
+            surveys[case.name] = replace(self.surveys[case.name], channels=target.channels)
+            return case
+
+        self._refine(check)
+        faults = (case.dropped for case in self.excluded if case.dropped)
+        apart = [fault.detail for fault in faults if fault.reason == targets.OTHER_GRID]
+        if apart and not self.settings.skips_unusable:
+            raise OpenQuestionError(
+                f"{len(apart)} of {len(apart) + len(self.cases)} targets are on another grid than "
+                f"their image: {apart[0]}",
+                "each target on the voxels of its image (`quorum register` aligns and resamples "
+                "one), or your permission to go on without these cases",
+                "skips_unusable: true",
+            )
+        if not self.cases:
+            return
+        target_cases = [case.target_case for case in self.cases]
+        described = tuple(channels.describe_channels(target_cases, surveys, declared=None))
+        self.cases = [targets.with_target_facts(case, channels=described) for case in self.cases]
+        cases = self.described_cases()
+        training = [case for case in cases if case.published_part != "test"] or cases
+        if targets.have_same_contrast(sample_evenly(training), self.query.root):
+            self.cases = [
+                targets.with_target_facts(
+                    case, channels=self.legend.channels, is_same_contrast=True
+                )
+                for case in self.cases
+            ]
 
     def decide_skipped_slices(self) -> None:
         """Mark the cases whose masks are on every few slices only."""

@@ -34,7 +34,7 @@ ANNOTATION_SUFFIXES = (".json", ".xml", ".txt")
 NO_PATIENT = "not in the table"
 CONFLICTING_CLASS = "conflicting classes"
 
-Role: TypeAlias = Literal["image", "mask", "field_of_view", "unused"]
+Role: TypeAlias = Literal["image", "mask", "target", "field_of_view", "unused"]
 
 # The folder of a study's results has this file.
 _STUDY_MARKER = "source.json"
@@ -281,6 +281,7 @@ def match_patterns(
     entries = {
         "field_of_view": patterns.field_of_view,
         "mask": patterns.masks,
+        "target": patterns.targets,
         "image": patterns.images,
     }
     compiled = [(parse_pattern(entry), role) for role in entries for entry in entries[role] or ()]

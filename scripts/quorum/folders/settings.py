@@ -17,7 +17,7 @@ from quorum.folders.parsers.patterns import PatternEntry, parse_pattern
 from quorum.images.legend import BoxUnits, colour_label
 
 SETTINGS_FILE = "quorum.yaml"
-PATTERN_KEYS = ("images", "masks", "field_of_view", "segments")
+PATTERN_KEYS = ("images", "masks", "targets", "field_of_view", "segments")
 
 
 def _parse_label(value: object) -> object:
@@ -98,6 +98,11 @@ class FolderSettings(Settings):
     """One or more patterns of the masks' paths, such as `{reader}/{case}.png`.
 
     With `{pattern: ..., merge: true}`, the files of one case, reader and structure are merged.
+    """
+    targets: _Entries | None = None
+    """One or more patterns of the images to restore to, such as `full_dose/{case}.nii.gz`.
+
+    A study then learns to turn each image into its target, which must have the same voxels.
     """
     field_of_view: _Entries | None = None
     """One or more patterns of masks outside of which all voxels are ignored."""
@@ -226,7 +231,10 @@ class FolderSettings(Settings):
     With `{other: [normal, benign]}`, the probabilities of these two are added.
     """
     skips_unusable: bool | None = None
-    """Whether to go on if over a fifth of the annotations are unreadable or outside the images."""
+    """Whether to go on if over a fifth of the annotations are unreadable or outside the images.
+
+    Likewise if any of the `targets` is on another grid than its image.
+    """
     trusts_masks: bool | None = None
     """Whether to train on masks that seem wrong, as when two readers' labels look swapped."""
     trusts_sform: bool | None = None

@@ -71,6 +71,10 @@ def list_facts(
         units = joined(f"{channel.name} [{channel.unit}]" for channel in channels)
         evidence = dict.fromkeys(origins[f"channel {channel.name}"] for channel in channels)
         facts.append(Fact("channels", units, "; ".join(evidence)))
+    if cases and (target := cases[0].target_image):
+        units = joined(f"{channel.name} [{channel.unit}]" for channel in target.channels)
+        relation = "in fine detail, such as noise" if target.is_same_contrast else "in contrast"
+        facts.append(Fact("target channels", units, f"they differ from the images {relation}"))
     if cases:
         facts.append(Fact("spacing", _spacing(description), origins["spacing"]))
     if description.legend.planes:

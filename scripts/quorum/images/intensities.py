@@ -67,6 +67,35 @@ def to_network_scale(image: Array, coverage: BoolArray, channels: Sequence[Chann
     return rounded
 
 
+def channel_scale(values: Array, coverage: BoolArray, channel: Channel) -> tuple[float, float]:
+    """Return the offset and the gain of a channel (z, y, x) in `to_network_scale`.
+
+    A sample stores `(value - offset) * gain`.
+    """
+    if channel.unit != RELATIVE:
+        return 0.0, PHYSICAL_SCALE / channel.magnitude if channel.is_physical else 1.0
+    if channel.has_bright_spots:
+        coverage = coverage & (values <= bright_spot_limit(values))
+    low, body = body_values(values, coverage)
+    high = sorted_percentile(body, SCALING_PERCENTILES[1])
+    return low, FULL_SCALE / max(high - low, 1e-9)
+
+
+def channel_scales(image: Array, coverage: BoolArray, channels: Sequence[Channel]) -> Array:
+    """Return the `channel_scale` of each channel of an image (channel, z, y, x): (channel, 2)."""
+    filled = (with_padding_raised(values, coverage) for values in image)
+    pairs = zip(filled, channels, strict=True)
+    return np.array([channel_scale(values, coverage, channel) for values, channel in pairs])
+
+
+def with_padding_raised(values: Array, coverage: BoolArray) -> Array:
+    """Return a channel (z, y, x) whose padding and missing values are its lowest covered one."""
+    if coverage.all():
+        return values
+    lowest = values[coverage].min()
+    return np.where(np.isfinite(values), np.maximum(values, lowest), lowest)
+
+
 def body_values(values: Array, coverage: BoolArray | None = None) -> tuple[float, Array]:
     """Return a channel's darkest value, and its values that aren't dark background, sorted.
 
@@ -139,16 +168,10 @@ def _ascending(values: Array) -> Array:
 
 
 def _scale(values: Array, coverage: BoolArray, channel: Channel) -> Array:
-    if not coverage.all():
-        # Padding and voxels without a value are raised to the lowest covered value.
-        lowest = values[coverage].min()
-        values = np.where(np.isfinite(values), np.maximum(values, lowest), lowest)
+    values = with_padding_raised(values, coverage)
+    offset, gain = channel_scale(values, coverage, channel)
     if channel.unit == RELATIVE:
-        if channel.has_bright_spots:
-            coverage = coverage & (values <= bright_spot_limit(values))
-        low, body = body_values(values, coverage)
-        high = sorted_percentile(body, SCALING_PERCENTILES[1])
-        values = (values.astype(np.float64) - low) * (FULL_SCALE / max(high - low, 1e-9))
+        values = (values.astype(np.float64) - offset) * gain
     elif channel.is_physical:
-        values = values * (PHYSICAL_SCALE / channel.magnitude)
+        values = values * gain
     return values.astype(np.float32)

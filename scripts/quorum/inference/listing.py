@@ -348,6 +348,8 @@ def _with_cases(table: FileTable, query: FolderQuery) -> FileTable:
     for row in table.rows:
         if row.role in ("mask", "field_of_view"):
             row.set_unused(_MASK)
+        elif row.role == "target":
+            row.set_unused("a target")
     if any(may_be_dicom(row.path) for row in table.with_role("image")):
         dicom.read_image_headers(table, query)
     for name, rows in assign_cases(table).items():

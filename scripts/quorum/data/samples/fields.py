@@ -1,5 +1,6 @@
 """Fields: the values that each sample of a shard has. A field is one HDF5 dataset."""
 
+from collections.abc import Iterable
 from typing import NamedTuple
 
 from quorum.core.data_kinds import DATA_KINDS
@@ -71,6 +72,9 @@ COMMON_FIELDS = (
 CT_IMAGE = SampleField("image", None, f"channel {GRID}", "HU", "CT")
 """Says that the images are in HU. Otherwise, new images are scaled like MR for a network."""
 
+TARGET = "target_image"
+"""The array into which the image is to be turned. Samples that have one are never resampled."""
+
 CUBE_FIELDS = (
     SampleField("image", "int16", f"channel {GRID}", "HU", "the scan; uncovered: nearest covered"),
     SampleField("center_lps_mm", "float64", (3,), "mm", "the nodule's centre: x y z in LPS"),
@@ -103,6 +107,23 @@ def box_field(name: str, meaning: str = "") -> SampleField:
     They follow the image when it is reoriented or resampled.
     """
     return SampleField(name, "float64", (None, 6), "voxel", meaning, is_boxes=True)
+
+
+def target_fields(num_channels: int) -> tuple[SampleField, ...]:
+    """Return the fields of a sample whose `TARGET` has so many channels."""
+    return (
+        SampleField(TARGET, "float32", f"channel {GRID}", "", "(the file's value - offset) * gain"),
+        SampleField(
+            "target_scale", "float64", (num_channels, 2), "", "each channel's offset, gain"
+        ),
+        SampleField("target_units", TEXT, (), "", "each channel's unit, separated by |"),
+        SampleField("is_same_contrast", "bool", (), "", "the target has the image's own scale"),
+    )
+
+
+def has_target(fields: Iterable[SampleField]) -> bool:
+    """Return whether these are the fields of images that are to be turned into a `TARGET`."""
+    return any(field.name == TARGET for field in fields)
 
 
 def structure_fields(num_structures: int) -> tuple[SampleField, ...]:

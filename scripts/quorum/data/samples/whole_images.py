@@ -135,6 +135,20 @@ class WholeImageMaker(SampleMaker):
         return rows
 
 
+class PairMaker(WholeImageMaker):
+    """Keeps the voxels of an image and its target, since resampling would change noise and edges.
+
+    Each sample is taken to have the shard's spacing, whatever that of its files is.
+    """
+
+    def _read(self, listed: ListedSample) -> Sample:
+        sample = super()._read(listed)
+        origin_lps_mm = sample.grid.index_to_lps((0, 0, 0))
+        direction = sample.grid.direction
+        geometry = Geometry.regular(sample.shape_vox, self._spacing_mm, origin_lps_mm, direction)
+        return replace(sample, geometry=geometry)
+
+
 class InstanceMaker(WholeImageMaker):
     """Stores the majority's objects as borders and cores, so that touching ones stay apart."""
 

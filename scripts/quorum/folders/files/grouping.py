@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import TypeAlias
 
 from quorum.core.errors import DropReason, InputError
-from quorum.folders.cases import CaseLabel, FolderCase, MaskSource
-from quorum.folders.file_table import FileRow, FileTable, FolderQuery
+from quorum.folders.cases import CaseLabel, FolderCase, MaskSource, TargetImage
+from quorum.folders.file_table import FileRow, FileTable, FolderQuery, Role
 from quorum.folders.files.channel_order import in_declared_order
 from quorum.folders.files.series_channels import UNCLEAR_CHANNELS, why_not_overlaid
 from quorum.folders.names import (
@@ -28,6 +28,7 @@ CASE_FIELDS = ("case", "patient", "category", "part", "site")
 FOR_PREDICTION = "kept for prediction"
 NO_MASK = "no mask"
 NO_LABEL = "no label"
+NO_TARGET = "no target"
 
 RowsByCase: TypeAlias = dict[str, list[FileRow]]
 _Identity: TypeAlias = tuple[str, ...]
@@ -46,7 +47,8 @@ def assign_cases(table: FileTable) -> RowsByCase:
     """
     images = table.with_role("image")
     leaders = images or table.with_role("mask")
-    followers = table.with_role("field_of_view") + (table.with_role("mask") if images else [])
+    followers = table.with_role("field_of_view") + table.with_role("target")
+    followers += table.with_role("mask") if images else []
     groups = _group(leaders)
     _join(followers, groups, table)
 
@@ -73,6 +75,7 @@ def mark_incomplete(rows_by_case: RowsByCase, table: FileTable, query: FolderQue
     needs_images = query.needs_images is not False and bool(usual)
     has_labels = bool(table.findings) or any(row.category for row in table.rows)
     lacking = NO_LABEL if has_labels and not table.with_role("mask") else NO_MASK
+    has_target_images = bool(table.with_role("target"))
     has_boxes = table.has_boxes
     needs_images |= has_boxes
     boxed_parts = {published_part(row.part) for row in table.rows if row.coding == "boxes"}
@@ -88,10 +91,14 @@ def mark_incomplete(rows_by_case: RowsByCase, table: FileTable, query: FolderQue
             has_target = query.settings.missing == "absent" and (
                 part != "test" or part in boxed_parts
             )
+        if has_target_images:
+            has_target = any(row.role == "target" for row in rows)
         dropped = None
         if not has_target and part == "test":
             for row in rows:
                 row.set_unused(FOR_PREDICTION if row.role == "image" else NO_MASK)
+        elif not has_target and has_target_images:
+            dropped = DropReason(NO_TARGET, f"no file of `targets` belongs to {first.path}")
         elif not has_target:
             dropped = DropReason(
                 lacking,
@@ -145,12 +152,9 @@ def to_cases(table: FileTable, query: FolderQuery) -> list[FolderCase]:
         return FolderCase(
             name=name,
             patient=first.patient,
-            images=tuple(row.series or str(query.root / row.path) for row in files),
-            series_files=tuple(
-                tuple(row.path for row in slices)
-                for slices in channels.values()
-                if slices[0].series
-            ),
+            images=_images(channels, query.root),
+            series_files=_series_files(channels),
+            target_image=_target_image(rows, query.root),
             masks=tuple(mask_source(row, query.root) for row in rows if row.role == "mask"),
             field_of_view=fields[0] if fields else None,
             channel_names=channel_names if are_named else declared_channels,
@@ -187,6 +191,22 @@ def mask_source(row: FileRow, root: Path) -> MaskSource:
         repeat=row.repeat,
         segment=row.segment,
     )
+
+
+def _images(channels: Mapping[str, Sequence[FileRow]], root: Path) -> tuple[str, ...]:
+    return tuple(first.series or str(root / first.path) for first, *_ in channels.values())
+
+
+def _series_files(channels: Mapping[str, Sequence[FileRow]]) -> tuple[tuple[str, ...], ...]:
+    return tuple(tuple(row.path for row in rows) for rows in channels.values() if rows[0].series)
+
+
+def _target_image(rows: Iterable[FileRow], root: Path) -> TargetImage | None:
+    channels = _rows_by_channel(rows, declared=(), role="target")
+    if not channels:
+        return None
+    names = tuple(first.channel or first.modality for first, *_ in channels.values())
+    return TargetImage(_images(channels, root), _series_files(channels), names)
 
 
 def _mask_of_other_side(rows: Sequence[FileRow]) -> str:
@@ -227,7 +247,7 @@ def _group(rows: Iterable[FileRow]) -> dict[_Identity, list[FileRow]]:
 def _join(
     followers: Sequence[FileRow], groups: dict[_Identity, list[FileRow]], table: FileTable
 ) -> None:
-    """Add masks and fields of view to their cases. A mask that has none starts a new case."""
+    """Add masks, targets and fields of view to their cases. A mask without one starts a case."""
     identities = list(groups)
     is_known = [any(values) for values in zip(*identities, strict=True)]
     indexes: dict[tuple[bool, ...], dict[_Identity, list[_Identity]]] = {}
@@ -258,12 +278,12 @@ def _join(
         else:
             orphans.append(row)
 
-    for role in ("mask", "field_of_view"):
+    for role in ("mask", "target", "field_of_view"):
         lost = [row for row in orphans if row.role == role]
         if table.patterns and lost and len(lost) == len(table.with_role(role)):
             raise _unpaired_error(lost[0], groups[identities[0]][0])
     for row in orphans:
-        if row.role == "field_of_view":
+        if row.role != "mask":
             row.set_unused("no image")
     groups |= _group(row for row in orphans if row.role == "mask")
 
@@ -278,7 +298,7 @@ def _unpaired_error(row: FileRow, image: FileRow) -> InputError:
         f"patterns differ: {row.path} has {values(row)}, but {image.path} has "
         f"{values(image) or 'no wildcard'}",
         "each wildcard in your file patterns, such as {case}, to match the same text in the path "
-        "of an image and in that of its mask",
+        f"of an image and in that of its {row.role.replace('_', ' ')}",
         "correct the patterns in quorum.yaml, or after --images and --masks (you can limit a "
         "wildcard with a regular expression: {case,\\d+} matches only digits)",
     )
@@ -355,10 +375,12 @@ def _channels(rows: Iterable[FileRow]) -> set[str]:
     return {row.channel for row in rows if row.role == "image"}
 
 
-def _rows_by_channel(rows: Iterable[FileRow], declared: Sequence[str]) -> dict[str, list[FileRow]]:
+def _rows_by_channel(
+    rows: Iterable[FileRow], declared: Sequence[str], role: Role = "image"
+) -> dict[str, list[FileRow]]:
     """Return the images' rows by channel: in the order of the setting channels, or sorted."""
     channels = defaultdict(list)
     for row in rows:
-        if row.role == "image":
+        if row.role == role:
             channels[row.channel].append(row)
     return {name: channels[name] for name in in_declared_order(channels, declared)}

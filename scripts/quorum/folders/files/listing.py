@@ -1,6 +1,7 @@
 """Fill the table of a folder's files: from patterns, from a format, or from an ordinary layout."""
 
 from collections.abc import Callable
+from dataclasses import replace
 
 from quorum.core.errors import InputError
 from quorum.core.walking import ACCESS_ADVICE
@@ -26,6 +27,7 @@ from quorum.folders.files.formats import (
     patient_table,
 )
 from quorum.folders.files.formats.annotated_images import AnnotatedImages
+from quorum.folders.files.target_names import with_image_patterns
 from quorum.folders.names import UNSUPPORTED_SUFFIXES
 from quorum.folders.parsers.outlines import file_of
 from quorum.folders.settings import UnclearJoinError, UnclearRolesError
@@ -75,6 +77,8 @@ def find_roles(query: FolderQuery) -> FileTable:
                 "quorum.yaml and from the command line",
             )
         return annotated.recognise(table)
+    if query.settings.targets:
+        return _list_by_patterns(replace(query, settings=with_image_patterns(query)))
     if query.settings.masks:
         return annotated.recognise(_list_without_boxes(query))
     return _list_boxes_or_other_labels(annotated, query)
@@ -160,16 +164,20 @@ def _list_boxes_or_other_labels(annotated: AnnotatedImages, query: FolderQuery) 
 
 def _list_without_boxes(query: FolderQuery) -> FileTable:
     if query.settings.masks or (query.settings.images and not AnnotatedImages(query).outlines):
-        rows = match_patterns(query, query.settings)
-        suffixes = (*IMAGE_SUFFIXES, *ANNOTATION_SUFFIXES)
-        has_dicom = any(not row.path.lower().endswith(suffixes) for row in rows)
-        return FileTable(rows, "your patterns", query.settings, has_dicom=has_dicom)
+        return _list_by_patterns(query)
     for list_format in [annotated_images.list_files] if query.settings.images else FORMATS:
         if table := list_format(query):
             if query.settings.field_of_view:
                 _add_fields_of_view(table, query)
             return table
     raise _no_layout_error(query)
+
+
+def _list_by_patterns(query: FolderQuery) -> FileTable:
+    rows = match_patterns(query, query.settings)
+    suffixes = (*IMAGE_SUFFIXES, *ANNOTATION_SUFFIXES)
+    has_dicom = any(not row.path.lower().endswith(suffixes) for row in rows)
+    return FileTable(rows, "your patterns", query.settings, has_dicom=has_dicom)
 
 
 def _add_fields_of_view(table: FileTable, query: FolderQuery) -> None:

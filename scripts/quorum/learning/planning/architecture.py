@@ -48,6 +48,7 @@ from quorum.learning.planning.draft import Draft
 from quorum.learning.planning.fingerprint import Fingerprint
 from quorum.learning.planning.linear_probe import plan_linear_probe
 from quorum.learning.planning.resolution import MIN_LESION_DIAMETER_VOX
+from quorum.learning.planning.restoration import plan_restoration
 from quorum.learning.planning.topology import (
     MIN_SIDE_VOX,
     UNetTopology,
@@ -124,6 +125,8 @@ def choose_architecture(draft: Draft) -> None:
         _require_known_laterality(draft.data)
     if isinstance(draft.settings.task, ImageLevelTaskConfig):
         _plan_classifier(draft)
+    elif draft.settings.task.predicts_images:
+        plan_restoration(draft)
     elif _suits_pretrained_segmenter(draft):
         _choose_dinov2(draft, "dinov2_segmenter", _small_budget_segmenter(draft.data))
         draft.choose({"crop_vox": draft.data.large_vox}, "the whole image")

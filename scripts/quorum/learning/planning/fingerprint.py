@@ -165,6 +165,8 @@ class Fingerprint(Settings):
     """Whether the channels are red, green and blue, and most images are neither grey nor dark."""
     is_scaled_per_image: bool = False
     """Whether the intensities have no unit, as in MR, and were scaled in each image."""
+    has_same_contrast: bool = False
+    """Whether the images have targets, from which they differ only in fine detail."""
     are_cubes: bool = False
     """Whether the samples are cut out around nodules, and so aren't whole images."""
     common_lesion_vox: Shape | None = None
@@ -260,6 +262,7 @@ def extract_fingerprint(
         channels=samples.channels,
         is_bright_colour=_is_bright_colour(samples, indices),
         is_scaled_per_image=units == {RELATIVE},
+        has_same_contrast=bool(np.any(samples.columns.get("is_same_contrast", False))),
         mixes_planes=len(planes) > 1,
         left_right_axes=tuple(sorted({_left_right_axis(plane) for plane in planes})),
         num_structures=max(len(samples.structures), 1),

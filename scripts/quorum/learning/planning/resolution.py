@@ -12,6 +12,7 @@ from quorum.config.planned import GPU_BUDGET
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import Dropped
 from quorum.data.samples.context import ReadContext
+from quorum.data.samples.fields import has_target
 from quorum.data.samples.grid import reorient, with_cores
 from quorum.data.samples.sample import ImageSize, ListedSample
 from quorum.data.samples.source import SourceConfig
@@ -89,6 +90,10 @@ def plan_resolution(
     held_out = never_trained_parts(sample.published_part for sample in listed)
     training = [sample for sample in listed if sample.published_part not in held_out] or listed
     training_sizes = [sizes[sample.sample_id] for sample in training]
+    if has_target(source.sample_fields()):
+        spacings_mm = np.array([size.spacing_mm for size in training_sizes])
+        reason = f"the median; none is resampled, and the images have {_spacing_range(spacings_mm)}"
+        return Resolution(_rounded(np.median(spacings_mm, axis=0)), reason)
     if source.downloaded_collection:
         chosen = choose_resolution(training_sizes, (), budget)
         return chosen._replace(reason=f"{chosen.reason}, as far as is known before the download")

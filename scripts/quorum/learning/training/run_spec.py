@@ -96,7 +96,7 @@ class RunSpec(Settings):
     domain: TrainingDomain | None = None
     """The distribution of its training images; None for cubes around nodules."""
     classes: tuple[str, ...] = ()
-    """Names of a classifier's outputs; `Task.select` fills them in."""
+    """Names of a classifier's outputs, or units of a restoration's; `Task.select` fills them in."""
     has_findings: bool = False
     """Whether its column of classes lists several for some samples, so that none is exclusive."""
     clinical: dict[str, ClinicalColumn] = Field(default_factory=dict)

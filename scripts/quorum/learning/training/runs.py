@@ -19,6 +19,7 @@ from quorum.core.provenance import current_provenance
 from quorum.core.pseudonyms import patient_digest
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import write_table
+from quorum.data.samples.fields import TARGET
 from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.seen_patients import find_seen
 from quorum.data.splits.split import TEST_PART, fold_name, run_samples
@@ -79,6 +80,13 @@ def prepare_run(
             "results, and correct those problems",
         )
     settings = experiment.settings
+    if TARGET in samples.arrays and not settings.task.predicts_images:
+        raise InputError(
+            f"the experiment {experiment.name} doesn't restore images, but the folder has targets, "
+            "so its images keep their own voxel sizes",
+            "only experiments such as `restoration` for a folder with targets",
+            "remove this experiment, or train it in a study without the setting `targets`",
+        )
     start = inspect_start(settings)
     run = RunSpec(
         experiment=experiment,

@@ -8,12 +8,14 @@ parallel rays.
 Source: Zabic et al. 2013, A low dose simulation tool for CT systems, doi 10.1118/1.4789628.
 """
 
+import math
 from collections.abc import Sequence
 from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
-from skimage.transform import iradon, iradon_sart, radon
+from skimage.measure import block_reduce
+from skimage.transform import iradon, iradon_sart, radon, resize
 
 from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum_low_dose.kernels import Kernel
@@ -28,6 +30,9 @@ _NUM_ITERATIONS = 2
 _ELECTRONIC_NOISE_PHOTONS = 5.0
 # ASSUME: neighbouring slices within 8 mm attenuate alike (choice; saves half of the time).
 _REPROJECT_EVERY_MM = 8.0
+# ASSUME: a slice with this many pixels along a side shows how much each ray is attenuated (choice).
+_MIN_PROJECTED_SIDE_PX = 128
+_AIR_HU = -1000
 
 # ASSUME: 1 % of a scan, in squares of 8 pixels, shows nothing but noise; so do those that vary by
 # up to 1.3 times as much (choice).
@@ -85,7 +90,7 @@ def simulate_dose(
     for index, plane_hu in enumerate(image_hu):
         # To save time, the slices in between reuse the last sinogram.
         if index % slices_per_projection == 0:
-            sinogram = project(plane_hu, pixel_mm)
+            sinogram = _project_coarsely(plane_hu, pixel_mm)
         # Scanners raise the tube's current for slices that attenuate more.
         photons = tube_output * np.exp(sinogram).mean()
         sinogram_noise = count_photons(sinogram, photons, rng, electronic_noise) - sinogram
@@ -150,6 +155,19 @@ def square_statistics(image_hu: Array) -> SquareStatistics:
     return SquareStatistics(squares.std(axis=(2, 4)), squares.mean(axis=(2, 4)))
 
 
+def _project_coarsely(plane_hu: Array, pixel_mm: float) -> FloatArray:
+    """Return nearly the result of `project`, from larger pixels: only the photons depend on it."""
+    side = max(plane_hu.shape)
+    factor = side // _MIN_PROJECTED_SIDE_PX
+    if factor < 2:
+        return project(plane_hu, pixel_mm)
+    coarse_hu = block_reduce(np.maximum(plane_hu, _AIR_HU), factor, np.mean, cval=_AIR_HU)
+    num_positions = math.ceil(math.sqrt(2) * side)
+    return np.asarray(
+        resize(project(coarse_hu, factor * pixel_mm), (num_positions, side), mode="edge")
+    )
+
+
 def _estimate_tube_output(
     image_hu: Array, pixel_mm: float, kernel: Kernel, rng: np.random.Generator
 ) -> float:
@@ -164,7 +182,9 @@ def _estimate_tube_output(
     plainest_slices = np.argsort(-is_plain.sum(axis=(1, 2)), kind="stable")
     ratios: list[float] = []
     for index in plainest_slices[:_NUM_REFERENCE_SLICES]:
-        sinogram = project(image_hu[index], pixel_mm)
+        if not is_plain[index].any():
+            break
+        sinogram = _project_coarsely(image_hu[index], pixel_mm)
         sinogram_noise = (
             count_photons(sinogram, _REFERENCE_PHOTONS, rng, electronic_noise=0.0) - sinogram
         )

@@ -205,8 +205,9 @@ class FolderSource(FolderSettings, CaseSource):
         """Return the files of a sample's images."""
         from quorum.folders.cases import FolderCase
 
-        without_masks = replace(listed.recipe_as(FolderCase), masks=(), field_of_view=None)
-        return without_masks.files_on_disk(self.require_root())
+        case = listed.recipe_as(FolderCase)
+        only_images = replace(case, masks=(), target_image=None, field_of_view=None)
+        return only_images.files_on_disk(self.require_root())
 
     def measure(self, listed: ListedSample) -> ImageSize:
         """Return an image's size and spacing."""

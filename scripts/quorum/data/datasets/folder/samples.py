@@ -10,7 +10,7 @@ import pandas as pd
 from quorum.core.arrays import MAX_NAMED_READERS, Array, BoolArray, reader_dtype
 from quorum.core.errors import Dropped, InputError
 from quorum.core.logs import LOG
-from quorum.data.samples.fields import CT_IMAGE, TEXT, SampleField
+from quorum.data.samples.fields import CT_IMAGE, TARGET, TEXT, SampleField, target_fields
 from quorum.data.samples.sample import ListedSample, Sample
 from quorum.folders.cases import FolderCase
 from quorum.folders.described import FolderDescription
@@ -24,7 +24,13 @@ from quorum.folders.voxels.reading import (
     read_masks,
     repairs_of,
 )
-from quorum.images.intensities import loses_values, to_network_scale
+from quorum.folders.voxels.targets import read_target
+from quorum.images.intensities import (
+    channel_scales,
+    loses_values,
+    to_network_scale,
+    with_padding_raised,
+)
 from quorum.images.label_map import LabelMap, LabelMapBuilder
 from quorum.images.legend import HU, Legend
 from quorum.images.scans import ScanIndex
@@ -94,6 +100,8 @@ def case_fields(case: FolderCase) -> tuple[SampleField, ...]:
             fields.append(SampleField(name, TEXT))
         else:
             fields.append(SampleField(name))
+    if case.target_image:
+        fields += target_fields(len(case.target_image.channels))
     return tuple(fields)
 
 
@@ -137,7 +145,7 @@ def read_case(case: FolderCase, root: Path, checked_series: ScanIndex) -> Sample
     sample = _image_sample(case, image)
     channels = zip(case.legend.channels, image.values, sample.image, strict=True)
     is_segmented = label_map.values > 0
-    return replace(
+    sample = replace(
         sample,
         masks=label_map,
         num_readers=len(present),
@@ -154,6 +162,7 @@ def read_case(case: FolderCase, root: Path, checked_series: ScanIndex) -> Sample
         ),
         repairs=repairs_of(scans),
     )
+    return _with_target(sample, case, image, root) if case.target_image else sample
 
 
 def to_label_map(masks: CaseMasks, legend: Legend) -> LabelMap:
@@ -182,6 +191,40 @@ def _image_sample(case: FolderCase, image: CaseImage) -> Sample:
         geometry=image.geometry,
         data_kind=case.data_kind,
         labels=dict(case.labels),
+    )
+
+
+def _with_target(sample: Sample, case: FolderCase, image: CaseImage, root: Path) -> Sample:
+    """Return a sample with the `target_fields`. Where the target has no value, it is `ignored`.
+
+    Raises:
+        Dropped: If the target is unusable, or has another grid or other channels than it should.
+    """
+    assert case.target_image
+    channels = case.target_image.channels
+    target = read_target(case, root, image.geometry)
+    if len(target.values) != len(channels):
+        detail = f"the target has {len(target.values)} channels, but most have {len(channels)}"
+        raise Dropped("other channels", detail)
+    if not (target.coverage & image.coverage).any():
+        raise Dropped("empty image", "the target has no usable value where its image has one")
+
+    # Only on the image's own scale can a restored image be given back in the unit of its file.
+    scaled_like = image if case.target_image.is_same_contrast else target
+    scales = channel_scales(scaled_like.values, scaled_like.coverage, channels)
+    stored = [
+        ((with_padding_raised(values, target.coverage) - offset) * gain).astype(np.float32)
+        for values, (offset, gain) in zip(target.values, scales, strict=True)
+    ]
+    labels = {
+        TARGET: np.stack(stored),
+        "target_scale": scales,
+        "target_units": "|".join(channel.unit for channel in channels),
+        "is_same_contrast": case.target_image.is_same_contrast,
+    }
+    ignored = ~target.coverage if sample.ignored is None else sample.ignored | ~target.coverage
+    return replace(
+        sample, labels={**sample.labels, **labels}, ignored=ignored if ignored.any() else None
     )
 
 

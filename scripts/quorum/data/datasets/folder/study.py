@@ -31,8 +31,9 @@ from quorum.metrics.bootstrap import MIN_PATIENTS
 
 # ASSUME: a job of a few minutes reads this much (choice).
 _GB_PER_SHARD = 2
+_NUM_FOLDS = SplitConfig().num_folds
 # ASSUME: a fold is only worth holding out if its score gets an interval (choice).
-_MIN_PATIENTS_TO_HOLD_OUT = MIN_PATIENTS * SplitConfig().num_folds
+_MIN_PATIENTS_TO_HOLD_OUT = MIN_PATIENTS * _NUM_FOLDS
 _COUNTS_FOLDER = Path(".snakemake", "patient_counts")
 
 _Result = TypeVar("_Result")
@@ -139,6 +140,9 @@ def _has_too_few_to_score(
     is_split_given: bool,
 ) -> bool:
     """Return whether there are too few patients to hold out a fold, besides the `known` ones."""
+    if table.with_role("target"):
+        # A restoration needs few patients, and even one more shows whether it beats a filter.
+        return not is_split_given and _cached(_count_patients, query, known) < _NUM_FOLDS
     if _may_be_sparse(query):
         num_needed = 1 if is_split_given else _MIN_PATIENTS_TO_HOLD_OUT
         return _cached(_count_patients_without_sparse, query, known) < num_needed
@@ -181,7 +185,8 @@ def _count_patients(query: _Query, known: frozenset[str]) -> int:
     """Return how many new patients outside the folder's test set have a mask, or else a class."""
     table = query.files
     used = [row for row in table.rows if row.role != "unused" and not row.reason]
-    labelled = [row for row in used if row.role == "mask"] or used
+    label_role = "target" if table.with_role("target") else "mask"
+    labelled = [row for row in used if row.role == label_role] or used
     training = [row for row in labelled if published_part(row.part) != "test"]
     patients = (row.patient for row in training or labelled)
     return _count_new(patients, known, is_private=table.has_dicom)
@@ -200,7 +205,10 @@ def _count_new(patients: Iterable[str], known: frozenset[str], *, is_private: bo
 
 
 def _choose_experiments(query: _Query, table: FileTable) -> list[str]:
-    """Return `unet` if the folder has masks, and `classes` if it has classes or findings."""
+    """Return `unet` if the folder has masks, and `classes` if it has classes or findings.
+
+    A folder with targets gets only `restoration`.
+    """
     if not find_spreadsheets(query.root):
         # This avoids reading DICOM headers: with a folder per class, they have no masks.
         return _experiments_for(table)
@@ -214,6 +222,8 @@ def _list_experiments(query: _Query) -> list[str]:
 
 
 def _experiments_for(table: FileTable) -> list[str]:
+    if table.with_role("target"):
+        return ["restoration"]
     if not (table.findings or any(row.category for row in table.rows)):
         return ["unet"]
     return ["unet", "classes"] if table.with_role("mask") else ["classes"]

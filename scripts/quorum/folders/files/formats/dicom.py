@@ -88,7 +88,8 @@ def read_headers(table: FileTable, query: FolderQuery) -> None:
     index = index_folder(query)
     is_own_format = not (table.patterns or any(row.case for row in table.rows))
     rows = [row for row in table.rows if row.role != "unused" and may_be_dicom(row.path)]
-    images = _complete_images([row for row in rows if row.role == "image"], index, table, query)
+    with_pixels = [row for row in rows if row.role in ("image", "target")]
+    images = _complete_images(with_pixels, index, table, query)
     mask_paths = set(index.masks["path"])
     files = [row for row in rows if row.path in mask_paths]
     if table.patterns and not table.patterns.masks:
@@ -297,6 +298,7 @@ def _complete_images(
             )
     if not query.trusts_patient_ids:
         _add_names(rows, query.root)
+    rows = [row for row in rows if row.role == "image"]
     _join_or_offer([row for row in rows if row.series and not row.reason], headers, table, query)
     for row in rows:
         if not (row.case or row.channel):

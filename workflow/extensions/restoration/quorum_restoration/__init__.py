@@ -1,0 +1,1 @@
+"""Turn images into their targets: denoising, another kernel, or another MR sequence."""

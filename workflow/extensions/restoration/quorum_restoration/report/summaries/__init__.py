@@ -1,0 +1,1 @@
+"""Plugins for the report's main results."""

@@ -1,0 +1,1 @@
+"""Plugins for `train_model.task`."""
