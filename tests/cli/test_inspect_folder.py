@@ -1,11 +1,15 @@
 """`quorum inspect` shows a folder's structures, and its unusual cases first."""
 
 import html
+import tracemalloc
+from collections import Counter
+from pathlib import Path
 
 import nibabel
 import numpy as np
 from failing_disk import assert_survives_failing_writes
 from labelled_folders import CORE, LABELS, ORGAN, ct, made, photo, save_labelled, save_pairs
+from PIL import Image, ImageFile
 
 from quorum.cli.inspect_folder import inspect_folder
 from quorum.core.output_folders import fill_folder
@@ -58,3 +62,40 @@ def test_the_page_has_every_warning_of_the_console(tmp_path, capsys):
     page = html.unescape((tmp_path / "out/index.html").read_text())
     assert warnings
     assert all(warning in page for warning in warnings)
+
+
+def test_each_mask_is_decoded_once_and_each_image_twice(tmp_path, monkeypatch):
+    for number in range(3):
+        Image.fromarray(photo(number)).save(made(tmp_path / f"data/images/p{number}.png"))
+        for shift, reader in enumerate(("ann", "bob")):
+            mask = np.zeros(photo(number).shape[:2], np.uint8)
+            mask[2 + number : 12 + shift, 3:12] = 255
+            Image.fromarray(mask).save(made(tmp_path / f"data/masks_{reader}/p{number}.png"))
+    decodings = Counter()
+    load = ImageFile.ImageFile.load
+
+    def counted(image):
+        if image.tile:
+            decodings[Path(image.fp.name).parent.name] += 1
+        return load(image)
+
+    monkeypatch.setattr(ImageFile.ImageFile, "load", counted)
+    inspect_folder(folder=tmp_path / "data", out_folder=tmp_path / "out", threads=1)
+    assert decodings == {"images": 2 * 3, "masks_ann": 3, "masks_bob": 3}
+
+
+def test_a_large_image_needs_few_bytes_per_pixel(tmp_path, monkeypatch):
+    side = 1500
+    monkeypatch.setattr("quorum.core.arrays._VALUES_PER_STRIP", 30 * side)
+    mask = np.zeros((side, side), np.uint8)
+    mask[100:-100, 100:-100] = 255
+    image = Image.fromarray(photo(0)).convert("L").resize((side, side))
+    image.save(made(tmp_path / "data/images/a.png"))
+    Image.fromarray(mask).save(made(tmp_path / "data/masks/a.png"))
+    # The first run also imports libraries and compiles templates.
+    inspect_folder(folder=tmp_path / "data", out_folder=tmp_path / "first")
+    tracemalloc.start()
+    inspect_folder(folder=tmp_path / "data", out_folder=tmp_path / "out")
+    _, peak_bytes = tracemalloc.get_traced_memory()
+    tracemalloc.stop()
+    assert peak_bytes / side**2 < 16

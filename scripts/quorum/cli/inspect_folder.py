@@ -19,6 +19,7 @@ from quorum.folders.preview.outliers import find_outliers, measure_masks
 from quorum.folders.preview.page import render_page
 from quorum.folders.settings import SETTINGS_FILE, settings_from_flags
 from quorum.folders.summary import final_rows, summarize, to_yaml
+from quorum.folders.voxels.mask_pixels import keeping_mask_pixels
 
 # Each thread holds a whole scan in memory.
 _MAX_DEFAULT_THREADS = 8
@@ -60,7 +61,7 @@ def inspect_folder(
     settings = settings_from_flags(description, images, masks)
     threads = threads if threads > 0 else min(default_num_threads(), _MAX_DEFAULT_THREADS)
     log = io.StringIO()
-    with recording_libraries(log):
+    with recording_libraries(log), keeping_mask_pixels():
         described = describe_folder(folder, settings, needs_images=None, threads=threads)
         described, statistics_of = measure_masks(described, threads)
         outliers = find_outliers(described, statistics_of)

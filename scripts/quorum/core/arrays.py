@@ -18,6 +18,8 @@ ReaderBits: TypeAlias = IntArray
 MAX_NAMED_READERS = 63
 """The bits of an int64, without its sign."""
 
+_VALUES_PER_STRIP = 1 << 21
+
 
 def reader_dtype(num_readers: int) -> np.dtype[np.integer[Any]]:
     """Return the smallest type with a bit for each of up to `MAX_NAMED_READERS` readers."""
@@ -33,6 +35,16 @@ def distinct_values(array: Array) -> Array:
     flat = array.ravel(order="K")
     after_a_change = flat[1:][flat[1:] != flat[:-1]]
     return np.unique(np.append(after_a_change, flat[0]))
+
+
+def strips(array: Array, multiple: int = 1) -> list[Array]:
+    """Return views of an array (..., y, x) that divide its rows, each a `multiple` of rows high.
+
+    What is computed strip by strip needs no temporary arrays of a large image's size.
+    """
+    num_rows = array.shape[-2]
+    height = multiple * max(1, _VALUES_PER_STRIP * num_rows // max(multiple * array.size, 1))
+    return np.split(array, range(height, num_rows, height), axis=-2)
 
 
 def paste(array: Array, start: ArrayLike, shape: Sequence[int] | IntArray, fill: int = 0) -> Array:

@@ -13,7 +13,7 @@ import numpy as np
 import scipy  # Loads its parts on first use.
 from PIL import Image
 
-from quorum.core.arrays import Array, BoolArray, IntArray
+from quorum.core.arrays import Array, BoolArray, IntArray, strips
 
 Box: TypeAlias = tuple[slice, slice]
 
@@ -453,7 +453,8 @@ def _distinct_channels(image: Array) -> Array:
 
 def _shrink(plane: Array, scale: int) -> Array:
     """Return the means of a plane's squares of `scale` pixels."""
-    return np.asarray(Image.fromarray(plane.astype(np.float32)).reduce(scale))
+    images = (Image.fromarray(strip.astype(np.float32)) for strip in strips(plane, scale))
+    return np.concatenate([np.asarray(image.reduce(scale)) for image in images])
 
 
 def _widen(start: int, stop: int, margin: int) -> slice:

@@ -8,14 +8,16 @@ any name by `dicom.pixels`. For DICOM series, see `scans`.
 import contextlib
 import errno
 import io
+import struct
 from collections.abc import Iterator, Mapping
 from pathlib import Path
+from typing import BinaryIO
 
 import numpy as np
 import SimpleITK as sitk
-from PIL import ExifTags, Image, ImageFile, ImageOps
+from PIL import ExifTags, Image, ImageFile, ImageMode, ImageOps, PngImagePlugin
 
-from quorum.core.arrays import Array
+from quorum.core.arrays import Array, strips
 from quorum.core.errors import reading
 from quorum.images import tiff_files, volume_files
 from quorum.images.dicom.pixels import read_header_2d, read_image_2d
@@ -32,6 +34,10 @@ _PLAIN_MODES = {"L", "RGB", "I", "F", "I;16", "I;16L", "I;16B", "I;16N"}
 _CONVERTED_MODES = {"1": "L", "LA": "L", "P": "RGB", "PA": "RGB", "RGBA": "RGB", "CMYK": "RGB"}
 _ORIENTATION = ExifTags.Base.Orientation
 _SIDEWAYS = (5, 6, 7, 8)
+# The chunks that can hold an orientation: as EXIF, or as XMP in a text.
+_PNG_METADATA = (b"eXIf", b"tEXt", b"zTXt", b"iTXt")
+_PNG_SIGNATURE_BYTES = 8
+_PNG_CHECKSUM_BYTES = 4
 # The field `descrip` of a NIfTI header.
 _MAX_NOTE_LENGTH = 79
 _GZIP_LEVEL = 4
@@ -56,7 +62,7 @@ def read_image(path: str | Path) -> tuple[Array, Geometry]:
         if path.name.lower().endswith(RASTER_SUFFIXES):
             with _open_raster_image(path) as (image, geometry):
                 pages = [_read_page(image, page) for page in range(geometry.shape[0])]
-                return np.stack(pages, axis=1), geometry
+                return np.stack(pages, axis=1) if pages[1:] else pages[0][:, None], geometry
         return read_image_2d(path)
 
 
@@ -191,9 +197,25 @@ def _open_raster_image(path: Path) -> Iterator[tuple[ImageFile.ImageFile, Geomet
                 "only 8 bits per channel can be read from this format; save it as TIFF",
             )
         # Pillow rotates a TIFF by itself.
-        if image.format != "TIFF" and image.getexif().get(_ORIENTATION) in _SIDEWAYS:
+        if image.format != "TIFF" and _orientation(image, stream) in _SIDEWAYS:
             shape = (num_pages, image.width, image.height)
         yield image, Geometry.regular(shape, (1, 1, 1))
+
+
+def _orientation(image: ImageFile.ImageFile, stream: BinaryIO) -> int | None:
+    """Return an open image's EXIF orientation. Pillow would decode a PNG to see what follows it."""
+    if image.format == "PNG":
+        stream.seek(_PNG_SIGNATURE_BYTES)
+        chunks = PngImagePlugin.PngStream(stream)
+        # If the file is cut off, decoding it says so.
+        with contextlib.suppress(struct.error, SyntaxError):
+            while (chunk := chunks.read())[0] != b"IEND":
+                kind, start, length = chunk
+                if kind in _PNG_METADATA:
+                    chunks.call(*chunk)
+                stream.seek(start + length + _PNG_CHECKSUM_BYTES)
+        image.info |= chunks.im_info
+    return Image.Image.getexif(image).get(_ORIENTATION)
 
 
 def _read_page(image: ImageFile.ImageFile, page: int) -> Array:
@@ -201,8 +223,15 @@ def _read_page(image: ImageFile.ImageFile, page: int) -> Array:
     image.seek(page)
     if image.mode not in _PLAIN_MODES and image.mode not in _CONVERTED_MODES:
         raise BadFile("unknown colours", f"Pillow's mode {image.mode}")
-    upright = ImageOps.exif_transpose(image)
-    values = np.array(upright.convert(_CONVERTED_MODES.get(image.mode, image.mode)))
-    channels = np.moveaxis(np.atleast_3d(values), -1, 0)
+    ImageOps.exif_transpose(image, in_place=True)
+    mode = ImageMode.getmode(_CONVERTED_MODES.get(image.mode, image.mode))
     # With contiguous channels, all that is computed across channels is many times faster.
-    return np.ascontiguousarray(channels, values.dtype.newbyteorder("="))
+    shape = (len(mode.bands), image.height, image.width)
+    channels = np.empty(shape, np.dtype(mode.typestr).newbyteorder("="))
+    top = 0
+    for strip in strips(channels):
+        bottom = top + strip.shape[1]
+        values = np.asarray(image.crop((0, top, image.width, bottom)).convert(mode.mode))
+        strip[:] = np.moveaxis(np.atleast_3d(values), -1, 0)
+        top = bottom
+    return channels

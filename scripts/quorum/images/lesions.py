@@ -13,7 +13,7 @@ from typing import NamedTuple, Self, TypeAlias
 import numpy as np
 import scipy  # loads its parts on first use
 
-from quorum.core.arrays import BoolArray, FloatArray, IntArray
+from quorum.core.arrays import BoolArray, FloatArray, IntArray, strips
 from quorum.images.mask import Mask
 from quorum.images.settings import MIN_LESION, MinLesionSize
 
@@ -322,8 +322,10 @@ def measure_elongation(mask: BoolArray, spacing_mm: FloatArray) -> float:
     if not mask.any():
         return np.nan
     components = label_components(mask)
-    largest = int(np.bincount(components[mask]).argmax())
-    box = scipy.ndimage.find_objects(components, largest)[-1]
+    boxes = scipy.ndimage.find_objects(components)
+    sizes = [np.bincount(part[part > 0], minlength=len(boxes) + 1) for part in strips(components)]
+    largest = int(np.sum(sizes, axis=0).argmax())
+    box = boxes[largest - 1]
     inside = components[box] == largest
     # Along an axis on which it is one voxel thick, a component is treated as 2D.
     axes = [axis for axis, length in enumerate(inside.shape) if length > 1] or [2]

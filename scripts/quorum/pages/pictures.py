@@ -14,7 +14,7 @@ from markupsafe import Markup
 from numpy.typing import ArrayLike
 from PIL import Image
 
-from quorum.core.arrays import Array, BoolArray, paste
+from quorum.core.arrays import Array, BoolArray, paste, strips
 from quorum.core.data_kinds import DATA_LABELS
 from quorum.pages.templating import read_style, render_fragment
 
@@ -214,11 +214,26 @@ def display_levels(image: Array, window: tuple[float, float] | None = None) -> A
     """
     if window is None and image.dtype == np.uint8 and len(image) >= 3:
         return np.moveaxis(image[:3], 0, -1)
-    values = image[0].astype(np.float32)
-    low, high = window or np.percentile(values, [1, 99])
-    shares = np.clip((values - low) / ((high - low) or 1), 0, 1)
-    levels: Array = (shares * 255).round().astype(np.uint8)
+    low, high = window or np.percentile(image[0].astype(np.float32), [1, 99], overwrite_input=True)
+    grey = []
+    for strip in strips(image[0]):
+        shares = np.clip((strip.astype(np.float32) - low) / ((high - low) or 1), 0, 1)
+        grey.append((shares * 255).round().astype(np.uint8))
+    levels: Array = np.concatenate(grey, axis=-2)
     return levels[..., None]
+
+
+def resize_plane(plane: Array, height: int, width: int) -> Array:
+    """Return a plane (rows, columns) resized with antialiasing: as uint8 if it is, or float32."""
+    dtype = np.uint8 if plane.dtype == np.uint8 else np.float32
+
+    def resize(values: Array, num_rows: int) -> Array:
+        image = Image.fromarray(np.asarray(values, dtype))
+        return np.asarray(image.resize((width, num_rows), Image.Resampling.BILINEAR))
+
+    if len(parts := strips(plane)) > 1:
+        plane = np.concatenate([resize(strip, len(strip)) for strip in parts])
+    return resize(plane, height)
 
 
 def join_planes(levels: Volume, coverage: Volume, view: PictureView) -> Array:
@@ -373,9 +388,8 @@ def _zoom(plane: Array, factors: Array) -> Array:
     if (height, width) == plane.shape[:2]:
         return plane
     channels = np.moveaxis(np.atleast_3d(plane), -1, 0).astype(np.float32)
-    images = map(Image.fromarray, channels)
-    zoomed = [image.resize((width, height), Image.Resampling.BILINEAR) for image in images]
-    return np.dstack(list(map(np.asarray, zoomed))).reshape(height, width, *plane.shape[2:])
+    zoomed = [resize_plane(channel, height, width) for channel in channels]
+    return np.dstack(zoomed).reshape(height, width, *plane.shape[2:])
 
 
 def _cut_square(plane: Array, first_row: int, first_column: int, side: int) -> Array:

@@ -6,7 +6,6 @@ from typing import NamedTuple
 
 import numpy as np
 from markupsafe import Markup
-from PIL import Image
 
 from quorum.core.arrays import Array
 from quorum.folders.cases import FolderCase
@@ -24,6 +23,7 @@ from quorum.pages.pictures import (
     Picture,
     object_contour,
     plane_contour,
+    resize_plane,
     structure_color,
 )
 
@@ -198,15 +198,13 @@ class _Plane:
 
     def fit(self, values: Array) -> Array:
         """Return the values (z, y, x) in `box`, resized to fit into the middle of a square."""
-        height, width = self._size_px.tolist()
-        upright = Image.fromarray(self._orientation.apply(values)[0])
-        resized = upright.resize((width, height), Image.Resampling.BILINEAR)
+        resized = resize_plane(self._orientation.apply(values)[0], *self._size_px.tolist())
         margins = [(spare // 2, spare - spare // 2) for spare in self._side_px - self._size_px]
-        return np.pad(np.asarray(resized), margins)
+        return np.pad(resized, margins)
 
     def contour(self, mask: Mask) -> str:
         is_inside = mask.within(self.box)
-        return plane_contour(self.fit(is_inside.astype(np.float32))) if is_inside.any() else ""
+        return plane_contour(self.fit(is_inside)) if is_inside.any() else ""
 
     def object_contour(self, mask: Mask, kind: ObjectKind) -> str:
         """Return an object's rectangle or contour, in a time that depends on its size alone."""

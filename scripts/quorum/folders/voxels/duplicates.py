@@ -16,9 +16,9 @@ from typing import NamedTuple
 import numpy as np
 import scipy  # Loads its parts on first use.
 from numpy.typing import NDArray
-from PIL import Image
 
-from quorum.core.arrays import Array, IntArray
+from quorum.core.arrays import Array, IntArray, strips
+from quorum.pages.pictures import resize_plane
 
 _THUMBNAIL_PX = 32
 # ASSUME: two images are duplicates if their textures have at least this cosine (choice). The most
@@ -76,11 +76,12 @@ def perceptual_hash(slab: Array, whole: Array | None = None) -> PerceptualHash |
 
     With the `whole` image (z, y, x), its crops can be found too.
     """
-    plane = np.nan_to_num(slab.mean(axis=(0, 1), dtype=np.float32), posinf=0, neginf=0)
+    plane = slab.mean(axis=(0, 1), dtype=np.float32)
+    for strip in strips(plane):
+        np.nan_to_num(strip, copy=False, posinf=0, neginf=0)
     if not np.ptp(plane):
         return None
-    levels = np.rint(255 * (plane - plane.min()) / np.ptp(plane)).astype(np.uint8)
-    digest = hashlib.sha256(levels.tobytes()).digest()
+    digest = _digest(plane)
     if _is_drawing(plane):
         return PerceptualHash(digest, None)
     hashes = None if whole is None else _lowest_hashes(whole)
@@ -88,8 +89,7 @@ def perceptual_hash(slab: Array, whole: Array | None = None) -> PerceptualHash |
     if min(plane.shape) <= _THUMBNAIL_PX:
         return PerceptualHash(digest, None, hashes, is_volume)
 
-    size = (_THUMBNAIL_PX, _THUMBNAIL_PX)
-    thumbnail = np.asarray(Image.fromarray(plane).resize(size, Image.Resampling.BILINEAR))
+    thumbnail = resize_plane(plane, _THUMBNAIL_PX, _THUMBNAIL_PX)
     detail = scipy.ndimage.laplace(thumbnail)[1:-1, 1:-1].ravel()
     is_textured = np.abs(detail) > _MIN_CONTRAST * np.ptp(thumbnail)
     if not is_textured.any():
@@ -229,8 +229,17 @@ def _find_partly_equal_volumes(image_hashes: Mapping[str, PerceptualHash]) -> li
     return [pair for pair, count in num_shared.items() if count >= _MIN_SHARED_HASHES]
 
 
+def _digest(plane: Array) -> bytes:
+    lowest, extent = plane.min(), np.ptp(plane)
+    digest = hashlib.sha256()
+    for strip in strips(plane):
+        digest.update(np.rint(255 * (strip - lowest) / extent).astype(np.uint8).tobytes())
+    return digest.digest()
+
+
 def _is_drawing(plane: Array) -> bool:
-    return bool(np.mean(np.diff(plane, n=2) != 0) < _MIN_TEXTURED_SHARE)
+    num_textured = sum(np.count_nonzero(np.diff(strip, n=2)) for strip in strips(plane))
+    return bool(num_textured < _MIN_TEXTURED_SHARE * plane[:, 2:].size)
 
 
 def _rotated_and_mirrored(textures: Array) -> list[Array]:

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import numpy as np
 import scipy  # Loads its parts on first use.
-from PIL import Image, ImageOps
+from PIL import Image
 
 from quorum.core.arrays import Array, distinct_values
 from quorum.core.errors import Dropped
@@ -16,6 +16,7 @@ from quorum.folders.cases import MaskSource
 from quorum.folders.parsers.declarations import read_instance_classes
 from quorum.folders.parsers.outlines import IGNORED, NamedLabel, has_outlines, read_outlines
 from quorum.folders.parsers.soft_masks import WHITE, SoftMaskThreshold, SoftValues, are_soft
+from quorum.folders.voxels.mask_pixels import read_mask_pixels
 from quorum.images import tiff_files
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_raster_image, write_volume
@@ -100,26 +101,20 @@ def read_labels(
         layers, segments = read_outlines(path, shape, is_numbered=source.is_numbered)
         geometry = Geometry.regular((1, *layers.shape[1:]), (1, 1, 1))
         return LabelFile(layers[:, None], geometry, segments, ignored=(IGNORED,))
-    values, geometry = read_usable_image(path)
+    values, geometry, indices, alpha = read_mask_pixels(path)
     values = _round_if_whole(values)
     segments = _slicer_segments(Path(path), len(values)) or _label_table(Path(path))
     if segments and values.dtype.kind != "f":
         return LabelFile(values, geometry, segments + _unnamed_labels(values, segments))
 
-    is_raster = path.lower().endswith(RASTER_SUFFIXES)
-    if is_raster and geometry.shape[0] == 1 and not tiff_files.is_array(Path(path)):
-        with open(path, "rb") as stream, Image.open(stream) as stored:
-            # Only these need a second decoding, which counts with thousands of files.
-            has_more = stored.mode == "P" or "A" in stored.mode
-            image_2d = ImageOps.exif_transpose(stored) if has_more else stored
-        if image_2d.mode == "P" and source.coding == "labels" and not source.cut:
-            indices = np.asarray(image_2d)[None, None]
-            may_be_soft = _is_one_channel(values, path) and not source.is_numbered
-            if not (may_be_soft and are_soft(values[0], known)):
-                return LabelFile(indices, geometry, palette=_palette(indices, values))
-        if "A" in image_2d.mode:
-            values = _apply_alpha(values, np.asarray(image_2d.getchannel("A")))
+    if indices is not None and source.coding == "labels" and not source.cut:
+        may_be_soft = _is_one_channel(values, path) and not source.is_numbered
+        if not (may_be_soft and are_soft(values[0], known)):
+            return LabelFile(indices[None, None], geometry, palette=_palette(indices, values))
+    if alpha is not None:
+        values = _apply_alpha(values, alpha)
 
+    is_raster = path.lower().endswith(RASTER_SUFFIXES)
     if _is_one_channel(values, path):
         values = values[:1]
     elif is_raster and _has_colours(values, path):
