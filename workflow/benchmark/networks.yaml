@@ -43,7 +43,7 @@ sets:
     measure: PSNR
     unit: HU
     # These runs also restore the clean targets, which they should leave alone.
-    tried_on_targets: [restoration]
+    tried_on_targets: [denoiser]
     sources:
       chest_cts: a folder of DICOM files for each patient in quarter_dose.py, from https://www.cancerimagingarchive.net
   flair:
@@ -170,10 +170,16 @@ sites:
 # The extension `restoration`: its default, and RED-CNN with the same budget.
 restoration:
   quarter_dose:
-    restoration: null
-    red_cnn: null
+    denoiser: {task: &pairs {name: image_to_image}, budget: 0.5}
+    # Its window is that of the held-out images, since padding them would double its time.
+    red_cnn_same_budget:
+      task: *pairs
+      budget: 0.5
+      network: {name: red_cnn}
+      training_crop_vox: [1, 64, 64]
+      crop_vox: [1, 256, 512]
   flair:
-    flair_from_t1: {task: {name: image_to_image}, budget: 0.5}
+    flair_from_t1: {task: *pairs, budget: 0.5}
 
 # The default classifier with and without clinical data. run_clinical_alone.py fits these without images.
 clinical:

@@ -3,7 +3,7 @@
 import math
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
-from typing import Annotated, Self
+from typing import Annotated, ClassVar, Self
 
 from pydantic import Field, PositiveFloat, PositiveInt, model_validator
 
@@ -28,6 +28,9 @@ _Threshold = Annotated[float, Field(ge=0, le=1)]
 
 class ModelDescription(Settings):
     """What an ensemble expects of an image. It names no patient, reader or path."""
+
+    resamples: ClassVar[bool] = True
+    """Whether an image is brought to `spacing_zyx_mm`. If not, that is only the usual spacing."""
 
     name: str
     """The experiment's name."""

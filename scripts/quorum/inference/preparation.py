@@ -174,7 +174,7 @@ def prepare_image(
     orientation, native = _as_trained(original.geometry, model)
     _require_more_than_a_slab(native, model)
     scaled = to_network_scale(original.values, original.coverage, case.legend.channels)
-    grid = sample_grid(native, model.spacing_zyx_mm)
+    grid = sample_grid(native, model.spacing_zyx_mm) if model.resamples else native
     if len(scaled) * math.prod(grid.shape) > MAX_VALUES:
         raise Dropped(
             "too large",

@@ -6,8 +6,8 @@ from torch import Tensor
 
 # ASSUME: of the varied crops, this share is clean, and the others have a degradation of between
 # these multiples of their own (choice).
-_CLEAN_SHARE = 0.4
-_STRENGTHS = (0.2, 1.6)
+_CLEAN_SHARE = 0.3
+_STRENGTHS = (0.25, 4)
 
 
 def vary_degradation(images: Tensor, targets: Tensor, share: float, seed: int) -> Tensor:
@@ -17,6 +17,7 @@ def vary_degradation(images: Tensor, targets: Tensor, share: float, seed: int) -
     """
     rng = np.random.default_rng(seed)
     count = len(images)
-    varied = np.where(rng.random(count) < _CLEAN_SHARE, 0, rng.uniform(*_STRENGTHS, count))
+    multiples = np.exp(rng.uniform(*np.log(_STRENGTHS), count))
+    varied = np.where(rng.random(count) < _CLEAN_SHARE, 0, multiples)
     strengths = np.where(rng.random(count) < share, varied, 1)
     return torch.lerp(targets, images, images.new_tensor(strengths).view(-1, 1, 1, 1, 1))

@@ -17,7 +17,7 @@ class ImageToImageConfig(TaskConfig):
     """Turn each image into its target: without noise or artefacts, or with another contrast."""
 
     name: str = "image_to_image"
-    varied_share: float = Field(default=0.4, ge=0, le=1)
+    varied_share: float = Field(default=0.5, ge=0, le=1)
     """Share of the crops whose difference from the target is weakened, removed or strengthened.
 
     It teaches a denoiser to leave a clean image alone. It has no effect if the targets have another
@@ -32,6 +32,7 @@ class ImageToImageConfig(TaskConfig):
     source = "Zhang 2017, DnCNN (arXiv 1608.03981), for learning the residual at any noise level"
     predicts_images = True
     is_planned = True
+    inferer = "restorer"
 
     def augmentation_kinds(self) -> frozenset[AugmentationKind]:
         """Return those that interpolate nothing, and change no intensity."""

@@ -39,7 +39,7 @@ from quorum_restoration.windows import restore_image
 
 _NUM_VALIDATION_SAMPLES = 32
 # ASSUME: a crop whose image is nearly right, such as one of air, counts as if it had this share of
-# its batch's mean error (choice).
+# its batch's median error (choice).
 _MIN_ERROR_SHARE = 0.25
 # Keeps the root of a perfect crop's error differentiable.
 _MIN_SQUARED_ERROR = 1e-8
@@ -195,11 +195,13 @@ class ImageToImageTask(Task[PairBatch, TargetCalibration]):
             return PairBatch(crops.inputs, targets, counted, spread.to(targets.device))
 
         images = unstandardize(crops.inputs, scales_of_window(window))
-        # As in the mean PSNR, halving a faint noise counts as much as halving a strong one.
-        errors = _root_mean_square(images - targets, counted)
-        error_scale = errors.clamp(min=_MIN_ERROR_SHARE * errors.mean()).clamp(min=1)
         targets = torch.where(counted > 0, targets, images)
         varied = vary_degradation(images, targets, varied_share, spec.noise_seed)
+        # As in the mean PSNR, halving a faint noise counts as much as halving a strong one.
+        errors = torch.maximum(
+            *(_root_mean_square(each - targets, counted) for each in (images, varied))
+        )
+        error_scale = errors.clamp(min=_MIN_ERROR_SHARE * errors.median()).clamp(min=1)
         return PairBatch(normalize(varied, window), targets, counted, error_scale)
 
     def _standard_images(self, batch: PairBatch) -> Tensor:

@@ -1,0 +1,1 @@
+"""Plugins that apply a model to new images, without PyTorch."""

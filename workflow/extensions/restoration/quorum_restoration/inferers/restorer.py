@@ -1,0 +1,127 @@
+"""The inferer that turns whole images into their targets."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import IO, Self
+
+import numpy as np
+from markupsafe import Markup
+
+from quorum.core.arrays import Array, FloatArray
+from quorum.core.errors import InputError
+from quorum.images.intensities import channel_scales
+from quorum.images.legend import EIGHT_BIT, HU, Channel, Legend
+from quorum.inference.image_result import Contours, ImageResult, Outputs
+from quorum.inference.inferers import INFERERS, Options, WholeImageInferer
+from quorum.inference.networks import require_finite
+from quorum.inference.page import draw_contours
+from quorum.inference.preparation import NewImage
+from quorum.inference.results import Prediction
+from quorum_restoration.description import RestorerDescription
+from quorum_restoration.files import RESTORED_FOLDER, write_restored
+from quorum_restoration.windows import restore_image
+
+_DTYPE_BY_UNIT = {HU: np.int16, EIGHT_BIT: np.uint8}
+
+
+@dataclass(frozen=True, eq=False)
+class RestoredImage(ImageResult):
+    """A new image, and what the ensemble has made of it."""
+
+    model: RestorerDescription
+    image: NewImage
+    values: Array
+    """(channel, z, y, x), on the grid of the image's file, and in the unit of the targets."""
+
+    @property
+    def warnings(self) -> Sequence[str]:
+        """Those about the image."""
+        return self.image.warnings
+
+    @property
+    def images(self) -> Mapping[str, Array]:
+        """The one image `restored`."""
+        return {RESTORED_FOLDER: self.values}
+
+    def write(self, folder: Path, name: str, outputs: Outputs) -> list[Prediction]:
+        """Write it into the subfolder `restored`."""
+        is_same_contrast = self.model.target_scales is None
+        has_dicom = is_same_contrast and outputs.dicom != "none"
+        write_restored(folder / RESTORED_FOLDER, name, self.values, self.image, has_dicom=has_dicom)
+        remark = "restored, beside its original"
+        if is_same_contrast:
+            original = self.image.original
+            change = np.abs(self.values.astype(np.float32) - original.values)[:, original.coverage]
+            unit = HU if self.model.target_units[0] == HU else ""
+            remark += f"; the mean change is {change.mean():.3g} {unit}".rstrip()
+        return [Prediction(RESTORED_FOLDER, [], None, [remark], {})]
+
+    def draw(self, contours: Contours, all_names: Sequence[str]) -> list[Markup]:
+        """Return a slice of the image, and the same slice of the result."""
+        case, original = self.image.case, self.image.original
+        restored_case = case
+        if self.model.target_scales is not None:
+            channels = tuple(Channel("target", unit) for unit in self.model.target_units)
+            restored_case = replace(case, legend=Legend(channels))
+        before = draw_contours(case, original, {}, ())
+        after = draw_contours(restored_case, original._replace(values=self.values), {}, ())
+        return [before[0], after[0]]
+
+
+@INFERERS.register
+class RestorerInferer(WholeImageInferer[RestorerDescription]):
+    """Restores an image at its own resolution."""
+
+    description = RestorerDescription
+    kind = "restored images"
+
+    def with_options(self, options: Options) -> Self:
+        """Return the inferer as it is.
+
+        Raises:
+            InputError: If any option is set.
+        """
+        if options != Options():
+            raise InputError(
+                "--keep-all, --scale or --threshold was given, but the model restores images",
+                "these flags only with a model that segments or classifies",
+                "remove those flags from your command",
+            )
+        return self
+
+    def apply(self, image: NewImage, storage: IO[bytes] | None) -> RestoredImage:
+        """Return the mean of the runs' results."""
+        num_outputs = len(self.model.target_units)
+        stored = restore_image(self._restore_crop, image.prepared, self.model.crop_vox, num_outputs)
+        require_finite(stored)
+        return RestoredImage(
+            self.model, image, self._in_unit(image.orientation.undo(stored), image)
+        )
+
+    def _restore_crop(self, crop: FloatArray) -> FloatArray:
+        by_run = map(self.networks.backend.to_numpy, self.networks.predict(crop[None]))
+        mean: FloatArray = np.mean(list(by_run), axis=0)[0]
+        return mean
+
+    def _in_unit(self, stored: FloatArray, image: NewImage) -> Array:
+        """Return the networks' values as a file would have them. An image's padding stays."""
+        original = image.original
+        if self.model.target_scales is None:
+            scales = channel_scales(original.values, original.coverage, image.case.legend.channels)
+            values = _rounded(_unscaled(stored, scales), original.values.dtype)
+            return np.where(original.coverage, values, original.values)
+        dtypes = (_DTYPE_BY_UNIT.get(unit, np.float32) for unit in self.model.target_units)
+        values = _rounded(_unscaled(stored, self.model.target_scales), np.result_type(*dtypes))
+        return np.where(original.coverage, values, values[:, original.coverage].min())
+
+
+def _unscaled(stored: FloatArray, scales: Array | Sequence[Sequence[float]]) -> FloatArray:
+    offsets, gains = np.array(scales, np.float32).T.reshape(2, -1, 1, 1, 1)
+    return np.asarray(stored / gains + offsets)
+
+
+def _rounded(values: FloatArray, dtype: np.dtype) -> Array:
+    if dtype.kind == "f":
+        return values.astype(dtype)
+    return np.asarray(np.rint(values).clip(np.iinfo(dtype).min, np.iinfo(dtype).max), dtype)
