@@ -68,7 +68,7 @@ release-check: dev-env env-nnunet env-radiomics $(EXTENSION_ENVS)  ## build all 
 coverage: dev-env  ## run test-full and test-side-topics, and write which lines they reach to build/coverage
 	$(PYTEST) -m "not release" $(WORKERS) -p pytest_cov --cov --cov-report=term --cov-report=html:build/coverage $(ARGS)
 
-check-gpu: test-env env-extensions  ## run each task and network, and a tiny study, on this machine's GPU
+check-gpu: test-env env-extensions  ## run each task and network, and a tiny study, on this machine's GPU, and time a step beside nnU-Net's
 	@PYTHONPATH=.:scripts:tests/helpers $(BIN)/python tests/check_gpu.py
 
 rehearsal: dev-env  ## run config/studies/lidc.yaml on a simulated cluster; ARGS="--patients 12" is short

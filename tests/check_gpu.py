@@ -4,9 +4,13 @@ Prints each task's loss on both, the GPU's time per step, and how much of its bf
 Then each task is trained, resumed and scored there, with samples in memory and streamed, and each
 network is compared with the CPU's. Last, a tiny study runs to its report: it predicts, scores and
 explains. Ends with an error if anything differs or fails. The GPU is NVIDIA's or Apple's.
+
+If all is well on NVIDIA's, it times a step of `--study full`, and any installed nnU-Net's.
 """
 
+import gc
 import math
+import subprocess
 import sys
 import tempfile
 import time
@@ -17,6 +21,8 @@ import quorum  # noqa: F401 (before torch: on a Mac, it lets the CPU do what the
 
 # isort: split
 import torch
+from full_training import full_training
+from needs import ROOT
 from network_factory import BUNDLED_NETWORKS, first_output, network_for_crop, small_crop
 from task_runs import SHORT, do_steps, make_runs, train_resume_score, trainer_on
 from torch.nn.modules.dropout import _DropoutNd
@@ -24,11 +30,14 @@ from torch.utils.flop_counter import FlopCounterMode
 from workflow_copy import TINY, copy_project, failed_logs, tiny
 
 from quorum.learning.networks import SelfSupervised
+from quorum.learning.training.determinism import set_determinism
 from quorum.learning.training.devices import (
+    choose_device_type,
     find_apple_gpu_problem,
     find_gpu_problem,
     inspect_machine,
 )
+from quorum.learning.training.trial_steps import compile_if_faster, time_steps
 
 NUM_COMPARED = 3
 NUM_TIMED = 20
@@ -40,6 +49,10 @@ MATRIX_SIDE = 8192
 # A GPU's convolutions use other algorithms, which round differently.
 NETWORK_TOLERANCE = 0.02
 GPU_RULES = ("train_model", "predict_samples", "explain_predictions")
+NNUNET_PYTHON = ROOT / ".venv-nnunet/bin/python"
+# As in AMOS, where nnU-Net trains on two crops of about this size.
+FULL_SIDE_VOX = 128
+NUM_ORGANS = 15
 
 
 def mean_loss(device: str, task, store) -> float:
@@ -170,12 +183,37 @@ def check_study(folder: Path, variables: dict[str, str]) -> list[str]:
     return [rule for rule in GPU_RULES if not has_used_gpu(rule)]
 
 
+def compare_with_nnunet(device: str, side_vox: int = FULL_SIDE_VOX) -> None:
+    """Print the time of a step of `--study full` and, if nnU-Net is installed, the ratio to its."""
+    task, store = full_training(side_vox, NUM_ORGANS, batch_size=2)
+    set_determinism(task.settings)
+    trainer = trainer_on(device, task, store)
+    compile_if_faster(trainer)
+    ours_s = time_steps(trainer, NUM_TIMED).median_s
+    batch = f"2 crops of {list(task.settings.train_crop_vox)} with {NUM_ORGANS} organs"
+    print(f"--study full: {1000 * ours_s:.0f} ms a step on {batch}, with their augmentation")
+    if not NNUNET_PYTHON.is_file():
+        print("to time nnU-Net's step too, first run: make env-nnunet")
+        return
+    # nnU-Net's process needs the GPU's memory.
+    del trainer
+    gc.collect()
+    torch.cuda.empty_cache()
+    argv = [NNUNET_PYTHON, ROOT / "tests/bench/time_nnunet_step.py", device]
+    argv += map(str, (side_vox, NUM_ORGANS, task.settings.batch_size, NUM_TIMED))
+    theirs_s = float(subprocess.check_output(argv, text=True).split()[-1])
+    print(f"nnU-Net: {1000 * theirs_s:.0f} ms a step, without its augmentation")
+    print(f"Quorum's step takes {ours_s / theirs_s:.2f} times as long as nnU-Net's")
+
+
 def main() -> None:
     machine = inspect_machine()
     device = "mps" if machine.has_apple_gpu else "cuda"
     find_problem = find_apple_gpu_problem if machine.has_apple_gpu else find_gpu_problem
     if problem := find_problem(machine):
         sys.exit(f"error: this machine has no GPU that torch can use ({problem}); expected one.")
+    # Like a job, this turns off TF32.
+    choose_device_type()
     with tempfile.TemporaryDirectory() as folder:
         if wrong := check(device, Path(folder)):
             sys.exit(f"error: the losses of {', '.join(wrong)} differ between CPU and GPU.")
@@ -186,7 +224,9 @@ def main() -> None:
         print("every network has the CPU's output; now a tiny study", flush=True)
         if wrong := check_study(Path(folder, "study"), {"QUORUM_DEVICE": device}):
             sys.exit(f"error: the jobs of {', '.join(wrong)} didn't use the GPU.")
-    print("all checks passed")
+    print("all checks passed", flush=True)
+    if device == "cuda":
+        compare_with_nnunet(device)
 
 
 if __name__ == "__main__":
