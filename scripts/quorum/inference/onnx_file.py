@@ -46,6 +46,8 @@ CLASS_MAPS_OUTPUT = "class_maps"
 METADATA_KEY = "quorum_model"
 CHECKSUM_KEY = "quorum_sha256"
 
+# Other programs tell these apart by which key isn't null.
+_ALWAYS_LISTED = ("segmenter", "point_segmenter", "classifier")
 # Protocol Buffers' own limit.
 _MAX_FILE_BYTES = 1 << 31
 _MAX_MESSAGE_LENGTH = 200
@@ -77,8 +79,8 @@ class ModelMetadata(NamedTuple):
     def to_json(self) -> str:
         """Return the text under `METADATA_KEY`."""
         card = self.card.to_dict() if self.card else None
-        fields = {"version": ONNX_FORMAT.version, self.name: self.description, "card": card}
-        return json.dumps(fields)
+        descriptions = dict.fromkeys(_ALWAYS_LISTED) | {self.name: self.description}
+        return json.dumps({"version": ONNX_FORMAT.version, **descriptions, "card": card})
 
 
 def run_outputs(num_runs: int) -> list[str]:
@@ -195,7 +197,7 @@ def _read_checked_metadata(content: bytes, path: Path) -> ModelMetadata:
         )
     _require_safe_graph(_Message(graph))
 
-    names = fields.keys() - {"version", "card"}
+    names = {key for key in fields if fields[key] is not None} - {"version", "card"}
     if len(names) != 1:
         raise ValueError(f"its metadata describe {len(names)} models instead of one")
     (name,) = names

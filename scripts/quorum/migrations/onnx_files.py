@@ -23,9 +23,6 @@ def migrate_metadata(fields: dict[str, Any], version: int) -> dict[str, Any]:
         raise ValueError(
             "a version of Quorum before 2.0 exported the ONNX file, and this version can't read it"
         )
-    if version == 1:
-        # It had a key for each kind of model, of which all but one were null.
-        fields = {key: value for key, value in fields.items() if value is not None}
     return fields
 
 
