@@ -181,7 +181,7 @@ def test_boxes_are_only_scored_as_boxes_and_the_dropped_ones_do_not_count(tmp_pa
     assert pairs["f1"].to_dict()["red", "net", "bob"] == 1
     assert pairs["mean_iou"].to_dict()["white", "ann", "bob"] == pytest.approx(0.8)
     console = capsys.readouterr().out
-    assert "No verdict" in console
+    assert "F1 with single readers" in console
     assert not (out / "consensus").exists()
     shown = [path for path in out.iterdir() if path.suffix in (".csv", ".html", ".md")]
     for text in [console, *(path.read_text() for path in shown)]:

@@ -50,6 +50,7 @@ def main() -> None:
         "btcv": _btcv,
         "busi": _busi,
         "busi_classes": _busi_classes,
+        "cfos": _cfos,
         "drishti": _drishti,
         "flair": _flair,
         "hippocampus": _hippocampus,
@@ -264,6 +265,22 @@ def _monuseg(sources: Path, out: Path) -> None:
     for image in _find(sources, "monuseg_xml/MoNuSegTestData/*.tif"):
         regions = ElementTree.parse(image.with_suffix(".xml")).iter("Region")
         _write_instances(out / "held_out", image, map(_fill_region, regions))
+
+
+def _cfos(sources: Path, out: Path) -> None:
+    """Hold out every third image. The folder est_GT is the authors' consensus, and no reader."""
+    for number, image in enumerate(_find(sources, "cfos/images/*")):
+        part = "held_out" if number % 3 == 2 else "training"
+        shutil.copy(image, _folder(out, part, "images"))
+        for mask in _find(sources, f"cfos/labels/expert_*/{image.stem}_cFOS.png"):
+            shutil.copy(mask, _folder(out, part, "masks", mask.parent.name) / f"{image.stem}.png")
+    _write_description(
+        out,
+        images="images/{case}.png",
+        masks="masks/{reader}/{case}.png",
+        instances=True,
+        structures={"nucleus": None},
+    )
 
 
 def _fill_region(region: ElementTree.Element) -> tuple[Array, ...]:

@@ -4,12 +4,15 @@ Every row has a `case`, its `patient` and a `value`. By the set's measure, a row
 
     Dice   a `label` of a case; without a value if the case lacks it
     AJI    an image
+    F1     an image, with the model's mean F1 with single readers, theirs with each other
+           (`reader_value`), and everyone's count of objects
     AUROC  an image, with its probability of cancer, and whether that `is_true`
     AP50   a box of a `label`, with its confidence, and whether it `is_true`; a missed one has none
     PSNR   a restored image; see score_restored.py
 """
 
 import argparse
+import itertools
 import json
 import re
 from collections.abc import Iterator
@@ -30,8 +33,10 @@ Array: TypeAlias = NDArray[Any]
 Rows: TypeAlias = Iterator[dict[str, object]]
 
 MIN_BOX_IOU = 0.5
+MIN_INSTANCE_IOU = 0.5
 MAX_BOXES = 100  # per image and class, as in COCO
 MIN_LESION_OVERLAP = 0.1
+_NEIGHBOURS = np.ones((3, 3))
 FIRST_SCANS = {
     "mr1023": "mr1003",
     "mr1024": "mr1004",
@@ -95,6 +100,24 @@ def score_instances(held_out: Path, predictions: Path) -> Rows:
         yield {"case": case, "value": aji}
 
 
+def score_counts(held_out: Path, predictions: Path) -> Rows:
+    """Yield each image's F1 and counts. A reader's objects are the connected components."""
+    for path in sorted(predictions.glob("instances/*.png")):
+        predicted = _read_labels(path)
+        drawn = {
+            mask.parent.name: ndimage.label(np.array(Image.open(mask).convert("L")), _NEIGHBOURS)[0]
+            for mask in sorted(held_out.glob(f"masks/*/{path.name}"))
+        }
+        pairs = itertools.combinations(drawn.values(), 2)
+        yield {
+            "case": path.stem,
+            "value": np.mean([_f1(predicted, objects) for objects in drawn.values()]),
+            "reader_value": np.mean([_f1(*pair) for pair in pairs]),
+            "count": np.count_nonzero(np.unique(predicted)),
+            **{f"count_{reader}": objects.max() for reader, objects in drawn.items()},
+        }
+
+
 def score_classes(held_out: Path, predictions: Path) -> Rows:
     """Yield each image's probability of being malignant, and whether it is."""
     predicted = pd.read_csv(predictions / "classes.csv", index_col=["image", "class"])
@@ -129,10 +152,22 @@ def score_boxes(held_out: Path, predictions: Path) -> Rows:
 SCORERS = {
     "Dice": score_masks,
     "AJI": score_instances,
+    "F1": score_counts,
     "AUROC": score_classes,
     "AP50": score_boxes,
     "PSNR": score_restored,
 }
+
+
+def _f1(first: Array, second: Array) -> float:
+    """Return the F1 of two maps of objects. Above an IoU of 0.5, an object has only one match."""
+    shared = np.zeros((first.max() + 1, second.max() + 1))
+    np.add.at(shared, (first, second), 1)
+    sizes, other_sizes = shared.sum(axis=1)[1:], shared.sum(axis=0)[1:]
+    union = sizes[:, None] + other_sizes - shared[1:, 1:]
+    num_matches = np.sum(shared[1:, 1:] > MIN_INSTANCE_IOU * union)
+    num_objects = np.count_nonzero(sizes) + np.count_nonzero(other_sizes)
+    return float(2 * num_matches / num_objects) if num_objects else 1.0
 
 
 def _mask_pairs(references: Path, predictions: Path) -> Iterator[tuple[str, Array, Array]]:

@@ -79,6 +79,14 @@ monuseg:
   sources:
     monuseg_instances: the folder dataset of https://github.com/bruceyang2012/Miccai_challenge_MONUSEG
     monuseg_xml: MoNuSegTestData of https://monuseg.grand-challenge.org/Data
+cfos:
+  title: cFOS, nuclei by five experts
+  measure: F1
+  seeds: {1: [0]}
+  config: ["run_folds=[]"]
+  published: ""
+  sources:
+    cfos: the folder train_data/lab-wue1 of https://github.com/matjesg/bioimage_analysis, from https://doi.org/10.5061/dryad.4b8gtht9d
 hippocampus:
   title: Hippocampus in MR
   measure: Dice

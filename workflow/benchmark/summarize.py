@@ -25,6 +25,7 @@ PUBLISHED = PROJECT / "results/published"
 RECIPES = PUBLISHED / "recipes"
 FIFTH_READER = PUBLISHED / "fifth_reader"
 SETS = yaml.safe_load(Path(__file__).with_name("sets.yaml").read_text(encoding="utf-8"))
+MEANS_OF_CASES = ("Dice", "AJI", "F1")
 NUM_RESAMPLES = 1000
 RECALLS = np.linspace(0, 1, 101)
 RECIPE_TITLES = {
@@ -105,7 +106,7 @@ def with_current_tables(runs: pd.DataFrame) -> dict[Path, str]:
 
 
 def measure(scores: pd.DataFrame, name: str) -> float:
-    """Return a set's measure from rows of score.py; for Dice and AJI, one row per case."""
+    """Return a set's measure from rows of score.py; for a mean of cases, one row per case."""
     if name == "AUROC":
         return float(roc_auc_score(scores["is_true"], scores["value"]))
     if name == "AP50":
@@ -164,7 +165,9 @@ def _summarize_seeds(records: Sequence[Path], entry: dict[str, Any]) -> dict[str
     runs = pd.DataFrame(json.loads(path.read_text()) for path in records)
     by_seed = [pd.read_csv(path.with_name("scores.csv")) for path in records]
     details = _count_lesions(by_seed) if entry.get("counts_lesions") else ""
-    if name in ("Dice", "AJI"):
+    if name == "F1":
+        details = _compare_with_readers(pd.concat(by_seed))
+    if name in MEANS_OF_CASES:
         by_case = (scores.groupby(["patient", "case"])["value"] for scores in by_seed)
         by_seed = [values.mean().dropna().reset_index() for values in by_case]
     values = [measure(scores, name) for scores in by_seed]
@@ -299,7 +302,7 @@ def _interval(by_seed: Sequence[pd.DataFrame], name: str) -> list[float]:
     num_patients = by_seed[0]["patient"].nunique()
     if num_patients < MIN_PATIENTS:
         return []
-    if name in ("Dice", "AJI"):
+    if name in MEANS_OF_CASES:
         by_case = pd.concat(by_seed).groupby(["patient", "case"], as_index=False)["value"].mean()
         mean = Bootstrap().mean(by_case["value"], by_case["patient"])
         return [mean.low, mean.high]
@@ -326,6 +329,16 @@ def _count_lesions(by_seed: Sequence[pd.DataFrame]) -> str:
         return f"{found}, with {scores['num_false'].mean():.1f} false positives per case"
     num_marked, num_healthy = is_marked.agg(["sum", "size"]) / len(by_seed)
     return f"{found}, and marks {num_marked:.0f} of {num_healthy:.0f} healthy cases"
+
+
+def _compare_with_readers(scores: pd.DataFrame) -> str:
+    """Return the readers' own F1 and everyone's mean count, as clauses that follow an F1."""
+    counts = scores.filter(like="count_").mean()
+    return (
+        f" with single experts, who have {scores['reader_value'].mean():.3f} with each other;"
+        f" counts {scores['count'].mean():.0f} per image, and they {counts.min():.0f} to"
+        f" {counts.max():.0f}"
+    )
 
 
 def _average_precision(confidences: np.ndarray, is_true: np.ndarray) -> float:

@@ -37,7 +37,7 @@ iou: {dtype: number, unit: null, nullable: true, meaning: '|A∩B| / |A∪B|'}
 hd95_mm: {dtype: number, unit: mm, nullable: true, meaning: Larger of the 95th percentiles of the distances from each surface to the other}
 hd95_pooled_mm: {dtype: number, unit: mm, nullable: true, meaning: '95th percentile of both directions together; never above HD95, used in some papers'}
 assd_mm: {dtype: number, unit: mm, nullable: true, meaning: 'Mean distance from each surface to the other, over both directions together'}
-surface_dice_1mm: {dtype: number, unit: null, nullable: true, meaning: 'Fraction of both surfaces'' area within 1 mm of the other one (Nikolov 2021, 10.2196/26151)'}
+surface_dice_1mm: {dtype: number, unit: null, nullable: true, meaning: 'Fraction of both surfaces'' area within 1 mm of the other one, or within one pixel if that is below 0.03 mm or has no size (Nikolov 2021, 10.2196/26151)'}
 surface_dice_readers: {dtype: number, unit: null, nullable: true, meaning: 'Same, within `readers_distance_mm`: the typical distance between two readers'' surfaces'}
 center_distance_mm: {dtype: number, unit: mm, nullable: true, meaning: Distance between the centres of mass}
 volume_error_mm3: {dtype: number, unit: mm³, nullable: true, meaning: Volume of the mask minus that of the reference}

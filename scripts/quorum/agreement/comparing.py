@@ -7,10 +7,11 @@ from pathlib import Path
 
 from quorum.agreement.consensus import method_name
 from quorum.agreement.folder import ComparedFolder
+from quorum.agreement.measurements.groups import choose_controls
 from quorum.agreement.page.writing import write_page
 from quorum.agreement.ratings import read_ratings
 from quorum.agreement.settings import ComparisonConfig
-from quorum.agreement.subgroups import read_case_columns
+from quorum.agreement.subgroups import divide_cases, read_case_columns
 from quorum.agreement.tables import (
     CASE_TABLES,
     FolderLesions,
@@ -39,15 +40,15 @@ def compare(
     description: Mapping[str, object] | None = None,
     **settings: object,
 ) -> ReaderComparison:
-    """Measure how well readers agree, and test any model as one more reader.
+    """Measure masks and how well their readers agree, and test any model as one more reader.
 
     Args:
         folder: The readers' masks, with or without images, in any layout that training takes.
         out_folder: Where to write the page, the tables and the consensus; by default nowhere.
         models: By a model's name, the folder of its masks.
         ratings: A table with the columns `case`, `reader`, and one per class or rating.
-        subgroups: A table with the column `case`. Each other column, such as the site, divides
-            the cases into subgroups.
+        subgroups: A table with a column of the cases' or the patients' names. Each other column,
+            such as the site or the treatment, divides the cases into groups.
         description: What can't be inferred from the files, with the keys of quorum.yaml.
         **settings: As the flags of `quorum compare`, such as `ties` and `margin_dice`.
 
@@ -73,7 +74,6 @@ def compare(
     folder_settings = read_settings(Path(folder), overrides) if folder else overrides
     encoding = StatedEncoding.of_flag(folder_settings.encoding)
     rating_table = read_ratings(Path(ratings), encoding) if ratings else None
-    case_columns = read_case_columns(Path(subgroups), encoding) if subgroups else None
 
     source = None
     log = io.StringIO()
@@ -86,6 +86,13 @@ def compare(
             LOG.info(fact)
         for name, letter in source.letters.items():
             LOG.info("reader %s is %s", letter, name)
+    groups = {}
+    if subgroups:
+        patients = {} if rating_table is None else {case: case for case in rating_table["case"]}
+        cases = source.cases if source else ()
+        patients |= {case.name: case.patient for case in cases if case.masks and not case.dropped}
+        groups = divide_cases(read_case_columns(Path(subgroups), encoding, patients), patients)
+    groupings = choose_controls(groups, config.control)
 
     with fill_folder(out_folder, kind="compare") if out_folder else nullcontext() as out:
         if source:
@@ -93,9 +100,8 @@ def compare(
         else:
             tables = as_tables(dict.fromkeys(CASE_TABLES, ()))
         lesions = source.lesions if source else FolderLesions()
-        comparison = summarize(
-            tables, list(model_folders), rating_table, case_columns, config, lesions
-        )
+        models_cases = source.models if source else {}
+        comparison = summarize(tables, models_cases, rating_table, groupings, config, lesions)
         if out:
             comparison.write(out)
             write_page(comparison, source, config, out)

@@ -15,6 +15,8 @@ import pandas as pd
 from quorum.agreement.consensus import MAJORITY, ConsensusMethod, consensus_method
 from quorum.agreement.consensus.methods.majority import MajorityVote
 from quorum.agreement.consensus.readings import ImageReadings
+from quorum.agreement.measurements import MEASUREMENTS
+from quorum.agreement.measurements.measuring import ImageMeasurer
 from quorum.agreement.measuring import measure_structure
 from quorum.agreement.objects import CaseObjects
 from quorum.agreement.scoring import CONSENSUS
@@ -25,7 +27,7 @@ from quorum.agreement.two_readers import AVERAGE, UNION
 from quorum.core.arrays import Array
 from quorum.core.errors import Dropped, InputError
 from quorum.core.files import sha256_text
-from quorum.core.logs import LOG, progress
+from quorum.core.logs import LOG, collecting_warnings, progress
 from quorum.core.tables import Row
 from quorum.core.walking import warn_of_unreadable
 from quorum.folders.added_reader import add_reader
@@ -33,13 +35,21 @@ from quorum.folders.cases import FolderCase
 from quorum.folders.description import describe_folder
 from quorum.folders.facts import Fact
 from quorum.folders.issues.checks import without_example
+from quorum.folders.model_objects import training_cases
 from quorum.folders.names import natural_order
 from quorum.folders.settings import FolderSettings
 from quorum.folders.summary import list_facts
-from quorum.folders.voxels.reading import CaseMasks, open_scans, read_channels, read_masks
+from quorum.folders.voxels.reading import (
+    CaseImage,
+    CaseMasks,
+    open_scans,
+    read_channels,
+    read_masks,
+)
 from quorum.folders.voxels.writing import MaskWriter, NewMask
 from quorum.images.lesions import number_masks
 from quorum.images.mask import Mask
+from quorum.images.scans import Scan
 from quorum.images.whole_series import uneven_slices
 
 _Marked = TypeVar("_Marked")
@@ -52,7 +62,8 @@ class ComparedFolder:
     Attributes:
         root: The folder.
         cases: All of them, also those that are `dropped`.
-        models: The names of those among the cases' readers that are models.
+        models: Those among the cases' readers that are models, each with the cases that it is
+            known to have learned from.
         letters: What each reader is called instead; empty if they keep their names.
         has_spacing: False if lengths are in pixels.
         lesions: The structures that the folder's description takes for lesions.
@@ -61,7 +72,7 @@ class ComparedFolder:
 
     root: Path
     cases: tuple[FolderCase, ...]
-    models: tuple[str, ...]
+    models: Mapping[str, frozenset[str]]
     letters: dict[str, str]
     has_spacing: bool
     lesions: FolderLesions
@@ -77,7 +88,7 @@ class ComparedFolder:
         """Describe a folder of readers' masks, and add each model's folder of masks by its name.
 
         Raises:
-            InputError: If a folder is unclear, or no case has two masks to compare.
+            InputError: If a folder is unclear, has no masks, or no case that a model has too.
         """
         description = describe_folder(
             root, settings, needs_images=False, skipped_folders=list(models.values())
@@ -91,25 +102,29 @@ class ComparedFolder:
         facts = list_facts(description, checks_labels=False)
         people = map(description.cases[0].legend.reader_of, description.readers)
         readers = [name for name in dict.fromkeys(people) if name not in models]
-        if not readers or not any(map(_has_pair, description.cases)):
+        if not readers or (models and not any(map(_has_pair, description.cases))):
             relevant = [fact for fact in facts if fact.topic in ("readers", "structures")]
             summary = "; ".join(f"{fact.topic}: {fact.value}" for fact in relevant) or "no masks"
             raise InputError(
                 f"no case in {root} has two masks of one structure, so there is nothing to "
                 f"compare ({summary})",
-                "masks by two readers, or by a reader and a model",
-                "add a model's masks with --model NAME=FOLDER, or run `quorum inspect` to see how "
-                "the folder was read",
+                "a reader's masks, and any model's masks of the same cases",
+                "run `quorum inspect` to see how the folder was read",
             )
         letters = _assign_letters(readers, models) if reader_names == "letters" else {}
         excluded = description.excluded
         if letters:
             facts = _with_letters(facts, letters)
             excluded = _without_paths(excluded)
+        cases = _name_series(description.cases + excluded)
+        shown = {old.name: new.name for old, new in zip(description.cases, cases, strict=False)}
         return ComparedFolder(
             root=root,
-            cases=_name_series(description.cases + excluded),
-            models=tuple(models),
+            cases=cases,
+            models={
+                name: frozenset(shown[case] for case in training_cases(folder, description.cases))
+                for name, folder in models.items()
+            },
             letters=letters,
             has_spacing=description.has_spacing,
             lesions=FolderLesions(
@@ -148,17 +163,9 @@ class ComparedFolder:
             case = case_by_name[name]
             scans = open_scans(case, self.root)
             masks = read_masks(case, self.root, scans)
-            try:
-                image = read_channels(case, self.root, scans).values if case.images else None
-            except Dropped as dropped:
-                LOG.warning(
-                    "warning: in the report, the masks of %s are shown without the image, which "
-                    "can't be used: %s",
-                    name,
-                    dropped,
-                )
-                image = None
-            return case, masks, image
+            with collecting_warnings():  # They were shown when the case was measured.
+                image = self._read_image(case, scans)
+            return case, masks, image.values if image else None
 
         return map(read_case, names)
 
@@ -176,7 +183,7 @@ class ComparedFolder:
             legend=case.legend,
             aliases=self.letters,
             has_spacing=self.has_spacing,
-            coverage=None if masks.ignored is None else ~masks.ignored,
+            coverage=masks.coverage,
             drawn_slices=slices.at_stored if slices else None,
             stored={CONSENSUS: consensus} if consensus else None,
         )
@@ -190,7 +197,15 @@ class ComparedFolder:
             kind=case.legend.object_kind or "instances",
             min_iou=min_iou,
         )
-        return objects.within(None if masks.ignored is None else ~masks.ignored)
+        return objects.within(masks.coverage)
+
+    def _read_image(self, case: FolderCase, scans: Sequence[Scan]) -> CaseImage | None:
+        try:
+            return read_channels(case, self.root, scans) if case.images else None
+        except Dropped as dropped:
+            message = "warning: %s has no intensities or picture, as its image can't be used: %s"
+            LOG.warning(message, case.name, dropped)
+            return None
 
     def _measure_case(
         self, case: FolderCase, config: MeasuringConfig, consensus: Path | None
@@ -204,7 +219,8 @@ class ComparedFolder:
                 "no reader annotated this case, so the model's mask has nothing to be compared "
                 "with",
             )
-        masks = read_masks(case, self.root)
+        scans = open_scans(case, self.root)
+        masks = read_masks(case, self.root, scans)
         repairs = masks.scan.repairs if masks.scan else None
         if repairs:
             LOG.warning("warning: %s: %s", case.name, repairs)
@@ -237,14 +253,21 @@ class ComparedFolder:
         scored_on = by_method
         if by_method and self.models and config.ties:
             scored_on = _combine(readings, drawn, {MAJORITY: MajorityVote()})
+        image = None if kind == "boxes" else self._read_image(case, scans)
+        measurer = ImageMeasurer(
+            masks.geometry, self.has_spacing, image, case.legend, config.min_lesion, masks.coverage
+        )
+        key["image"] = case.name
         soft = []
         for structure in case.legend.structures:
-            if not masks.by_structure.get(structure.name, {}).keys() - self.models:
+            if not masks.by_structure.get(structure.name, {}).keys() - self.models.keys():
                 continue
             key["structure"] = structure.name
             yield from (("object_pairs", row | key) for row in objects.pair_rows(structure.name))
             if kind:
                 yield "votes", objects.votes(structure.name, masks.geometry.shape).as_row() | key
+                for row in measurer.object_rows(objects, structure.name):
+                    yield MEASUREMENTS, row | key
             if kind == "boxes":
                 is_2d = 1 in masks.geometry.shape
                 yield "cases", {"num_readers": len(objects.readers), "is_2d": is_2d, **key}
@@ -255,6 +278,10 @@ class ComparedFolder:
             measured = measure_structure(
                 compared, combined, config, has_instances=kind == "instances"
             )
+            if not kind:
+                measured[MEASUREMENTS] = measurer.mask_rows(
+                    compared.whole_readers, combined[MAJORITY], compared.whole_models
+                )
             if len(compared.readers) == 2 and not compared.is_absent and not config.ties:
                 number = list(drawn).index(structure.name)
                 measured["cases"][0]["pair_consensus"] = _pair_consensus(readings, number, combined)
@@ -282,7 +309,7 @@ class ComparedFolder:
     ) -> dict[str, list[_Marked]]:
         """Return what each reader marked in each reading, under the name that outputs use."""
         readings = defaultdict(list)
-        for name in sorted(by_reader.keys() - self.models, key=natural_order):
+        for name in sorted(by_reader.keys() - self.models.keys(), key=natural_order):
             reader = case.legend.reader_of(name)
             readings[self.letters.get(reader, reader)].append(by_reader[name])
         return {name: readings[name] for name in sorted(readings, key=natural_order)}

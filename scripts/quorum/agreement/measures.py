@@ -13,6 +13,7 @@ import numpy as np
 from quorum.core.table_schemas import Column, load_schema
 from quorum.metrics import masks
 from quorum.metrics.masks import MaskPair
+from quorum.metrics.scale import length_factor
 
 
 class EmptyMasks(NamedTuple):
@@ -25,6 +26,7 @@ class EmptyMasks(NamedTuple):
 
 
 _NO_PENALTY = EmptyMasks()
+_LENGTH_POWERS = {"mm": 1, "mm³": 3}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -65,11 +67,17 @@ class Measure:
         return self._column.meaning
 
     def heading(self, length_unit: str) -> str:
-        """Return its label with its unit, for images whose lengths are in `mm` or in `pixels`."""
+        """Return its label with its unit, for lengths that are shown in `mm`, `µm` or `pixels`."""
+        label = self.label if length_unit == "mm" else self.label.replace("1 mm", "1 pixel")
         if not self.unit:
-            return self.label
-        is_in_pixels = length_unit != "mm" and self.unit in ("mm", "mm³")
-        return f"{self.label}, {length_unit if is_in_pixels else self.unit}"
+            return label
+        if length_unit == "pixels" and self.unit in _LENGTH_POWERS:
+            return f"{label}, pixels"
+        return f"{label}, {self.unit.replace('mm', length_unit)}"
+
+    def factor(self, length_unit: str) -> float:
+        """Return what converts its values to the unit of its `heading`."""
+        return float(length_factor(length_unit) ** _LENGTH_POWERS.get(self.unit or "", 0))
 
     def between_readers(self, pair: MaskPair, empty: EmptyMasks = _NO_PENALTY) -> float:
         """Return the `value` of two masks of which neither is the reference.

@@ -16,6 +16,7 @@ from quorum.images.lesions import match_readers, number_masks
 from quorum.images.mask import Mask
 from quorum.images.settings import MinLesionSize
 from quorum.metrics.masks import MaskPair, added_path_length_mm, surface_dice
+from quorum.metrics.scale import pixel_size_mm
 
 PAIR_MEASURES = (*COMMON_MEASURES, "surface_dice", "added_path_length_mm")
 
@@ -38,7 +39,8 @@ def measure_structure(
     `CaseObjects`.
     """
     rules = ScoringRules(min_lesion=config.min_lesion)
-    measure = partial(_measure, tolerance_mm=config.tolerance_mm)
+    tolerance_mm = config.tolerance_for(pixel_size_mm(structure.spacing_mm))
+    measure = partial(_measure, tolerance_mm=tolerance_mm)
     scored = score_case(
         structure, rules, {"readers": measure, "repeats": measure, "others": only_dice}
     )
@@ -120,7 +122,7 @@ class _Lesions:
                     "num_marking": len(lesion.readers),
                     "num_readers": len(structure.readers),
                     "volume_any_mm3": lesion.union.num_voxels * structure.spacing_mm.prod(),
-                    "center_lps_mm": center_mm.round(1).tolist(),
+                    "center_lps_mm": center_mm.round(structure.geometry.decimals - 1).tolist(),
                 }
             )
         return rows
@@ -173,6 +175,7 @@ def _case_row(structure: StructureMasks, consensus: Mapping[str, Mask]) -> Row:
     return {
         "num_readers": num_readers,
         "is_2d": structure.is_2d,
+        "pixel_mm": pixel_size_mm(structure.spacing_mm),
         "conformity_index": intersections / unions if unions else np.nan,
         "pair_consensus": None,
         **structure.volumes(),

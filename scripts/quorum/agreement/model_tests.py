@@ -1,6 +1,6 @@
 """The fifth-reader test of the models in a comparison, for all of its structures."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 
 import pandas as pd
 
@@ -28,6 +28,11 @@ def comparison_criteria(config: ComparisonConfig, *, has_objects: bool) -> Crite
         lesions=config.lesions or ("auto",),
         objects_iou=config.min_iou if has_objects else None,
     )
+
+
+def describe_training(cases: Collection[str]) -> str | None:
+    """Return why a model that has learned from some of the compared cases gets no verdict."""
+    return f"it has learned from {len(cases):,} of these cases" if cases else None
 
 
 def judge_models(

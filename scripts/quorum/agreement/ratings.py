@@ -28,10 +28,18 @@ class Statistic(NamedTuple):
     terms: FloatArray
     function: Callable[[FloatArray], FloatArray]
     resampled: Callable[[FloatArray], FloatArray] | None = None
+    is_expanded: bool = False
 
     def estimate(self, patients: pd.Index, bootstrap: Bootstrap) -> CohortEstimate:
         """Return its value and interval."""
-        return reliability.estimate(self.terms, patients, self.function, bootstrap, self.resampled)
+        return reliability.estimate(
+            self.terms,
+            patients,
+            self.function,
+            bootstrap,
+            self.resampled,
+            is_expanded=self.is_expanded,
+        )
 
 
 def read_ratings(path: Path, encoding: StatedEncoding = ONLY_UNICODE) -> pd.DataFrame:
@@ -136,12 +144,11 @@ def icc_statistics(values: FloatArray) -> Iterator[Statistic]:
     if len(values) < 2:
         return
     one_way_terms = reliability.icc_terms(list(values))
-    yield Statistic("icc_1_1", one_way_terms, reliability.intraclass_correlation)
+    yield Statistic("icc_1_1", one_way_terms, reliability.intraclass_correlation, is_expanded=True)
     if np.isfinite(values).all():
         terms = reliability.two_way_icc_terms(values)
-        yield Statistic(
-            "icc_2_1", terms, reliability.two_way_icc, reliability.two_way_icc_of_any_readers
-        )
+        resampled = reliability.two_way_icc_of_any_readers
+        yield Statistic("icc_2_1", terms, reliability.two_way_icc, resampled, is_expanded=True)
 
 
 def _estimates(ratings: pd.DataFrame, scale: Scale, bootstrap: Bootstrap) -> Iterator[Row]:

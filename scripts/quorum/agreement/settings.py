@@ -6,6 +6,7 @@ from pydantic import Field, NonNegativeFloat, NonNegativeInt
 
 from quorum.core.settings import Settings
 from quorum.images.settings import MIN_LESION_MM, MIN_READERS_IOU, MinLesionSize
+from quorum.metrics.scale import default_tolerance_mm
 
 Ties: TypeAlias = Literal["inside", "outside"]
 BOTH_TIES: tuple[Ties, ...] = ("inside", "outside")
@@ -32,8 +33,11 @@ class MeasuringConfig(Settings):
 
     Each is a value of a study's setting `consensus`, such as `0.75`, `reader1` or your own method.
     """
-    tolerance_mm: NonNegativeFloat = 1.0
-    """Tolerance of the surface Dice and the added path length [mm; pixels without a spacing]."""
+    tolerance_mm: NonNegativeFloat | None = None
+    """Tolerance of the surface Dice and the added path length [mm; pixels without a spacing].
+
+    By default, it is 1 or, if the pixels are smaller than 0.03 mm, one pixel.
+    """
     min_lesion_mm: NonNegativeFloat = MIN_LESION_MM
     """Minimum lesion size: the diameter of a ball, in 2D a disc [mm; pixels without a spacing].
 
@@ -42,6 +46,10 @@ class MeasuringConfig(Settings):
     """
     min_iou: float = Field(default=MIN_READERS_IOU, gt=0, lt=1)
     """The intersection over union at which two instances or boxes match."""
+
+    def tolerance_for(self, pixel_mm: float) -> float:
+        """Return the tolerance for a grid with such pixels [mm]."""
+        return default_tolerance_mm(pixel_mm) if self.tolerance_mm is None else self.tolerance_mm
 
     @property
     def min_lesion(self) -> MinLesionSize:
@@ -91,7 +99,14 @@ class ComparisonConfig(MeasuringConfig):
     A scale is `nominal`, `ordinal`, `interval`, the classes in their order (`low,medium,high`), or
     `group` for a column that isn't a rating but divides the cases into subgroups.
     """
+    control: tuple[str, ...] = ()
+    """The groups of `--subgroups` that the others' measurements are compared with, one per column.
+
+    By default, it is one with a name such as `control` or `WT`, or else the first.
+    """
     reader_names: ReaderNames = "kept"
     """Whether readers keep their names in all outputs, or get letters."""
+    num_charted: NonNegativeInt = 15
+    """Number of structures that get charts, those with the least agreement. All get tables."""
     num_pictures: NonNegativeInt = 12
     """Number of cases that the page shows with their contours, the worst first."""

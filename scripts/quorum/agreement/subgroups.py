@@ -9,6 +9,7 @@ import pandas as pd
 
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
+from quorum.folders.names import image_suffix
 from quorum.folders.parsers.spreadsheets import StatedEncoding, read_user_table
 from quorum.folders.tables.personal_columns import identifying_columns
 
@@ -19,34 +20,76 @@ _MAX_TEXT_LEVELS = 12
 _MAX_CODES = 6
 # Each value of such a column is a subgroup, however many there are, and even if they are numbers.
 _SITE_COLUMN = re.compile(
-    r"(?<![a-z])(site|cent(er|re)|hospital|institution|clinic|scanner)"
+    r"(?<![a-z])(site|cent(er|re)|hospital|institution|clinic|scanner|lab"
+    r"|group|condition|genotype|cohort|arm)"
     r"[ _-]?(id|code|number|name)?$",
     re.IGNORECASE,
 )
 
 
-def read_case_columns(path: Path, encoding: StatedEncoding) -> pd.DataFrame:
-    """Read a table with a column `case`. Return its other columns as texts, by case.
+def read_case_columns(
+    path: Path, encoding: StatedEncoding, patients: Mapping[str, str]
+) -> pd.DataFrame:
+    """Read a table with a line per case or patient. Return its other columns as texts, by case.
+
+    The names are in its column `case`, or else in the column that has most of them.
+
+    Args:
+        path: The table.
+        encoding: Its encoding.
+        patients: The patient of each case that is compared.
 
     Raises:
-        InputError: If it can't be read, or has two lines for a case.
+        InputError: If it can't be read, names none of these cases, or has two lines for one.
     """
-    table = read_user_table(path, ["case"], encoding=encoding)
-    columns = table.dropna(subset="case").set_index("case")
-    if columns.index.has_duplicates:
-        case = columns.index[columns.index.duplicated()][0]
+    table = read_user_table(path, [], ["case"], encoding)
+    candidates = ["case"] if "case" in table else list(table)
+    lines = {name: _find_lines(table[name].dropna(), patients) for name in candidates}
+    # Codes of groups may look like some of the names.
+    key = max(lines, key=lambda name: len(set(lines[name].values())))
+    num_used = len(set(lines[key].values()))
+    if not num_used or (key != "case" and 2 * num_used <= min(len(table), len(patients))):
         raise InputError(
-            f"the table of subgroups {path} has several lines for {case}",
+            f"the table of subgroups {path} names no case that is being compared, or only a few",
+            f"a column with names such as {min(patients, default='those of the masks')}",
+            "write the cases' names in that form into a column `case` of that table",
+        )
+    used = table[key][table[key].isin(table.loc[list(lines[key].values()), key])]
+    if not (repeated := used[used.duplicated()]).empty:
+        raise InputError(
+            f"the table of subgroups {path} has several lines for {repeated.iloc[0]}",
             "one line per case",
             "remove the extra lines",
         )
-    return columns
+    if num_unlisted := len(patients) - len(lines[key]):
+        LOG.warning(
+            "warning: the table of subgroups lacks %d of the cases, so these belong to none of "
+            "its subgroups",
+            num_unlisted,
+        )
+    return table.loc[list(lines[key].values())].drop(columns=key).set_axis(list(lines[key]))
 
 
 def list_subgroups(
     columns: pd.DataFrame, patients: Mapping[str, str] | None = None
 ) -> dict[str, list[str]]:
-    """Return the cases of each subgroup by its label, such as `site: north`.
+    """Return the `label_subgroups` of `divide_cases`."""
+    return label_subgroups(divide_cases(columns, patients))
+
+
+def label_subgroups(columns: Mapping[str, Mapping[str, Sequence[str]]]) -> dict[str, list[str]]:
+    """Return the cases of each subgroup by its label, such as `site: north`."""
+    return {
+        f"{column}: {level}": list(cases)
+        for column, levels in columns.items()
+        for level, cases in levels.items()
+    }
+
+
+def divide_cases(
+    columns: pd.DataFrame, patients: Mapping[str, str] | None = None
+) -> dict[str, dict[str, list[str]]]:
+    """Return the cases of each level, by the name of the column and of the level.
 
     `columns` has texts, and the cases' names as its index. One with a single value divides nothing.
     A case that `patients` doesn't have is a patient of its own.
@@ -66,8 +109,8 @@ def list_subgroups(
         is_measured = numbers.notna().all() and numbers.nunique() > _MAX_CODES
         levels = divide(numbers if is_measured else texts)
         if levels is not None and levels["level"].nunique() > 1:
-            for (_, level), members in levels.groupby(["level_order", "level"]):
-                subgroups[f"{name}: {level}"] = members.index.tolist()
+            members = levels.groupby(["level_order", "level"])
+            subgroups[str(name)] = {level: rows.index.tolist() for (_, level), rows in members}
     return subgroups
 
 
@@ -75,7 +118,7 @@ def divide(column: pd.Series, edges: Sequence[float] | None = None) -> pd.DataFr
     """Return each known value's `level` and `level_order`; None if there are none, or only names.
 
     Numbers are divided at the edges, or else into thirds. Each text is a level, and so is each
-    number of a site. A column of names gets a warning.
+    number of a site or a group. A column of names gets a warning.
     """
     values = column.dropna()
     if values.empty:
@@ -112,6 +155,24 @@ def level_label(edges: Sequence[float], order: int) -> str:
     if order == len(edges):
         return f"{edges[-1]:g} or more"
     return f"{edges[order - 1]:g} to {edges[order]:g}"
+
+
+def _find_lines(cells: pd.Series, patients: Mapping[str, str]) -> dict[str, int]:
+    """Return the line of each case that a column names, or whose patient it names."""
+    exact = dict(zip(cells, cells.index, strict=True))
+    loose = {_loose_name(name): line for name, line in exact.items()}
+    lines = {}
+    for case, patient in patients.items():
+        found = (exact.get(case), loose.get(_loose_name(case)), loose.get(_loose_name(patient)))
+        if known := [line for line in found if line is not None]:
+            lines[case] = known[0]
+    return lines
+
+
+def _loose_name(name: str) -> str:
+    """Return a name without an image's suffix, or the zeros that a spreadsheet drops."""
+    stem = name.removesuffix(image_suffix(Path(name))).casefold()
+    return stem.lstrip("0") if stem.isdigit() else stem
 
 
 def _text_levels(values: pd.Series) -> pd.DataFrame:

@@ -17,7 +17,7 @@ from quorum.agreement.measures import MEASURES
 from quorum.agreement.presence import PRESENCE_MEASURES, SPECIFICITY, presence_outcomes
 from quorum.agreement.scoring import CONSENSUS, LATENT, MODEL
 from quorum.core.tables import Row
-from quorum.metrics.bootstrap import Bootstrap, CohortEstimate
+from quorum.metrics.bootstrap import Bootstrap, CohortEstimate, Estimate
 from quorum.metrics.intervals import MIN_PATIENTS_FOR_DISTANCES, proportion
 
 BOOTSTRAP = Bootstrap()
@@ -94,6 +94,11 @@ def estimate_mean(
 ) -> CohortEstimate:
     """Return one of `estimate_means`."""
     return estimate_means(rows, [column], bootstrap)[column]
+
+
+def interval_columns(name: str, estimate: Estimate) -> Row:
+    """Return an estimate as the columns `<name>`, `<name>_low` and `<name>_high`."""
+    return {name: estimate.value, f"{name}_low": estimate.low, f"{name}_high": estimate.high}
 
 
 def separate_absent_structures(scores: pd.DataFrame) -> pd.DataFrame:

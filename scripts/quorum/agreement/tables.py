@@ -1,35 +1,44 @@
 """The tables of a comparison: those of its cases, and their summaries with intervals."""
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
 import pandas as pd
 
+from quorum.agreement.measurements import MEASUREMENTS
+from quorum.agreement.measurements.groups import GROUP_DIFFERENCES, Grouping
+from quorum.agreement.measurements.quantities import list_quantities
+from quorum.agreement.measurements.reliability import MEASUREMENT_AGREEMENT, agreement_rows
 from quorum.agreement.measuring import PAIR_MEASURES
-from quorum.agreement.model_tests import PLANNED_BOOTSTRAP, comparison_criteria, judge_models
+from quorum.agreement.model_differences import model_difference_rows
+from quorum.agreement.model_tests import (
+    PLANNED_BOOTSTRAP,
+    comparison_criteria,
+    describe_training,
+    judge_models,
+)
 from quorum.agreement.objects import OBJECT_COUNTS, estimate_agreement
 from quorum.agreement.ratings import compare_ratings, icc_statistics
 from quorum.agreement.settings import ComparisonConfig
-from quorum.agreement.subgroups import list_subgroups
+from quorum.agreement.subgroups import label_subgroups, list_subgroups
 from quorum.agreement.summarizing import (
     BOOTSTRAP,
     estimate_mean,
     estimate_means,
+    interval_columns,
     separate_absent_structures,
     summarize_cases,
 )
 from quorum.core.errors import InputError, check_name
-from quorum.core.logs import LOG
-from quorum.core.tables import Row, make_table, write_table
+from quorum.core.tables import Row, make_table, round_table, write_table
 from quorum.folders.names import natural_order
 from quorum.images.legend import ObjectKind
 from quorum.metrics import reliability
-from quorum.metrics.bootstrap import Estimate
 
 _MASK_TABLES = ("pairs", "repeats", "scores", "votes", "masks", "lesions", "sides")
-CASE_TABLES = (*_MASK_TABLES, "object_pairs", "cases", "skipped")
+CASE_TABLES = (*_MASK_TABLES, "object_pairs", MEASUREMENTS, "cases", "skipped")
 """The tables whose rows come from single cases."""
 
 
@@ -46,8 +55,11 @@ _SUMMARY_TABLES = (
     "sensitivity",
     "power",
     "ratings",
+    "model_differences",
+    MEASUREMENT_AGREEMENT,
+    GROUP_DIFFERENCES,
 )
-_DECIMALS = 6
+_SHARED_TABLES = (MEASUREMENTS, MEASUREMENT_AGREEMENT, GROUP_DIFFERENCES)
 _CASE = ["case", "patient_id"]
 _LESION_COUNTS = ["num_lesions_found", "num_lesions_missed", "num_lesions_extra"]
 
@@ -84,6 +96,11 @@ class ReaderComparison:
         sensitivity: That test without each reader, without suspicious cases, and in subgroups.
         power: The chance that a model as good as a reader passes, by the number of patients.
         ratings: Kappa, AC1, alpha and the ICC of classes and ratings.
+        model_differences: The paired differences between models.
+        measurements: Counts, sizes and intensities, per case, structure and reader or model.
+        measurement_agreement: Their ICC, and each reader's and model's bias.
+        group_differences: Their differences between the groups of `subgroups`, by each source.
+        training_cases: By each model's name, the cases that it is known to have learned from.
         object_kind: What readers marked one by one, if anything. For instances, the masks are the
             unions of each class. For boxes, the tables of masks are empty.
         min_iou: The IoU at which two of them match.
@@ -106,6 +123,11 @@ class ReaderComparison:
     sensitivity: pd.DataFrame
     power: pd.DataFrame
     ratings: pd.DataFrame
+    model_differences: pd.DataFrame
+    measurements: pd.DataFrame
+    measurement_agreement: pd.DataFrame
+    group_differences: pd.DataFrame
+    training_cases: Mapping[str, Collection[str]]
     object_kind: ObjectKind | None
     min_iou: float
 
@@ -119,31 +141,30 @@ class ReaderComparison:
     def write(self, folder: Path) -> None:
         """Write each table that has rows as `<name>.csv`."""
         for name, table in self.filled_tables().items():
-            write_table(table.round(_DECIMALS), folder / f"{name}.csv", f"compared_{name}")
+            write_table(round_table(table), folder / f"{name}.csv", _schema_of(name))
 
 
 def as_tables(rows: Mapping[str, Sequence[Row]]) -> dict[str, pd.DataFrame]:
     """Return rows as tables with their schemas' columns, named as in `ReaderComparison`."""
-    return {name: make_table(records, f"compared_{name}") for name, records in rows.items()}
+    return {name: make_table(records, _schema_of(name)) for name, records in rows.items()}
 
 
 def summarize(
     tables: Mapping[str, pd.DataFrame],
-    models: Sequence[str],
+    models: Mapping[str, Collection[str]],
     ratings: pd.DataFrame | None,
-    case_columns: pd.DataFrame | None,
+    groupings: Sequence[Grouping],
     config: ComparisonConfig,
     lesions: FolderLesions,
 ) -> ReaderComparison:
     """Add the summaries to the `CASE_TABLES`, and the agreement on the table of `read_ratings`.
 
-    Each of the `models` is tested on each structure, even if it has no mask of it. Subgroups come
-    from the folder's columns, and from those of `read_case_columns`. The folder's `lesions` count
-    unless the settings name others.
+    Each of the `models` is tested on each structure, even if it has no mask of it; one that has
+    learned from some of the cases gets no verdict. Subgroups come from the folder's columns, and
+    from the `groupings`. The folder's `lesions` count unless the settings name others.
 
     Raises:
-        InputError: If all cases were skipped, 2D and 3D are mixed, a rating is unusable, or
-            `case_columns` are of other cases.
+        InputError: If all cases were skipped, 2D and 3D are mixed, or a rating is unusable.
     """
     skipped = tables["skipped"]
     if tables["cases"].empty and len(skipped):
@@ -160,23 +181,7 @@ def summarize(
     subgroups = list_subgroups(
         covariates.rename(columns=lambda name: name[len(COVARIATE_PREFIX) :]), patients
     )
-    if case_columns is not None:
-        names = {*cases.index, *(() if ratings is None else ratings["case"])}
-        if names.isdisjoint(case_columns.index):
-            expected = f"names such as {min(names, default='those of the masks')}"
-            raise InputError(
-                "the table of subgroups names no case that is being compared",
-                expected,
-                "write the cases' names in that form into the column `case` of the CSV that you "
-                "passed as --subgroups",
-            )
-        if unlisted := names.difference(case_columns.index):
-            LOG.warning(
-                "warning: the table of subgroups lacks %d of the cases, so these belong to none "
-                "of its subgroups",
-                len(unlisted),
-            )
-        subgroups |= list_subgroups(case_columns[case_columns.index.isin(names)], patients)
+    subgroups |= label_subgroups({grouping.name: grouping.cases for grouping in groupings})
     structures = list(tables["cases"]["structure"].unique())
     for name in config.lesions:
         check_name(
@@ -199,15 +204,27 @@ def summarize(
         rows["readers"] += map(structure.reader_summary, structure.names())
         rows["summary"] += structure.model_summaries()
         rows["subgroups"] += structure.subgroup_summaries(subgroups)
-    for table, row in judge_models(tables["votes"], dict.fromkeys(models), criteria, subgroups):
+    learned = {name: set(patients).intersection(its_cases) for name, its_cases in models.items()}
+    obstacles = {name: describe_training(names) for name, names in learned.items()}
+    for table, row in judge_models(tables["votes"], obstacles, criteria, subgroups):
         rows[table].append(row)
+    counted = [name for name in structures if named & {"all", name}]
+    rows["model_differences"] += model_difference_rows(tables, learned, counted)
+    for quantity in list_quantities(tables[MEASUREMENTS]):
+        rows[MEASUREMENT_AGREEMENT] += agreement_rows(quantity)
+        for grouping in groupings:
+            rows[GROUP_DIFFERENCES] += grouping.difference_rows(quantity)
     if ratings is not None:
         patients = cases["patient_id"].to_dict()
         rows["ratings"] = compare_ratings(ratings, patients, BOOTSTRAP, config.scale, subgroups)
     # These only serve the summary and the test.
     shown = {name: table for name, table in tables.items() if name not in ("scores", "votes")}
     return ReaderComparison(
-        **shown, **as_tables(rows), object_kind=lesions.object_kind, min_iou=config.min_iou
+        **shown,
+        **as_tables(rows),
+        training_cases=learned,
+        object_kind=lesions.object_kind,
+        min_iou=config.min_iou,
     )
 
 
@@ -215,7 +232,7 @@ def mean_columns(rows: pd.DataFrame, columns: Iterable[str]) -> Row:
     """Return each column's `estimate_mean`, as `<column>`, `<column>_low` and `_high`."""
     means: Row = {}
     for column, mean in estimate_means(rows, columns).items():
-        means |= _columns(column, mean)
+        means |= interval_columns(column, mean)
     return means
 
 
@@ -281,16 +298,18 @@ class _StructureTables:
             **_pair_means(_of_readers(self.pairs)),
             **mean_columns(self.cases, ["conformity_index"]),
             **mean_columns(masks, ["dice_others"]),
-            **_columns("dice_within", estimate_mean(self.repeats, "dice")),
+            **interval_columns("dice_within", estimate_mean(self.repeats, "dice")),
         }
         for statistic in icc_statistics(volumes.to_numpy(float)):
-            row |= _columns(f"volume_{statistic.name}", statistic.estimate(patients, BOOTSTRAP))
+            row |= interval_columns(
+                f"volume_{statistic.name}", statistic.estimate(patients, BOOTSTRAP)
+            )
 
         lesions = self.lesions[self.lesions["num_readers"] > 1]
         terms = reliability.marking_pairs(lesions["num_marking"], lesions["num_readers"])
         function = reliability.share_both_marked
         share = reliability.estimate(terms, lesions["patient_id"], function, BOOTSTRAP)
-        return row | _columns("lesion_agreement", share)
+        return row | interval_columns("lesion_agreement", share)
 
     def reader_summary(self, name: str) -> Row:
         """Return a reader's or model's row of the table `readers`."""
@@ -305,7 +324,7 @@ class _StructureTables:
             "num_empty_masks": (masks["volume_mm3"] == 0).sum(),
             **masks[_LESION_COUNTS].sum(min_count=1),
             **_pair_means(self.pairs[self.pairs["reader_a"] == name]),
-            **_columns("dice_within", estimate_mean(repeats, "dice")),
+            **interval_columns("dice_within", estimate_mean(repeats, "dice")),
             **mean_columns(masks, ["dice_others", "volume_mm3", "volume_bias"]),
         }
 
@@ -324,7 +343,7 @@ class _StructureTables:
             dice = estimate_mean(pairs[pairs["case"].isin(cases)], "dice")
             if dice.num_samples:
                 counts = {"num_cases": dice.num_samples, "num_patients": dice.num_patients}
-                yield {**self.key, "subgroup": label, **_columns("dice", dice), **counts}
+                yield {**self.key, "subgroup": label, **interval_columns("dice", dice), **counts}
 
 
 def _object_summaries(
@@ -345,9 +364,13 @@ def _object_summaries(
                 continue
             for name, estimate in estimate_agreement(rows, BOOTSTRAP).items():
                 if kind == "instances" or name != "panoptic_quality":
-                    row.update(_columns(name, estimate))
+                    row.update(interval_columns(name, estimate))
             counts = {"num_cases": rows["case"].nunique(), **rows[OBJECT_COUNTS].sum()}
             yield {"structure": structure, **row, **counts}
+
+
+def _schema_of(name: str) -> str:
+    return name if name in _SHARED_TABLES else f"compared_{name}"
 
 
 def _pair_means(pairs: pd.DataFrame) -> Row:
@@ -361,7 +384,3 @@ def _pair_means(pairs: pd.DataFrame) -> Row:
 
 def _of_readers(rows: pd.DataFrame) -> pd.DataFrame:
     return rows[~rows["is_model"]]
-
-
-def _columns(name: str, estimate: Estimate) -> Row:
-    return {name: estimate.value, f"{name}_low": estimate.low, f"{name}_high": estimate.high}

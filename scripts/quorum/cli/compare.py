@@ -7,17 +7,25 @@ import tyro
 from quorum.agreement.comparing import compare
 from quorum.agreement.page.sections import (
     ALL_CASES,
+    measurement_sections,
     object_sentences,
     objects_table,
-    overall_verdicts,
     rating_scales,
     ratings_table,
     structure_sections,
+)
+from quorum.agreement.page.verdicts import (
+    StructureVerdicts,
+    box_verdicts,
+    difference_sentences,
+    overall_verdicts,
+    training_remarks,
 )
 from quorum.agreement.settings import ComparisonConfig
 from quorum.agreement.tables import ReaderComparison
 from quorum.agreement.two_readers import describe_pairs
 from quorum.core.errors import InputError
+from quorum.core.many_structures import MAX_LISTED
 from quorum.core.provenance import step
 from quorum.core.terminal import say
 from quorum.folders.settings import settings_from_flags
@@ -40,22 +48,23 @@ def compare_folder(
     description: Path | None = None,
     config: ComparisonConfig,
 ) -> None:
-    """Measure how well readers agree, and test any model as one more reader.
+    """Measure masks and how well their readers agree, and test any model as one more reader.
 
-    It writes a page, tables with intervals over patients, the consensus by each method in the
-    format of the masks, and a draft of methods and results. Nothing is trained.
+    It writes a page, each mask's count, size and intensity, tables with intervals over patients,
+    the consensus by each method in the format of the masks, and a draft of methods and results.
+    Nothing is trained. A single reader's masks are only measured.
 
     Args:
         folder: The readers' masks, with or without images, in any layout that training takes.
         out_folder: The folder to write. Open its index.html.
         model: `NAME=FOLDER` of a model's masks, which are named like the cases. Repeat the flag
-            for more models.
+            for more models; each is then compared with those before it.
         images: A pattern of the images' paths, such as `images/{case}.png`. Repeat the flag for
             more patterns.
         masks: A pattern of the readers' masks' paths, such as `{reader}/{case}.png`; repeatable.
         ratings: A table with the columns `case`, `reader`, and one per class or rating.
-        subgroups: A table with the column `case`. Each other column, such as the site, divides
-            the cases into subgroups.
+        subgroups: A table with a column of the cases' or the patients' names. Each other column,
+            such as the site or the treatment, divides the cases into groups.
         patient: Regular expression that finds the patient in a case's name.
         encoding: The encoding of CSV files that aren't in UTF-8, such as cp1252 or gbk.
         description: A YAML file whose settings override those in the folder's quorum.yaml.
@@ -111,14 +120,21 @@ def _print_results(comparison: ReaderComparison) -> None:
     sections = structure_sections(comparison)
     for section in sections:
         prefix = f"{section.name}: " if len(sections) > 1 else ""
-        for statement in section.statements.values():
-            headline, *details = statement.lines()
-            say("", prefix + headline, is_bold=True)
-            say(*details)
-            if statement.lacks_patients and section.power:
-                say(f"  {section.sample_size_advice()} The page plots this chance.")
+        _print_verdicts(section, prefix)
         say("", f"{prefix}{section.headline()}", *section.model_scores())
         say(*section.lesion_counts())
+    boxes = box_verdicts(comparison)
+    for tested in boxes:
+        _print_verdicts(tested, f"{tested.name}: " if len(boxes) > 1 else "")
+    for sentences in (difference_sentences(comparison), training_remarks(comparison)):
+        if sentences:
+            say("", *sentences)
+    measured = measurement_sections(comparison)
+    if len(measured) > MAX_LISTED:
+        say("", "The page and measurements.csv have each structure's count, size and intensity.")
+    else:
+        for structure in measured:
+            say("", *structure.console_lines())
     ratings = ratings_table(comparison).rows
     for rating, scale in rating_scales(comparison).items():
         say("", f"{rating} ({scale})")
@@ -127,3 +143,12 @@ def _print_results(comparison: ReaderComparison) -> None:
                 say(f"  {row['Statistic']} {row['Agreement']}: {row['Value']}")
     for reason, count in comparison.skipped["reason"].value_counts().items():
         say(f"Skipped ({reason}): {count}")
+
+
+def _print_verdicts(structure: StructureVerdicts, prefix: str) -> None:
+    for statement in structure.statements.values():
+        headline, *details = statement.lines()
+        say("", prefix + headline, is_bold=True)
+        say(*details)
+        if statement.lacks_patients and structure.power:
+            say(f"  {structure.sample_size_advice()} The page plots this chance.")

@@ -2,6 +2,7 @@
 
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Annotated
 
@@ -28,7 +29,7 @@ from quorum.inference.points import with_points
 from quorum.inference.results import POINTS_TABLE, CaseResult
 from quorum.inference.scale import Scale
 from quorum.pages.formatting import Record, format_count
-from quorum.results.new_images.predictors import load_any_predictor
+from quorum.results.new_images.predictors import find_models, open_any_predictor
 
 _MAX_NAMED = 3
 _MAX_COUNTED = 8
@@ -74,9 +75,9 @@ def predict(
         class_path: The class of your own network, such as `my_net.MyNet`, to allow its import.
         allow_changed_code: Go on even if your network's code has changed since the training.
         out_folder: It gets index.html and cases.csv; masks on each image's own grid, with
-            structures.csv; for lesions and instances, objects.csv and instances; for boxes, only
-            the tables; for instances and boxes in 2D, coco.json; classes.csv; for nodules,
-            boxes.csv and ratings.csv.
+            structures.csv and measurements.csv; for lesions and instances, objects.csv and
+            instances; for boxes, only the tables; for instances and boxes in 2D, coco.json;
+            classes.csv; for nodules, boxes.csv and ratings.csv.
         overwrite: Replace the folder's earlier predictions, instead of adding to them. Files that
             you added or edited are never deleted.
         pattern: A pattern of the images' paths in the folder, such as `{case}/*_{channel}.nii.gz`.
@@ -105,7 +106,9 @@ def predict(
     allow_classes(class_path, allow_changed_code=allow_changed_code)
     check_output_folder(out_folder, kind=ReviewPage.kind, source=images, adds=not overwrite)
     outputs = Outputs(dicom, probabilities, heat_maps)
-    predictor = load_any_predictor(models, resolve_threads(threads)).with_options(
+    threads = resolve_threads(threads)
+    files, ensembles = find_models(models, threads)
+    predictor = open_any_predictor(files, ensembles, threads).with_options(
         keep_all=keep_all, scale=scale, threshold=parse_thresholds(threshold)
     )
     predictor.check_outputs(outputs)
@@ -120,7 +123,14 @@ def predict(
         say(f"note: {NO_DETECTION}")
     say(*describe_scales(predictor.models))
     page = predictor.page(outputs, max(max_cases, 0))
-    excluded = predictor.batch(cases, root, outputs).predict(page, out_folder, adds=not overwrite)
+    batch = predictor.batch(cases, root, outputs)
+    if ensembles:
+        # Only an installation that can train reads a study's samples.
+        from quorum.results.new_images.training_overlap import find_training_images
+
+        learned = find_training_images(ensembles, predictor.models[0], cases, root)
+        batch = replace(batch, training_images=learned)
+    excluded = batch.predict(page, out_folder, adds=not overwrite)
     results = page.cases
     names = {case.name for case in cases}
     own_results = [result for result in results if result.name in names]
@@ -162,8 +172,11 @@ def _print_summary(
     say(*_count_results(results, has_objects=has_objects))
     for line in warning_lines(results):
         say(line)
-    if len(results) > 1 and first.expected_quality is not None:
-        say(f"check first: {', '.join(result.name for result in results[:_MAX_NAMED])}")
+    new = [result.name for result in results if not result.is_training_image]
+    if num_learned := len(results) - len(new):
+        say(f"The model has learned from {num_learned} of these images, so they are listed last.")
+    if len(results) > 1 and new and first.expected_quality is not None:
+        say(f"check first: {', '.join(new[:_MAX_NAMED])}")
 
 
 def _count_results(results: Sequence[CaseResult], *, has_objects: bool) -> Iterator[str]:

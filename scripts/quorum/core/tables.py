@@ -167,6 +167,22 @@ def csv_text(frame: pd.DataFrame) -> str:
     return _to_csv(frame.map(_quote_formula).rename(columns=_quote_formula))
 
 
+def round_significant(value: float, digits: int = 6) -> float:
+    """Return a value with so many decimals or, if it is below 0.1, so many significant digits.
+
+    Fixed decimals would turn the volume of a cell into 0 mm³.
+    """
+    return round(float(value), digits) if abs(value) >= 0.1 else float(f"{value:.{digits}g}")
+
+
+def round_table(frame: pd.DataFrame, digits: int = 6) -> pd.DataFrame:
+    """Return a table whose columns of floats have gone through `round_significant`."""
+    floats = frame.select_dtypes(float)
+    return frame.assign(
+        **{name: floats[name].map(round_significant, digits=digits) for name in floats}
+    )
+
+
 def unquote_formula(cell: str) -> str:
     """Return a cell without the quote that `csv_text` puts before a formula."""
     return _QUOTED_FORMULA.sub("", cell) if cell.startswith("'") else cell

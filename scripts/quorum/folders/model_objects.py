@@ -1,4 +1,4 @@
-"""Find a model's boxes or instances, as `quorum predict` or another program has written them."""
+"""Read what `quorum predict` or another program has written beside a model's masks."""
 
 from collections.abc import Callable, Sequence
 from functools import partial
@@ -24,6 +24,7 @@ INSTANCES = "instances"
 _COCO = "coco.json"
 _OBJECTS = "objects.csv"
 _STRUCTURES = "structures.csv"
+_CASES = "cases.csv"
 
 
 class BoxFile(NamedTuple):
@@ -36,6 +37,21 @@ class BoxFile(NamedTuple):
 def model_folder(path: Path) -> Path:
     """Return a path as it is, unless it is the COCO file of `quorum predict`: then its folder."""
     return path.parent if path.name == _COCO and path.with_name(_OBJECTS).is_file() else path
+
+
+def training_cases(folder: Path, cases: Sequence[FolderCase]) -> set[str]:
+    """Return the cases that a model learned from, if `quorum predict` has noted that.
+
+    The folder is that command's output, or its folder of masks.
+    """
+    aliases = case_aliases(cases)
+    for output in (folder, folder.resolve().parent):
+        if (output / _STRUCTURES).is_file() and (output / _CASES).is_file():
+            table = read_table(output / _CASES, "predicted_cases")
+            images = table.loc[table["is_training_image"].fillna(False), "image"]
+            matches = (find_case(f"{safe_file_name(image)}.png", aliases) for image in images)
+            return {match[0] for match in matches if match}
+    return set()
 
 
 def numbers_by_class(folder: Path) -> dict[str, dict[str, tuple[int, ...]]]:

@@ -3,7 +3,6 @@
 All arrays are (z, y, x). `is_unlabelled` marks the voxels of which nothing is known.
 """
 
-import itertools
 from collections.abc import Sequence
 from typing import NamedTuple
 
@@ -118,13 +117,16 @@ def are_strokes(masks: Sequence[Mask]) -> bool:
     union = Mask.merge(masks[0].shape, masks)
     counts = [np.count_nonzero(union.inside, axis=axes) for axes in ((1, 2), (0, 2), (0, 1))]
     axis = int(np.argmax([count.max() for count in counts]))
-    planes = [mask.within(union.box).take(counts[axis].argmax(), axis) for mask in masks]
-    planes = [plane for plane in planes if plane.any()]
-    are_touching = any(
-        (scipy.ndimage.binary_dilation(first) & second).any()
-        for first, second in itertools.combinations(planes, 2)
+    box = list(union.box)
+    position = box[axis].start + int(counts[axis].argmax())
+    box[axis] = slice(position, position + 1)
+    planes = [plane for mask in masks if (plane := mask.within(box).squeeze(axis)).any()]
+    if len(planes) < 2 or not all(map(_is_stroke, planes)):
+        return False
+    num_masks = np.sum(planes, axis=0)
+    return not any(
+        (num_masks > plane)[scipy.ndimage.binary_dilation(plane)].any() for plane in planes
     )
-    return len(planes) > 1 and not are_touching and all(map(_is_stroke, planes))
 
 
 def with_touched_components(labelled: Mask, predicted: Mask) -> Mask:

@@ -9,7 +9,7 @@ import math
 import os
 import shutil
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass
 from functools import partial
@@ -64,12 +64,14 @@ class Batch:
         root: From `root_of`.
         read: The first half of an image's prediction. It runs in another thread.
         recipe: From `current_recipe`.
+        training_images: The names of the cases that the models have learned from.
     """
 
     cases: Sequence[FolderCase]
     root: Path
     read: ReadCase
     recipe: Recipe
+    training_images: Collection[str] = ()
 
     def predict(
         self, page: ReviewPage, out_folder: Path, *, adds: bool = False
@@ -191,6 +193,7 @@ class Batch:
         (folder / _FILES).mkdir(parents=True)
         predictions = predict(folder / _FILES)
         result = CaseResult.of(case.name, predictions)
+        result = result._replace(is_training_image=case.name in self.training_images)
         if page.shows_pictures_of(result):
             result = result._replace(
                 pictures=predictions.draw(), close_ups=predictions.draw_close_ups()
@@ -349,6 +352,7 @@ def _case_row(name: str, record: CaseRecord) -> Row:
     if result := record.result:
         row["expected_quality"] = result.expected_quality
         row["warnings"] = "; ".join(result.warnings) or None
+        row["is_training_image"] = result.is_training_image
         row["channels"] = result.channels or None
     return row
 

@@ -21,6 +21,7 @@ from quorum.images.mask import Mask
 from quorum.images.orientation import upright_orientation
 from quorum.inference.postprocessing import describe_confidence
 from quorum.inference.results import CloseUp
+from quorum.metrics.scale import MICROMETRE, length_factor
 from quorum.pages.formatting import Record
 from quorum.pages.parts import Gallery, Paragraph, Part
 from quorum.pages.pictures import structure_color
@@ -70,10 +71,12 @@ class ScoredImage:
         """Return one of the `worst_errors` with its surroundings, given the unit of lengths."""
         is_missed = error["outcome"] == MISSED
         confidence = error["confidence"]
+        diameter = error["diameter_mm"] * length_factor(unit)
+        digits = 1 if unit == MICROMETRE else self.geometry.decimals - 1
         return CloseUp(
             self._draw_around(error),
             label="missed" if is_missed else "false positive",
-            size=f"{error['diameter_mm']:.{self.geometry.decimals - 1}f} {unit}",
+            size=f"{diameter:.{digits}f} {unit}",
             confidence="" if confidence is None else describe_confidence(confidence),
             is_dropped=is_missed and confidence is not None,
         )

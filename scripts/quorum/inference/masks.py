@@ -11,6 +11,8 @@ import numpy as np
 from markupsafe import Markup
 from PIL import Image, ImageColor
 
+from quorum.agreement.measurements import MEASUREMENTS
+from quorum.agreement.measurements.measuring import ImageMeasurer, source_columns
 from quorum.core.arrays import FloatArray, IntArray, ReaderBits
 from quorum.core.files import safe_file_name
 from quorum.core.tables import Row
@@ -146,7 +148,7 @@ class SegmentedImage(ImageResult):
         self.write_masks(folder, name, outputs.dicom)
         if outputs.probabilities:
             self.write_probabilities(folder, name)
-        predictions = [self.summarize()]
+        predictions = [self.summarize(), Prediction(MEASUREMENTS, self._measure(), None, [], {})]
         if self.legend.lesions:
             predictions.append(Prediction(OBJECTS_TABLE, self.object_rows(), None, [], {}))
         return predictions
@@ -239,6 +241,25 @@ class SegmentedImage(ImageResult):
         """Return the `draw_objects` of its lesions."""
         image = self.image
         return draw_objects(self.objects, image.case, image.original, self.legend, self._size_unit)
+
+    def _measure(self) -> list[Row]:
+        """Return the rows of measurements.csv."""
+        case, original = self.image.case, self.image.original
+        measurer = ImageMeasurer(
+            original.geometry, self.image.has_spacing, original, case.legend, self._model.min_lesion
+        )
+        key = {"image": case.name, **source_columns(self._model.name, "model")}
+        rows = []
+        for number, structure in enumerate(self.legend.structures):
+            if kind := self.legend.object_kind:
+                kept = [
+                    each.mask for each in self._objects_of(structure.name) if not each.is_dropped
+                ]
+                measured = measurer.of_objects(kept, kind)
+            else:
+                measured = measurer.of_mask(self.masks.mask(number))
+            rows.append(key | {"structure": structure.name} | measured)
+        return rows
 
     def _write_instances(self, folder: Path, name: str) -> None:
         """Write one file or, if `masks` has several or lesions may overlap, one per structure."""

@@ -68,10 +68,10 @@ class ReviewPage:
         self._legend = Legend(structures=tuple(map(Structure, contour_names)))
         self._max_pictured = max_pictured
 
-    def order(self, case: CaseResult) -> tuple[bool, float, str]:
-        """Return an image's sort key: those with warnings first, then the most uncertain."""
+    def order(self, case: CaseResult) -> tuple[int, float, str]:
+        """Return an image's sort key: warnings first, then the uncertain, training images last."""
         quality = math.inf if case.expected_quality is None else case.expected_quality
-        return not case.warnings, quality, case.name
+        return 2 if case.is_training_image else not case.warnings, quality, case.name
 
     def shows_pictures_of(self, case: CaseResult) -> bool:
         """Return whether an image would be among the first ones, if it were added now."""
@@ -146,10 +146,11 @@ class ReviewPage:
             ]
             parts.append(Gallery(close_ups, width_rem=6.5, style="close-ups"))
         quality = case.expected_quality
+        gist = "" if quality is None else f"expected quality {quality:.2f}"
         return CasePicture(
             case.name,
             list(map(Markup, case.pictures)),
-            gist="" if quality is None else f"expected quality {quality:.2f}",
+            gist="training image" if case.is_training_image else gist,
             remarks=case.remarks,
             warnings=case.warnings,
             parts=parts,

@@ -11,6 +11,8 @@ from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap, LabelMapBuilder
 from quorum.images.lesions import split_components
 from quorum.images.mask import Mask
+from quorum.metrics.scale import UM_PER_MM, is_microscopic
+from quorum.pages.formatting import digits_for, format_number
 
 # ASSUME: a removed component may be the structure itself if it has this share of the kept one's
 # size. A smaller share is enough if it is too far away to be a fragment of the kept one (tuned on
@@ -43,6 +45,9 @@ class SizeUnit:
         volume_ml = self.volume_ml(num_voxels)
         if volume_ml is None:
             return f"{num_voxels:,} {'voxels' if self.is_3d else 'pixels'}"
+        if self.voxel_mm3 and is_microscopic(math.cbrt(self.voxel_mm3)):
+            volume_um3 = volume_ml * _MM3_PER_ML * UM_PER_MM**3
+            return f"{format_number(volume_um3, digits_for(volume_um3))} µm³"
         if volume_ml * _MM3_PER_ML < 1:
             return f"{volume_ml * _MM3_PER_ML:.2g} mm³"
         return f"{volume_ml:,.0f} ml" if volume_ml >= 100 else f"{volume_ml:.3g} ml"

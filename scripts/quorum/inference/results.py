@@ -5,6 +5,7 @@ from typing import NamedTuple
 
 from markupsafe import Markup
 
+from quorum.agreement.measurements import MEASUREMENTS
 from quorum.core.tables import Row
 from quorum.core.yaml_files import Block
 from quorum.images.instances import PredictedObject
@@ -16,6 +17,7 @@ POINTS_TABLE = "predicted_points"
 FILE_BY_TABLE = {
     "segmented_images": "structures.csv",
     "predicted_objects": "objects.csv",
+    MEASUREMENTS: "measurements.csv",
     "classified_images": "classes.csv",
     POINTS_TABLE: "points.csv",
     "predicted_boxes": "boxes.csv",
@@ -111,6 +113,8 @@ class CaseResult(NamedTuple):
     structures: Sequence[StructureRow] = ()
     close_ups: Sequence[CloseUp] = ()
     coco: Block | None = None
+    is_training_image: bool = False
+    """Whether the models are known to have learned from it."""
 
     @staticmethod
     def of(name: str, results: CasePredictions) -> "CaseResult":

@@ -201,7 +201,12 @@ class Bootstrap:
         return rows[:, patient_numbers]
 
     def interval(
-        self, terms: Array, patients: ArrayLike, statistic: Callable[[FloatArray], FloatArray]
+        self,
+        terms: Array,
+        patients: ArrayLike,
+        statistic: Callable[[FloatArray], FloatArray],
+        *,
+        is_expanded: bool = False,
     ) -> tuple[float, float]:
         """Return the 95 % interval of a statistic that is a function of sums over samples.
 
@@ -209,6 +214,8 @@ class Bootstrap:
             terms: What each sample adds to the sums: (samples, ...).
             patients: Each sample's patient.
             statistic: Turns the sums of all resamples, (resamples, ...), into one value each.
+            is_expanded: Whether to take wider percentiles, which make up for the too narrow
+                resamples of few patients (Hesterberg 2015, doi 10.1080/00031305.2015.1089789).
 
         Returns:
             The lower and upper end; nan below `MIN_PATIENTS`, or if most resamples have no value.
@@ -220,7 +227,8 @@ class Bootstrap:
         values = values[np.isfinite(values)]
         if 2 * len(values) < self.resamples:
             return np.nan, np.nan
-        low, high = np.percentile(values, INTERVAL)
+        ends = _expanded_interval(len(patient_sums)) if is_expanded else INTERVAL
+        low, high = np.percentile(values, ends)
         return float(low), float(high)
 
     def mean(
@@ -386,6 +394,15 @@ def split_repeats(scores: pd.DataFrame) -> list[pd.DataFrame]:
     is_repeated = scores.groupby("sample_id")["fold"].nunique().gt(1).any()
     keys = ["seed", "fold"] if is_repeated else ["seed"]
     return [part for _, part in scores.groupby(keys)]
+
+
+def _expanded_interval(num_patients: int) -> tuple[float, float]:
+    """Return the percentiles at which a normal distribution is as wide as `_at_least_student`."""
+    from scipy.special import ndtr, stdtrit
+
+    reach = stdtrit((num_patients - 1) / 2, INTERVAL[1] / 100)
+    tail = 100 * float(ndtr(-reach * math.sqrt(num_patients / (num_patients - 1))))
+    return tail, 100 - tail
 
 
 def _at_least_student(t_values: FloatArray, num_patients: int) -> FloatArray:

@@ -14,13 +14,12 @@ from numpy.typing import ArrayLike
 
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
 from quorum.metrics.overlap import dice
+from quorum.metrics.scale import default_tolerance_mm, pixel_size_mm
 
 if TYPE_CHECKING:
     from scipy.spatial import cKDTree
 
 PERCENTILE = 95.0
-# ASSUME: surface Dice at 1 mm, the nodules' grid, as smaller distances aren't resolved (choice).
-TOLERANCE_MM = 1.0
 
 # A distance of 1 mm is within 1 mm, despite rounding errors in its square root.
 _ROUNDING_MM = 1e-6
@@ -292,8 +291,8 @@ def assd_mm(pair: MaskPair) -> float:
 
 
 def surface_dice_1mm(pair: MaskPair) -> float:
-    """Return the surface Dice at `TOLERANCE_MM`."""
-    return surface_dice(pair, TOLERANCE_MM)
+    """Return the surface Dice at the `default_tolerance_mm` of the pair's grid."""
+    return surface_dice(pair, default_tolerance_mm(pixel_size_mm(pair.reference.spacing_mm)))
 
 
 def surface_dice_readers(pair: MaskPair) -> float:

@@ -30,13 +30,15 @@ def estimate(
     statistic: Callable[[FloatArray], FloatArray],
     bootstrap: Bootstrap,
     resampled: Callable[[FloatArray], FloatArray] | None = None,
+    *,
+    is_expanded: bool = False,
 ) -> CohortEstimate:
     """Return a statistic of the cases' summed terms, with its interval.
 
     The arguments are those of `Bootstrap.interval`: `terms` is (cases, ...). `resampled` replaces
     the statistic in the resamples, if it has more to vary than patients.
     """
-    low, high = bootstrap.interval(terms, patients, resampled or statistic)
+    low, high = bootstrap.interval(terms, patients, resampled or statistic, is_expanded=is_expanded)
     value = float(statistic(terms.sum(axis=0)))
     return CohortEstimate(value, low, high, len(terms), len(np.unique(np.asarray(patients))))
 

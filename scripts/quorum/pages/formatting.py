@@ -53,6 +53,13 @@ def enough_digits(value: float | None, digits: int) -> int:
     return digits
 
 
+def digits_for(typical: float | None) -> int:
+    """Return the decimals that give a typical value of any unit three significant digits."""
+    if not typical or not math.isfinite(typical):
+        return 1
+    return max(0, 2 - math.floor(math.log10(abs(typical))))
+
+
 def format_percent(share: float) -> str:
     """Return a share (0 to 1) as whole percent, but with one decimal between 90 and 100 %."""
     digits = 1 if 0.9 < share < 1 else 0

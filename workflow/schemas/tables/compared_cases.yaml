@@ -13,6 +13,7 @@ columns:
   - {name: volume_shape_mm3, dtype: number, unit: mm³, nullable: true, meaning: "volume by shape-based averaging"}
   - {name: volume_all_mm3, dtype: number, unit: mm³, nullable: true, meaning: "volume that all readers drew"}
   - {name: is_2d, dtype: boolean, meaning: "whether volumes are areas"}
+  - {name: pixel_mm, dtype: number, unit: mm, nullable: true, may_be_absent: true, meaning: "side of a pixel within the slices"}
   - {name: unit, dtype: string, meaning: "mm, or pixel for images without a spacing: then all lengths and volumes are in pixels"}
   - patient_id
   - {name: "covariate_*", dtype: string, nullable: true, meaning: "what else is known of the case, such as its site"}

@@ -14,7 +14,14 @@ from quorum.agreement.fifth_reader.endpoints import (
     combine,
 )
 from quorum.core.many_structures import name_structures
-from quorum.pages.formatting import NO_BREAK_SPACE, Record, capitalize, format_count, format_number
+from quorum.pages.formatting import (
+    NO_BREAK_SPACE,
+    Record,
+    capitalize,
+    enough_digits,
+    format_count,
+    format_number,
+)
 from quorum.pages.templating import render_fragment
 
 ANSWERS = {
@@ -133,7 +140,7 @@ def summarize_verdicts(model: str, rows: Sequence[Record]) -> str:
 def format_value(endpoint: str, value: float | None, *, has_sign: bool = False) -> str:
     """Return a Dice or a distance as it is, and all else in percent. Advantages have a sign."""
     if endpoint in _DISTANCES and not has_sign:
-        return format_number(value, 2)
+        return format_number(value, enough_digits(value, 2))
     is_dice = endpoint in SCORE_ENDPOINTS
     text = format_number(value if is_dice or value is None else 100 * value, 3 if is_dice else 1)
     sign = "+" if has_sign and value is not None and text[0] != "−" else ""

@@ -3,9 +3,11 @@
 import math
 from dataclasses import replace
 
+import numpy as np
 import pandas as pd
 
 from quorum.agreement.lesion_scores.summary import LesionScores, count_errors
+from quorum.metrics.scale import length_factor
 from quorum.pages import charts
 from quorum.pages.figures import RenderedChart
 from quorum.pages.formatting import format_count, format_number
@@ -110,9 +112,11 @@ def draw_charts(scores: LesionScores, name: str, structure: str, unit: str) -> l
 
 
 def _draw_sizes(scores: LesionScores, name: str, unit: str) -> RenderedChart:
+    factor = length_factor(unit)
     rows = [
         charts.IntervalRow(
-            f"{_size_range(*ends)} {unit} (n = {share.num_samples:,})", share.scaled(100)
+            f"{_size_range(*np.multiply(ends, factor))} {unit} (n = {share.num_samples:,})",
+            share.scaled(100),
         )
         for ends, share in scores.by_size().items()
     ]

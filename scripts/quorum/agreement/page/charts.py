@@ -7,13 +7,14 @@ import pandas as pd
 from matplotlib.axes import Axes
 from matplotlib.patches import Rectangle
 
+from quorum.agreement.fifth_reader.endpoints import OBJECT_QUESTIONS
 from quorum.agreement.fifth_reader.wording import ENDPOINT_LABELS, format_advantage
 from quorum.agreement.page.styles import Units
 from quorum.agreement.summarizing import estimate_mean
 from quorum.agreement.tables import both_ways, where_present
 from quorum.pages import charts
 from quorum.pages.figures import INK, WIDTH, RenderedChart, open_canvas, series_color
-from quorum.pages.formatting import Record, format_number
+from quorum.pages.formatting import Record
 
 _LETTER_PX = 7.5
 _ROW_PX = 30
@@ -30,8 +31,6 @@ def reader_charts(
     figures = []
     if pairs.groupby(["reader_a", "reader_b"]).ngroups > 1:
         figures.append(dice_matrix(f"{name}-pairs", pairs, colors))
-    elif len(pairs) > 1:
-        figures.append(bland_altman(f"{name}-bland-altman", pairs, units))
     figures.append(size_bias(f"{name}-bias", masks, colors, units))
     of_readers = pairs[~pairs["is_model"]]
     if of_readers["case"].nunique() > 1:
@@ -99,7 +98,7 @@ def size_bias(
 def distance_by_side(name: str, sides: pd.DataFrame, units: Units) -> RenderedChart:
     """Return the distance between readers on each side of the structure, the largest first."""
     rows = [
-        charts.IntervalRow(side, estimate_mean(cases, "distance_mm"))
+        charts.IntervalRow(side, estimate_mean(cases, "distance_mm").scaled(units.length_factor))
         for side, cases in sides.groupby("side")
     ]
     rows.sort(key=lambda row: -row.estimate.value)
@@ -120,33 +119,15 @@ def dice_by_size(name: str, pairs: pd.DataFrame, units: Units) -> RenderedChart:
     return charts.scatter(name, title, points, x_label=x_label, y_label="Dice", levels=levels)
 
 
-def bland_altman(name: str, pairs: pd.DataFrame, units: Units) -> RenderedChart:
-    """Return the differences in size between two readers, with their limits of agreement."""
-    first, second = (units.size_factor * pairs[f"volume_{side}_mm3"] for side in "ab")
-    means = (first + second) / 2
-    differences = 100 * (first - second) / means
-    bias = differences.mean()
-    spread = 1.96 * differences.std()
-    levels = {"+1.96 SD": bias + spread, "mean": bias, "−1.96 SD": bias - spread}
-    return charts.scatter(
-        name,
-        f"{pairs['reader_a'].iloc[0]} minus {pairs['reader_b'].iloc[0]} (Bland–Altman)",
-        map(charts.Point, means, differences, pairs["case"]),
-        x_label=f"mean {units.size_noun}, {units.size}",
-        y_label="difference, % of the mean",
-        levels={f"{label}: {format_number(level, 1)}": level for label, level in levels.items()},
-    )
-
-
 def advantages(name: str, model: str, rows: Sequence[Record]) -> RenderedChart:
     """Return a model's advantages beside their margins, from its rows of `fifth_reader`."""
     labels = [ENDPOINT_LABELS[row["endpoint"]] for row in rows]
     with open_canvas(name, height=62 + _ROW_PX * len(rows)) as canvas:
         axes = canvas.add_axes(left=12 + _LETTER_PX * max(map(len, labels)))
         axes.set_yticks(range(len(rows)), labels, color=INK)
-        axes.set(
-            ylim=(len(rows) - 0.5, -0.5), xlabel="percentage points (Dice × 100; distances in %)"
-        )
+        is_of_objects = rows[0]["question"] in OBJECT_QUESTIONS
+        scale = "F1 × 100" if is_of_objects else "Dice × 100; distances in %"
+        axes.set(ylim=(len(rows) - 0.5, -0.5), xlabel=f"percentage points ({scale})")
         axes.locator_params(axis="x", nbins=5)
         axes.axvline(0, color=INK, linewidth=1, linestyle="dashed")
         for y, row in enumerate(rows):

@@ -1,26 +1,37 @@
 """Arrange a comparison's sentences, figures, tables and pictures as the sections of its page."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping, Sequence, Sized
 from dataclasses import replace
 from typing import NamedTuple
 
 from markupsafe import Markup
 
+from quorum.agreement.measurements.display import MeasuredStructure
 from quorum.agreement.page.sections import (
     StructureSection,
     object_sentences,
     objects_table,
-    overall_verdicts,
     rating_scales,
     ratings_table,
 )
+from quorum.agreement.page.verdicts import (
+    StructureVerdicts,
+    box_verdicts,
+    difference_sentences,
+    differences_table,
+    overall_verdicts,
+    training_remarks,
+)
 from quorum.agreement.tables import ReaderComparison
 from quorum.pages.figures import RenderedChart
-from quorum.pages.parts import Bullets, CasePicture, Grid, PageSection, Paragraph, Part
+from quorum.pages.parts import Bullets, CasePicture, Details, Grid, PageSection, Paragraph, Part
 
 # Of more structures, only the first starts unfolded.
 _MAX_UNFOLDED = 3
 _HEADLINE = Markup('<div class="verdict"><p class="headline">{}</p></div>')
+_FEW_CHARTS = (
+    "Only the {} structures with the least agreement have charts; --num-charted sets this."
+)
 _SEE_POWER = Markup('{} See <a href="#figure-{}-power">how many patients are needed</a>.')
 
 
@@ -34,14 +45,35 @@ class WorstCase(NamedTuple):
 def result_sections(
     comparison: ReaderComparison,
     structures: Sequence[StructureSection],
+    measured: Sequence[MeasuredStructure],
     figures: Mapping[str, Sequence[RenderedChart]],
     worst: Sequence[WorstCase],
     colors: Mapping[str, str],
 ) -> list[PageSection]:
-    """Return the verdicts, and then the agreement on objects, on each structure and on ratings."""
+    """Return the verdicts, the measurements, and the agreement on objects, masks and ratings.
+
+    Only the structures among the `figures` get any charts.
+    """
+    boxes = box_verdicts(comparison)
     headlines: list[Part] = [_HEADLINE.format(text) for text in overall_verdicts(comparison)]
-    verdicts = headlines or [part for structure in structures for part in _verdicts(structure)]
-    sections = [PageSection("", verdicts), _objects_section(comparison)]
+    verdicts = headlines or [
+        part for structure in (*structures, *boxes) for part in _verdicts(structure)
+    ]
+    sections = [PageSection("", verdicts), _differences_section(comparison)]
+    if len(figures) < len(measured):
+        sections.append(PageSection("", [Paragraph(_FEW_CHARTS.format(len(figures)), "note")]))
+    remarks = training_remarks(comparison)
+    for number, each in enumerate(measured):
+        is_open = _is_open(number, measured)
+        sections.append(
+            each.section(colors, remarks, has_figures=each.name in figures, is_open=is_open)
+        )
+    sections.append(_objects_section(comparison))
+    for tested in boxes:
+        grid = Grid(figures.get(tested.name, ()), tested.tables(colors))
+        sections.append(
+            PageSection(tested.title, [*(_verdicts(tested) if headlines else ()), grid])
+        )
     prefix = "Worst case: " if comparison.cases["case"].nunique() > 1 else ""
     for number, structure in enumerate(structures):
         pictures = [case.picture for case in worst if case.structure == structure.name]
@@ -50,9 +82,9 @@ def result_sections(
             Paragraph(structure.headline(), "answer"),
             *(Paragraph(sentence, "callout") for sentence in structure.model_scores()),
             *(replace(picture, title=prefix + picture.title) for picture in pictures[:1]),
-            Grid(figures[structure.name], structure.tables(colors)),
+            Grid(figures.get(structure.name, ()), structure.tables(colors)),
         ]
-        is_open = number == 0 or len(structures) <= _MAX_UNFOLDED
+        is_open = _is_open(number, structures)
         sections.append(
             PageSection(
                 structure.title,
@@ -64,7 +96,20 @@ def result_sections(
     return [*sections, _ratings_section(comparison)]
 
 
-def _verdicts(structure: StructureSection) -> list[Part]:
+def _is_open(number: int, structures: Sized) -> bool:
+    return number == 0 or len(structures) <= _MAX_UNFOLDED
+
+
+def _differences_section(comparison: ReaderComparison) -> PageSection:
+    sentences = difference_sentences(comparison)
+    table = differences_table(comparison)
+    parts: list[Part] = [Bullets(sentences)] if sentences else []
+    if table.rows:
+        parts.append(Details("By structure", [table]))
+    return PageSection("Which model is better?", parts, "models")
+
+
+def _verdicts(structure: StructureVerdicts) -> list[Part]:
     parts: list[Part] = []
     for statement in structure.statements.values():
         parts.append(statement.html())
@@ -75,7 +120,7 @@ def _verdicts(structure: StructureSection) -> list[Part]:
 
 
 def _objects_section(comparison: ReaderComparison) -> PageSection:
-    if not comparison.object_kind:
+    if comparison.objects.empty:
         return PageSection("", [])
     answer, *sentences = object_sentences(comparison)
     table = objects_table(comparison)

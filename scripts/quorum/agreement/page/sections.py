@@ -3,29 +3,30 @@
 from collections.abc import Mapping
 from dataclasses import replace
 
-import pandas as pd
+import numpy as np
 
-from quorum.agreement.fifth_reader import wording
-from quorum.agreement.fifth_reader.endpoints import combine
 from quorum.agreement.lesion_scores.display import describe_counts
+from quorum.agreement.measurements.display import MeasuredStructure, measured_structures
 from quorum.agreement.measures import COMMON_MEASURES
 from quorum.agreement.page import charts
 from quorum.agreement.page.styles import Units
+from quorum.agreement.page.verdicts import StructureVerdicts
 from quorum.agreement.presence import SPECIFICITY
 from quorum.agreement.settings import COMPARED_METHODS
 from quorum.agreement.tables import ReaderComparison
-from quorum.core.files import safe_file_name
 from quorum.images.legend import UNNAMED_STRUCTURE
 from quorum.pages.figures import RenderedChart
 from quorum.pages.formatting import (
     Record,
     capitalize,
+    digits_for,
     enough_digits,
     format_count,
     format_interval,
     format_number,
     python_rows,
 )
+from quorum.pages.private_names import PrivateNames
 from quorum.pages.tables import Table
 
 ALL_CASES = "all cases"
@@ -52,33 +53,24 @@ _OBJECT_MEASURES = {"f1": "F1", "mean_iou": "mean IoU", "panoptic_quality": "pan
 _NUM_SHOWN_LESIONS = 5
 
 
-class StructureSection:
+class StructureSection(StructureVerdicts):
     """The sentences, tables and figures of one structure.
 
     Attributes:
-        name: The structure's name.
-        title: Its heading.
-        key: What the names of its files start with.
+        pixel_mm: The typical size of its images' pixels.
         summary: Its row of the table `structures`.
         units: Those of its lengths and sizes.
-        statements: Each model's verdict, by its name.
-        power: Its rows of the table `power`.
     """
 
-    def __init__(self, comparison: ReaderComparison, name: str, key: str) -> None:
-        self.name = name
-        self.title = "Region of interest" if name == UNNAMED_STRUCTURE else name
-        self.key = key
-        self._comparison = comparison
+    def __init__(self, comparison: ReaderComparison, name: str) -> None:
+        super().__init__(comparison, name)
         (self.summary,) = python_rows(self._rows(comparison.structures))
         cases = self._rows(comparison.cases)
         typical_mm3 = cases["volume_any_mm3"].median()
-        self.units = Units.of(self.summary["unit"], typical_mm3, is_2d=cases["is_2d"].iloc[0])
-        self._tests = _by_model(self._rows(comparison.fifth_reader))
-        self.statements = {
-            model: wording.Statement.of(model, rows) for model, rows in self._tests.items()
-        }
-        self.power = python_rows(self._rows(comparison.power))
+        self.pixel_mm = float(cases["pixel_mm"].median())
+        self.units = Units.of(
+            self.summary["unit"], typical_mm3, is_2d=cases["is_2d"].iloc[0], pixel_mm=self.pixel_mm
+        )
 
     def headline(self) -> str:
         """Return how well the readers agree, in a sentence."""
@@ -129,22 +121,10 @@ class StructureSection:
             )
         return lines
 
-    def sample_size_advice(self) -> str:
-        """Return how many patients a study needs, in a sentence; empty if that isn't known."""
-        return wording.sample_size_advice(self.power)
-
     def figures(self, colors: Mapping[str, str]) -> list[RenderedChart]:
         """Return the charts that its data allow."""
         comparison = self._comparison
-        figures = [
-            charts.advantages(f"{self.key}-model{number}", model, rows)
-            for number, (model, rows) in enumerate(self._tests.items(), start=1)
-            if rows[0]["num_cases"]
-        ]
-        if self.power:
-            curve = charts.power_curve(f"{self.key}-power", self.power)
-            note = f"{self.sample_size_advice()} This is predicted from the readers’ masks alone."
-            figures.append(replace(curve, note=note))
+        figures = super().figures(colors)
         pairs = self._rows(comparison.pairs).dropna(subset="dice")
         if pairs.empty:
             return figures
@@ -160,8 +140,7 @@ class StructureSection:
         """Return the tables that have rows, with the `colors` of the readers and models."""
         key = self.key
         tables = [
-            Table.of_texts(f"{key}-models", "Fifth-reader test", self._test_rows(), colors),
-            Table.of_texts(f"{key}-sensitivity", "Sensitivity analyses", self._part_rows(), colors),
+            *super().tables(colors),
             Table.of_texts(
                 f"{key}-subgroups", "Readers’ agreement by subgroup", self._subgroup_rows()
             ),
@@ -174,9 +153,6 @@ class StructureSection:
             ),
         ]
         return [table for table in tables if table.rows]
-
-    def _rows(self, table: pd.DataFrame) -> pd.DataFrame:
-        return table[table["structure"] == self.name]
 
     def _false_positives(self, model: str) -> str:
         """Return a sentence on the cases without the structure, which no mean includes."""
@@ -193,44 +169,10 @@ class StructureSection:
         dice = f"a mean Dice of {_estimate(row, 'dice', 3)}"
         if row["hd95_mm"] is None:
             return dice
-        hd95 = f"an HD95 of {_hd95(row)} {self.units.length}"
+        hd95 = f"an HD95 of {self._hd95(row)} {self.units.length}"
         if num_penalized := row["num_penalized"]:
             hd95 += f", with the penalty for an empty mask in {format_count(num_penalized, 'case')}"
         return f"{dice} and {hd95}"
-
-    def _test_rows(self) -> list[dict[str, str]]:
-        return [
-            {
-                "Model": row["name"],
-                "Endpoint": wording.ENDPOINT_LABELS[row["endpoint"]],
-                "Cases": format_number(row["num_cases"]),
-                "Model’s mean": wording.format_value(row["endpoint"], row["model"]),
-                "Readers’ mean": wording.format_value(row["endpoint"], row["reader"]),
-                "Advantage": wording.format_advantage(row),
-                "Margin": wording.format_value(row["endpoint"], -row["margin"], has_sign=True),
-                "Answer": wording.ANSWERS[row["answer"]],
-            }
-            for row in python_rows(self._rows(self._comparison.fifth_reader))
-        ]
-
-    def _part_rows(self) -> list[dict[str, str]]:
-        """Return a row per sensitivity analysis, with the endpoint that does worst in it."""
-        rows = []
-        table = self._rows(self._comparison.sensitivity)
-        for (model, analysis), results in table.groupby(["name", "analysis"], sort=False):
-            endpoints = python_rows(results.dropna(subset="difference"))
-            worst = min(endpoints, key=lambda row: row["difference"] / row["margin"])
-            rows.append(
-                {
-                    "Model": model,
-                    "Part": analysis,
-                    "Patients": format_number(worst["num_patients"]),
-                    "Weakest endpoint": wording.ENDPOINT_LABELS[worst["endpoint"]],
-                    "Advantage": wording.format_advantage(worst),
-                    "Answer": wording.ANSWERS[combine(results["answer"])],
-                }
-            )
-        return rows
 
     def _subgroup_rows(self) -> list[dict[str, str]]:
         return [
@@ -260,7 +202,7 @@ class StructureSection:
             ("lesion_agreement", "Agreement on lesions", 3),
         ]
         values = {
-            label: _estimate(self.summary, column, digits)
+            label: self._measure(self.summary, column, digits)
             for column, label, digits in measures
             if self.summary[column] is not None
         }
@@ -282,7 +224,7 @@ class StructureSection:
                 "Cases": format_number(row["num_cases"]),
                 "Dice": _estimate(row, "dice", 3),
                 **({"Dice within": _estimate(row, "dice_within", 3)} if has_repeats else {}),
-                f"HD95, {self.units.length}": _hd95(row),
+                f"HD95, {self.units.length}": self._hd95(row),
                 "Cases with a penalty": format_number(row["num_penalized"]),
                 self._size_heading: self._size(row["volume_mm3"]),
                 "Empty masks": format_number(row["num_empty_masks"]),
@@ -304,33 +246,37 @@ class StructureSection:
             for row in python_rows(missed.nlargest(_NUM_SHOWN_LESIONS, "volume_any_mm3"))
         ]
 
+    def _hd95(self, row: Record) -> str:
+        return self._measure(row, "hd95_mm", 1)
+
+    def _measure(self, row: Record, column: str, digits: int) -> str:
+        """Return a mean with its interval. A length is in the page's unit."""
+        if row[column] is None or not column.endswith("_mm"):
+            return _estimate(row, column, digits)
+        columns = (column, f"{column}_low", f"{column}_high")
+        value, low, high = self.units.length_factor * np.array([row[key] for key in columns], float)
+        return format_interval(value, low, high, enough_digits(value, digits))
+
     @property
     def _size_heading(self) -> str:
         return f"{capitalize(self.units.size_noun)}, {self.units.size}"
 
     def _size(self, volume_mm3: float) -> str:
         size = volume_mm3 * self.units.size_factor
-        return format_number(size, None if self.units.length == "mm" else 0)
+        return format_number(size, 0 if self.units.length == "pixels" else digits_for(size))
 
 
 def structure_sections(comparison: ReaderComparison) -> list[StructureSection]:
-    """Return a section for each structure."""
-    names = comparison.structures["structure"]
-    return [StructureSection(comparison, name, safe_file_name(name)) for name in names]
-
-
-def overall_verdicts(comparison: ReaderComparison) -> list[str]:
-    """Return a sentence on each model over all structures; none if only one was tested."""
-    if comparison.fifth_reader["structure"].nunique() < 2:
+    """Return a section for each structure; none if no two masks can be compared."""
+    if comparison.pairs.empty and comparison.repeats.empty:
         return []
-    tests = _by_model(comparison.fifth_reader)
-    return [wording.summarize_verdicts(model, rows) for model, rows in tests.items()]
+    return [StructureSection(comparison, name) for name in comparison.structures["structure"]]
 
 
 def object_sentences(comparison: ReaderComparison) -> list[str]:
     """Return how objects were matched, and then how the readers and each model agree by class."""
     kind, objects = comparison.object_kind, comparison.objects
-    if not kind:
+    if objects.empty:
         return []
     sentences = [
         f"The {kind} were matched one to one, at an IoU of at least {comparison.min_iou:g}, and "
@@ -369,6 +315,18 @@ def objects_table(comparison: ReaderComparison) -> Table:
     return Table.of_texts("objects", f"Agreement on {comparison.object_kind}", rows)
 
 
+def measurement_sections(
+    comparison: ReaderComparison, names: PrivateNames | None = None
+) -> list[MeasuredStructure]:
+    """Return the `measured_structures` of a comparison."""
+    return measured_structures(
+        comparison.measurements,
+        comparison.measurement_agreement,
+        comparison.group_differences,
+        names,
+    )
+
+
 def rating_scales(comparison: ReaderComparison) -> dict[str, str]:
     """Return how each column of the ratings was read."""
     return dict(zip(comparison.ratings["rating"], comparison.ratings["scale"], strict=True))
@@ -390,14 +348,6 @@ def ratings_table(comparison: ReaderComparison) -> Table:
         for row in python_rows(comparison.ratings)
     ]
     return Table.of_texts("ratings", "Agreement on classes and ratings", rows)
-
-
-def _by_model(tests: pd.DataFrame) -> dict[str, list[Record]]:
-    return {model: python_rows(rows) for model, rows in tests.groupby("name", sort=False)}
-
-
-def _hd95(row: Record) -> str:
-    return _estimate(row, "hd95_mm", enough_digits(row["hd95_mm"], 1))
 
 
 def _estimate(row: Record, column: str, digits: int) -> str:

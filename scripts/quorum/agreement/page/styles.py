@@ -6,6 +6,8 @@ from dataclasses import dataclass
 
 from matplotlib.colors import to_hex
 
+from quorum.metrics.scale import MICROMETRE, UM_PER_MM, is_microscopic, length_factor
+
 # Visible both on paper and on an image.
 _COLORS = ("#2f9bff", "#f5b800", "#22c55e", "#e85fd8", "#ff4d4d", "#14d0d0", "#9d7bff", "#ff8c42")
 # Steps of the golden ratio keep any number of further hues apart.
@@ -19,7 +21,7 @@ class Units:
     """How a structure's lengths and volumes are shown.
 
     Attributes:
-        length: `mm` or `pixels`.
+        length: `mm`, `µm` or `pixels`.
         size_noun: `volume`, or `area` in 2D.
         size: The unit of that.
         size_factor: Converts a table's `volume_mm3` to it.
@@ -31,16 +33,25 @@ class Units:
     size_factor: float = 1.0
 
     @staticmethod
-    def of(unit: str, typical_mm3: float, *, is_2d: bool) -> "Units":
+    def of(unit: str, typical_mm3: float, *, is_2d: bool, pixel_mm: float = 1.0) -> "Units":
         """Return the units for a structure of some size, given the column `unit` of its rows."""
-        has_spacing = unit == "mm"
-        if is_2d:
-            return Units("mm", "area", "mm²") if has_spacing else Units("pixels", "area", "pixels")
-        if not has_spacing:
-            return Units("pixels", "volume", "voxels")
-        if typical_mm3 < _MM3_PER_ML:
-            return Units("mm", "volume", "mm³")
-        return Units("mm", "volume", "ml", 1 / _MM3_PER_ML)
+        size_noun, power, num_axes = ("area", "²", 2) if is_2d else ("volume", "³", 3)
+        if unit != "mm":
+            return Units("pixels", size_noun, "pixels" if is_2d else "voxels")
+        if is_microscopic(pixel_mm):
+            return Units(MICROMETRE, size_noun, f"{MICROMETRE}{power}", UM_PER_MM**num_axes)
+        if is_2d or typical_mm3 < _MM3_PER_ML:
+            return Units("mm", size_noun, f"mm{power}")
+        return Units("mm", size_noun, "ml", 1 / _MM3_PER_ML)
+
+    @property
+    def length_factor(self) -> float:
+        """Converts a table's lengths to `length`."""
+        return length_factor(self.length)
+
+    def describe_length(self, length_mm: float) -> str:
+        """Return a setting's length with its unit, such as `0.5 µm`."""
+        return f"{length_mm * self.length_factor:g} {self.length}"
 
 
 def reader_colors(names: Sequence[str]) -> dict[str, str]:

@@ -14,14 +14,15 @@ from quorum.agreement.objects import CaseObjects
 from quorum.agreement.page import COMPARISON_TEMPLATES, contours
 from quorum.agreement.page.layout import WorstCase, result_sections
 from quorum.agreement.page.sections import (
+    measurement_sections,
     object_sentences,
     objects_table,
-    overall_verdicts,
     rating_scales,
     ratings_table,
     structure_sections,
 )
 from quorum.agreement.page.styles import reader_colors
+from quorum.agreement.page.verdicts import box_verdicts, difference_sentences, overall_verdicts
 from quorum.agreement.settings import ComparisonConfig
 from quorum.agreement.structure import StructureMasks
 from quorum.agreement.summarizing import BOOTSTRAP
@@ -30,6 +31,8 @@ from quorum.agreement.two_readers import describe_pairs
 from quorum.core.files import write_text
 from quorum.folders.names import natural_order
 from quorum.metrics.bootstrap import MIN_PATIENTS
+from quorum.metrics.scale import MICROMETRE, is_microscopic, length_factor, pixel_size_mm
+from quorum.pages.figures import RenderedChart
 from quorum.pages.formatting import format_number, python_rows
 from quorum.pages.page import Page
 from quorum.pages.parts import CasePicture, PageSection, excluded_section
@@ -50,16 +53,22 @@ def write_page(
     They have pseudonyms, for which the page shows the real names if names.js lies beside it.
     The worst cases are read from `source` again, for their pictures. It is None without masks.
     """
-    masks, pairs = comparison.masks, comparison.object_pairs
-    names = {*masks["reader"], *pairs["reader_a"], *pairs["reader_b"]}
+    names = set(comparison.measurements.query("source_type != 'consensus'")["source"])
     readers = sorted(names.difference(source.models if source else ()), key=natural_order)
     models = sorted(names.difference(readers), key=natural_order)
     colors = reader_colors([*readers, *models])
     private_names = _number_cases(comparison)
     sections = structure_sections(_with_pseudonyms(comparison, private_names))
-    figures = {section.name: section.figures(colors) for section in sections}
+    measured = measurement_sections(comparison, private_names)
+    boxes = box_verdicts(comparison)
+    figures: dict[str, list[RenderedChart]] = {
+        name: [] for name in _least_agreement_first(comparison)[: config.num_charted]
+    }
+    for section in (*sections, *boxes):
+        if section.name in figures:
+            figures[section.name] = section.figures(colors)
     worst = []
-    if source:
+    if source and (len(comparison.pairs) or len(comparison.object_pairs)):
         ranked = _rank_cases(comparison).head(config.num_pictures)
         worst = list(_write_pictures(ranked, comparison, source, private_names, colors, folder))
     num_cases = comparison.cases["case"].nunique()
@@ -86,6 +95,10 @@ def write_page(
         "scales": rating_scales(comparison),
         "description": private_names.withhold(facts, "description of the folder"),
         "sections": sections,
+        "measured": measured,
+        "has_groups": len(comparison.group_differences) > 0,
+        "boxes": boxes,
+        "differences": difference_sentences(comparison),
         "figures": figures,
         "worst": worst,
         "object_kind": comparison.object_kind,
@@ -98,11 +111,12 @@ def write_page(
     }
     texts = render_texts(COMPARISON_TEMPLATES / "texts.html.j2", **values)
     skipped = comparison.skipped[["name", "reason", "detail"]].fillna("").itertuples(index=False)
+    title = "Agreement of models and readers" if models else "Agreement between readers"
     page = Page(
-        "Agreement of models and readers" if models else "Agreement between readers",
+        "Measurements" if len(names) == 1 and not sections else title,
         texts["lead"],
         [
-            *result_sections(comparison, sections, figures, worst, colors),
+            *result_sections(comparison, sections, measured, figures, worst, colors),
             PageSection("Worst cases first", gallery, "cases"),
             excluded_section("Skipped", "name", skipped, private_names),
             PageSection("Definitions", [texts["definitions"]], "definitions"),
@@ -141,6 +155,19 @@ def _templates(*, is_html: bool) -> jinja2.Environment:
     return open_templates(COMPARISON_TEMPLATES, is_html=is_html)
 
 
+def _least_agreement_first(comparison: ReaderComparison) -> list[str]:
+    """Return all structures, by the mean Dice or F1 of all pairs."""
+    pairs, score = _scored_pairs(comparison)
+    means = pairs.groupby("structure")[score].mean()
+    return list(
+        means.reindex(comparison.cases["structure"].unique()).sort_values(kind="stable").index
+    )
+
+
+def _scored_pairs(comparison: ReaderComparison) -> tuple[pd.DataFrame, str]:
+    return (comparison.object_pairs, "f1") if comparison.object_kind else (comparison.pairs, "dice")
+
+
 def _rank_cases(comparison: ReaderComparison) -> pd.DataFrame:
     """Return the mean Dice, or F1 of objects, of the readers and each model by case and structure.
 
@@ -148,9 +175,7 @@ def _rank_cases(comparison: ReaderComparison) -> pd.DataFrame:
     the one with the most missed and false-positive lesions, and then the one with the lowest score.
     """
     keys = ["case", "structure"]
-    pairs, score = comparison.pairs, "dice"
-    if comparison.object_kind:
-        pairs, score = comparison.object_pairs, "f1"
+    pairs, score = _scored_pairs(comparison)
     subjects = pairs["reader_a"].where(pairs["is_model"], _READERS)
     scores = pairs.assign(subject=subjects).pivot_table(score, keys, "subject")
     of_models = comparison.masks[comparison.masks["is_model"]].set_index(keys)
@@ -184,11 +209,13 @@ def _write_pictures(
         else:
             marked = source.structure_masks(case, masks, structure)
             template = "case.svg.j2"
+            unit = MICROMETRE if is_microscopic(pixel_size_mm(marked.spacing_mm)) else "mm"
             values = {
                 "panels": contours.draw_panels(marked, image),
                 "vote_colors": contours.vote_colors(len(marked.readers)),
                 "colors": colors,
-                "unit": "mm" if marked.has_spacing else "pixels",
+                "unit": unit if marked.has_spacing else "pixels",
+                "factor": length_factor(unit),
             }
         shown = {name: colors[name] for name in (*marked.readers, *marked.models)}
         legend = contours.lay_out_legend(shown)

@@ -189,7 +189,8 @@ def read_user_table(
     if not sheets:
         what = f"the table {path} can't be read, because it is missing, empty or closed to you"
         raise InputError(what, expected, "correct its path, or save or download the file again")
-    sheet = max(sheets, key=lambda sheet: len(set(map(column_name, required)) & set(sheet.columns)))
+    sought = set(map(column_name, required or optional))
+    sheet = max(sheets, key=lambda sheet: len(sought.intersection(sheet.columns)))
     table = sheet.read()
     if absent := [name for name in required if column_name(name) not in table]:
         raise InputError(

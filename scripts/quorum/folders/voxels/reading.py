@@ -1,6 +1,7 @@
 """Read a described case's image and masks, on the grid and in the units of its files."""
 
 import contextlib
+import functools
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -94,6 +95,11 @@ class CaseMasks:
     """The files that couldn't be used. What they hold counts as unlabelled."""
     instances: dict[str, list[Instance]] = field(default_factory=dict)
     """Each reader's objects, if the legend has an `object_kind`. `by_structure` has their union."""
+
+    @functools.cached_property
+    def coverage(self) -> BoolArray | None:
+        """The voxels (z, y, x) that aren't `ignored`; None if that is all of them."""
+        return None if self.ignored is None else ~self.ignored
 
     @property
     def is_sparse(self) -> bool:

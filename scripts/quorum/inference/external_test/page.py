@@ -25,12 +25,16 @@ from quorum.agreement.lesion_scores.summary import (
     MAIN_OBJECT_MEASURES,
     LesionScores,
 )
+from quorum.agreement.measurements.display import MeasuredStructure, measured_structures
+from quorum.agreement.measurements.quantities import list_quantities
+from quorum.agreement.measurements.reliability import MEASUREMENT_AGREEMENT, agreement_rows
 from quorum.agreement.measures import MEASURES
+from quorum.agreement.page.styles import reader_colors
 from quorum.agreement.presence import PRESENCE_MEASURES
 from quorum.agreement.scoring import CONSENSUS
 from quorum.core.errors import DropReason
 from quorum.core.many_structures import MAX_LISTED, list_scores, shown_structures
-from quorum.core.tables import make_table, write_table
+from quorum.core.tables import make_table, round_table, write_table
 from quorum.folders.described import FolderDescription
 from quorum.inference.batch import FAILED, TOO_LARGE
 from quorum.inference.description import describe_scales
@@ -47,6 +51,7 @@ from quorum.inference.external_test.summary import (
     SUMMARY,
     judge_model,
     lesion_scores,
+    measurements_of,
     summarize,
 )
 from quorum.inference.external_test.thresholds import (
@@ -85,6 +90,8 @@ from quorum.pages.tables import Table
 
 _SUMMARY_FILE = "summary.csv"
 _VERDICT_FILE = "fifth_reader.csv"
+_AGREEMENT_FILE = "measurement_agreement.csv"
+_ESTIMATES = ("value", "low", "high", "internal", "internal_low", "internal_high")
 _THRESHOLDS_FILE = "thresholds.csv"
 _FLATTERS = (
     "A threshold that is chosen on these cases flatters the model on them. "
@@ -145,6 +152,7 @@ class ExternalTestPage(ReviewPage):
         self._folder = folder
         self._criteria = criteria
         self._verdicts: dict[str, Statement] = {}
+        self._measured: Sequence[MeasuredStructure] = ()
         self._warnings = warnings
         self._notes = notes
         self._category_of = {case.name: case.category for case in folder.cases}
@@ -200,6 +208,8 @@ class ExternalTestPage(ReviewPage):
         lines += describe_pooling(self._lesions)
         by_structure = self._lesions.by_structure()
         lines += [describe_scores(scores, name) for name, scores in by_structure.items()]
+        if len(self._measured) == 1:
+            lines += ["", *self._measured[0].console_lines()]
         if len(self._verdicts) > MAX_LISTED:
             lines += ["", f"The page and {_VERDICT_FILE} have each structure's fifth-reader test."]
         else:
@@ -223,12 +233,20 @@ class ExternalTestPage(ReviewPage):
             [*(case.name for case in self._folder.cases), *excluded]
             + [case.patient for case in self._folder.cases]
         )
+        measurements = measurements_of(self.cases)
+        agreement = [row for each in list_quantities(measurements) for row in agreement_rows(each)]
+        table = round_table(make_table(agreement, MEASUREMENT_AGREEMENT))
+        if agreement:
+            write_table(table, folder / _AGREEMENT_FILE, MEASUREMENT_AGREEMENT)
+            files = [*files, _AGREEMENT_FILE]
+        self._measured = measured_structures(measurements, table, names=names)
         sections = [
             *(self._measures_section(title, rows) for title, rows in self._by_model()),
             *(
                 PageSection(f"Fifth-reader test of {structure}", [verdict.html()])
                 for structure, verdict in self._verdicts.items()
             ),
+            *self._measurement_sections(measurements),
             self._lesions_section(names),
             self._thresholds_section(),
             self._cases_section(names),
@@ -258,6 +276,15 @@ class ExternalTestPage(ReviewPage):
             Table.of_texts("", f"Measures of the {title}", self._table(rows)),
         ]
         return PageSection(f"The {title}", parts)
+
+    def _measurement_sections(self, measurements: pd.DataFrame) -> list[PageSection]:
+        sources = measurements.loc[measurements["source_type"] != "consensus", "source"]
+        colors = reader_colors(list(sources.unique()))
+        are_few = len(self._measured) <= MAX_LISTED
+        return [
+            each.section(colors, (), has_figures=are_few, is_open=len(self._measured) == 1)
+            for each in self._measured
+        ]
 
     def _lesions_section(self, names: PrivateNames) -> PageSection:
         parts: list[Part] = []
@@ -297,7 +324,7 @@ class ExternalTestPage(ReviewPage):
         gallery = Gallery(cases, width_rem=30 if kind else 15, style="scored")
         return PageSection("The worst cases first", [key, gallery])
 
-    @property
+    @functools.cached_property
     def _unit(self) -> str:
         return length_unit(self._folder)
 
@@ -355,10 +382,10 @@ class ExternalTestPage(ReviewPage):
         """Return one model's measures as text, with a column for each site."""
         has_internal = rows["internal"].notna().any()
         lines: dict[tuple[str, str], dict[str, str]] = {}
-        for row in python_rows(rows):
+        for row in map(self._in_shown_unit, python_rows(rows)):
             first_cells = {"label": row["of"], "measure": self._measure_name(row["measure"])}
             cells = lines.setdefault((row["of"], row["measure"]), first_cells)
-            digits = enough_digits(row["value"], 2) if row["measure"].endswith("_mm") else 2
+            digits = enough_digits(row["value"], 2) if "_mm" in row["measure"] else 2
             value = format_interval(row["value"], row["low"], row["high"], digits)
             if row["site"]:
                 cells[f"site {row['site']}"] = f"{value}, n = {row['num_patients']}"
@@ -371,6 +398,12 @@ class ExternalTestPage(ReviewPage):
                 )
                 cells["internal"] += f", n = {row['internal_patients']}"
         return pd.DataFrame(lines.values()).fillna("")
+
+    def _in_shown_unit(self, row: Record) -> Record:
+        if row["measure"] not in MEASURES:
+            return row
+        factor = MEASURES[row["measure"]].factor(self._unit)
+        return row | {key: factor * row[key] for key in _ESTIMATES if row[key] is not None}
 
     def _measure_name(self, name: str) -> str:
         if name in MEASURES:

@@ -1,6 +1,7 @@
 """Compare each prediction with the folder's reference, as soon as it is made."""
 
 import math
+import statistics
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -12,6 +13,8 @@ from typing import NamedTuple, TypeVar
 from quorum.agreement.consensus import MAJORITY, consensus_method, single_reader
 from quorum.agreement.consensus.readings import ImageReadings
 from quorum.agreement.lesion_scores.instances import InstanceScorer
+from quorum.agreement.measurements import MEASUREMENTS
+from quorum.agreement.measurements.measuring import ImageMeasurer
 from quorum.agreement.objects import CaseObjects
 from quorum.agreement.rules import ScoringRules
 from quorum.agreement.scoring import (
@@ -23,13 +26,12 @@ from quorum.agreement.scoring import (
     score_case,
 )
 from quorum.agreement.structure import StructureMasks
-from quorum.core.arrays import BoolArray
 from quorum.core.errors import Dropped
-from quorum.core.tables import Row
+from quorum.core.tables import Row, round_significant
 from quorum.folders.cases import FolderCase
 from quorum.folders.described import FolderDescription
 from quorum.folders.preview.planes import Outline
-from quorum.folders.voxels.reading import CaseImage, CaseMasks, read_channels, read_masks
+from quorum.folders.voxels.reading import CaseImage, CaseMasks, read_masks
 from quorum.images.instances import Instance
 from quorum.images.legend import ObjectKind
 from quorum.images.mask import Mask
@@ -37,7 +39,9 @@ from quorum.inference.batch import PredictCase, ReadCase
 from quorum.inference.description import ClassifierDescription
 from quorum.inference.external_test.matching import StructureMatch
 from quorum.inference.lesion_errors import ScoredImage, mask_outlines, match_outlines, worst_errors
+from quorum.inference.masks import SegmentedImage
 from quorum.inference.results import CasePredictions, Prediction
+from quorum.metrics.scale import MICROMETRE, is_microscopic, pixel_size_mm
 from quorum.pages.formatting import Record
 
 CLASS_SCORES = "evaluated_classes"
@@ -72,6 +76,7 @@ class Scorer:
         lesions: Those of the `structures` that are also scored lesion by lesion.
         unit: That of lengths.
         object_kind: From `match_object_kind`. With one, objects are scored in place of lesions.
+        model_name: The segmenter's, as a source of measurements.
     """
 
     read_image: ReadCase
@@ -82,6 +87,7 @@ class Scorer:
     lesions: tuple[str, ...]
     unit: str
     object_kind: ObjectKind | None
+    model_name: str
 
     def read_case(self, case: FolderCase, root: Path) -> PredictCase:
         """Read an image with its reference, and return what predicts and scores it.
@@ -173,7 +179,7 @@ class Scorer:
             {MODEL: Mask.merge(masks.geometry.shape, outputs)},
             masks.geometry,
             legend=case.legend,
-            coverage=_coverage(masks),
+            coverage=masks.coverage,
             stored={CONSENSUS: consensus},
         )
 
@@ -189,14 +195,24 @@ class Scorer:
             structure = self._structure(case, masks, predicted, name, reference)
             yield name, score_case(structure, self.rules, ALL_SCORES)
 
+    def _measurer(self, case: FolderCase, masks: CaseMasks, image: CaseImage) -> ImageMeasurer:
+        has_spacing = self.unit != "pixels"
+        return ImageMeasurer(
+            masks.geometry, has_spacing, image, case.legend, self.rules.min_lesion, masks.coverage
+        )
+
     def _score_structures(
-        self, case: FolderCase, root: Path, masks: CaseMasks, predicted: Prediction
+        self, case: FolderCase, image: CaseImage, masks: CaseMasks, predicted: Prediction
     ) -> _ScoredMasks:
         """Score masks and their lesions. The picture shows the worst structure."""
         rows: dict[str, list[Row]] = defaultdict(list)
         consensus = self._consensus(case, masks)
+        measurer = self._measurer(case, masks, image)
         for name, scored in self._score_labelled(case, masks, predicted, consensus):
             key: Row = {"structure": name}
+            models = {self.model_name: scored.masks.whole_models[MODEL]}
+            measured = measurer.mask_rows(scored.masks.whole_readers, consensus[name], models)
+            rows[MEASUREMENTS] += [key | row for row in measured]
             add_scores(rows, scored, key, has_test=len(case.legend.readers) > 1)
             if name in self.lesions:
                 outputs = self.structures[name].outputs
@@ -205,12 +221,11 @@ class Scorer:
                 lesions, counts = lesion_scorer(scored).score_model(mask, objects, key)
                 rows[LESION_SCORES] += lesions
                 rows[LESION_COUNTS] += counts
-        read_image = cache(partial(read_channels, case, root))
 
         @lru_cache(maxsize=1)
         def shown(name: str) -> ScoredImage:
             structure = self._structure(case, masks, predicted, name, consensus[name])
-            return scored_image(case, read_image(), structure)
+            return scored_image(case, image, structure)
 
         worst = worst_structure(rows[STRUCTURE_SCORES])["structure"]
         return _ScoredMasks(rows, partial(shown, worst), shown)
@@ -218,7 +233,7 @@ class Scorer:
     def _score_objects(
         self,
         case: FolderCase,
-        root: Path,
+        image: CaseImage,
         masks: CaseMasks,
         predicted: Prediction,
         kind: ObjectKind,
@@ -232,13 +247,18 @@ class Scorer:
         }
         objects = _as_scored(predicted.objects, outputs, kind)
         scorer = InstanceScorer(
-            readers, kind, list(outputs), masks.geometry, _coverage(masks), self.rules.min_iou
+            readers, kind, list(outputs), masks.geometry, masks.coverage, self.rules.min_iou
         )
         lesions, counts = scorer.score_model(objects, {})
         rows = defaultdict(list, {LESION_SCORES: lesions, LESION_COUNTS: counts})
         marked = CaseObjects.beside(scorer, objects, self.rules.pairs_iou)
         if len(case.legend.readers) > 1:
             rows[VOTES] = marked.vote_rows(outputs, masks.geometry.shape)
+        named = replace(marked, models={self.model_name: marked.models[MODEL]})
+        measurer = self._measurer(case, masks, image)
+        for name in outputs:
+            measured = measurer.object_rows(named, name)
+            rows[MEASUREMENTS] += [row | {"structure": name} for row in measured]
         if kind == "instances":
             consensus = self._consensus(case, masks)
             for name, scored in self._score_labelled(case, masks, predicted, consensus):
@@ -247,7 +267,7 @@ class Scorer:
         @cache
         def shown() -> ScoredImage:
             outlines = match_outlines(scorer.match(objects), kind)
-            return _with_outlines(case, read_channels(case, root), outlines)
+            return _with_outlines(case, image, outlines)
 
         return _ScoredMasks(rows, shown, lambda _: shown())
 
@@ -272,12 +292,17 @@ class Scorer:
                     "this case's reference masks were drawn on another series than that of the "
                     "model's first channel, so they don't line up with the prediction",
                 )
+            (image,) = (
+                part.image.original for part in results.parts if isinstance(part, SegmentedImage)
+            )
             if self.object_kind:
-                scored = self._score_objects(case, root, masks, predicted, self.object_kind)
+                scored = self._score_objects(case, image, masks, predicted, self.object_kind)
             else:
-                scored = self._score_structures(case, root, masks, predicted)
+                scored = self._score_structures(case, image, masks, predicted)
             rows |= scored.rows
             results = results._replace(
+                # The model's measurements are now those of the scored structures and voxels.
+                predictions=[each for each in results.predictions if each.table != MEASUREMENTS],
                 draw=lambda: scored.whole().draw_whole(),
                 draw_close_ups=lambda: [
                     scored.of_structure(row["structure"]).close_up(row, self.unit)
@@ -302,8 +327,11 @@ def with_scores(
 
 
 def length_unit(folder: FolderDescription) -> str:
-    """Return what a folder's lengths are measured in."""
-    return "mm" if folder.has_spacing else "pixels"
+    """Return what a page shows a folder's lengths in: `mm`, `µm` or `pixels`."""
+    if not folder.has_spacing:
+        return "pixels"
+    pixels_mm = [pixel_size_mm(survey.spacing_mm) for survey in folder.surveys.values()]
+    return MICROMETRE if is_microscopic(statistics.median(pixels_mm)) else "mm"
 
 
 def worst_structure(rows: Sequence[Record]) -> Record:
@@ -328,10 +356,6 @@ def _as_scored(
     return scored
 
 
-def _coverage(masks: CaseMasks) -> BoolArray | None:
-    return None if masks.ignored is None else ~masks.ignored
-
-
 def _class_rows(predicted: Prediction, true_classes: Mapping[str, bool]) -> list[Row]:
     row_of = {row["class"]: row for row in predicted.rows}
     probability_of = dict(zip(row_of, predicted.probabilities, strict=True))
@@ -350,7 +374,7 @@ def add_scores(rows: dict[str, list[Row]], scored: CaseScores, key: Row, *, has_
     """Add a structure to the tables of masks and, for the fifth-reader test, to the `VOTES`."""
     masks = scored.masks
     values = scored.against(CONSENSUS)[0].values
-    row = key | {name: round(value, 4) for name, value in values.items()}
+    row = key | {name: round_significant(value, 4) for name, value in values.items()}
     row |= {"is_absent": masks.is_absent, "is_marked": masks.models[MODEL].num_voxels > 0}
     rows[STRUCTURE_SCORES].append(row)
     rows[SCORES] += [key | each for each in scored.rows()]

@@ -9,9 +9,10 @@ from quorum.agreement.fifth_reader.endpoints import Criteria, is_testable, read_
 from quorum.agreement.fifth_reader.judging import judge
 from quorum.agreement.fifth_reader.safeguards import for_structure
 from quorum.agreement.lesion_scores.summary import LesionScores
+from quorum.agreement.measurements import MEASUREMENTS
 from quorum.agreement.scoring import CONSENSUS
 from quorum.agreement.summarizing import BOOTSTRAP, separate_absent_structures, summarize_cases
-from quorum.core.tables import Row, make_table
+from quorum.core.tables import Row, make_table, round_table
 from quorum.inference import diagnostic_measures
 from quorum.inference.card import ModelCard
 from quorum.inference.description import ClassifierDescription
@@ -58,7 +59,7 @@ def summarize(
             for site, site_scores in scores.groupby(sites):
                 model_rows += [row | {"site": site} for row in measure(site_scores)]
         rows += [row | {"experiment": model.name} for row in model_rows]
-    return make_table(rows, SUMMARY).round(4)
+    return round_table(make_table(rows, SUMMARY), 4)
 
 
 def judge_model(
@@ -80,6 +81,13 @@ def judge_model(
         judgement = judge(cases, criteria, sites, objection=objection)
         rows += [row | {"structure": structure} for row in judgement.rows()]
     return rows
+
+
+def measurements_of(results: Sequence[CaseResult]) -> pd.DataFrame:
+    """Return the measurements of the images that have a reader's mask."""
+    in_order = sorted(results, key=lambda result: result.name)
+    rows = [row for result in in_order for row in result.rows.get(MEASUREMENTS, ())]
+    return make_table([row for row in rows if "patient_id" in row], MEASUREMENTS)
 
 
 def lesion_scores(results: Sequence[CaseResult]) -> LesionScores:

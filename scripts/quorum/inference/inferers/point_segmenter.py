@@ -8,6 +8,8 @@ from typing import IO, NamedTuple
 import numpy as np
 from markupsafe import Markup
 
+from quorum.agreement.measurements import MEASUREMENTS
+from quorum.agreement.measurements.measuring import ImageMeasurer, source_columns
 from quorum.chest.nodule_masks import CLICK_RADIUS_VOX
 from quorum.chest.positions import position_in_scan
 from quorum.core.errors import Dropped
@@ -80,6 +82,7 @@ class SegmentedPoints(ImageResult):
         self.image = image
         self.results = results
         self._legend = structure_legend(model)
+        self._source = source_columns(model.name, "model")
         self._distinct, self._objects = _without_repeats(results)
 
     @property
@@ -103,9 +106,13 @@ class SegmentedPoints(ImageResult):
         remarks = [_describe(row, object_rows) for row in point_rows]
         agreement = lowest(result.agreement for result in self.results)
         contours = {structure.name: lambda: union}
+        measurer = ImageMeasurer(geometry, True, original, case.legend)
+        measured = measurer.of_objects([each.mask for each in self._objects], "instances")
+        measured |= {"image": case.name, "structure": structure.name, **self._source}
         return [
             Prediction(OBJECTS_TABLE, object_rows, None, [], {}),
             Prediction(POINTS_TABLE, point_rows, agreement, remarks, contours),
+            Prediction(MEASUREMENTS, [measured], None, [], {}),
         ]
 
     def draw(self, contours: Contours, all_names: Sequence[str]) -> list[Markup]:

@@ -175,6 +175,7 @@ def prepare_test(
         lesions=lesions,
         unit=length_unit(folder),
         object_kind=object_kind,
+        model_name=predictor.models[0].name,
     )
     cases = _with_linked_patients(fit_to_model(folder, predictor.models[0]), folder)
     cases, warnings = _without_training_cases(cases, folder, predictor, models.ensembles, threads)

@@ -60,7 +60,13 @@ def load_any_predictor(locations: Sequence[Path], threads: int) -> Predictor:
     Raises:
         InputError: If no model can be applied.
     """
-    files, ensembles = find_models(locations, threads)
+    return open_any_predictor(*find_models(locations, threads), threads)
+
+
+def open_any_predictor(
+    files: Sequence[Path], ensembles: "Sequence[Ensemble]", threads: int
+) -> Predictor:
+    """Return `load_any_predictor` for the models of `find_models`."""
     if ensembles and ensembles[0].reads_chest_cts:
         return Predictor([load_object("chest_ct_inferer")(ensembles, threads)], files)
     return open_predictor(files, ensembles, threads)

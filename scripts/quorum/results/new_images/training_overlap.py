@@ -5,7 +5,9 @@ since they remain when its files are moved, edited or deleted.
 """
 
 import contextlib
+import functools
 import os
+from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
@@ -13,6 +15,7 @@ from pathlib import Path
 from typing import NamedTuple, TypeAlias
 
 from quorum.core.errors import Dropped, DropReason, InputError
+from quorum.core.files import sha256_file
 from quorum.core.logs import collecting_warnings, progress
 from quorum.core.pseudonyms import patient_digest
 from quorum.data.datasets.folder import FolderSource
@@ -147,6 +150,76 @@ def find_overlap(
     return TrainingOverlap(duplicates, warnings)
 
 
+def find_training_images(
+    ensembles: Sequence[Ensemble], model: ModelDescription, cases: Sequence[FolderCase], root: Path
+) -> set[str]:
+    """Return the names of the new images that any ensemble has learned from, with their labels.
+
+    Unlike `find_overlap`, this is quick, and seeks no altered copy. An image must have the content
+    of a training image's file, or its DICOM UID. If that file is gone, it must have its name, and
+    look like its sample.
+    """
+    usable = [case for case in cases if not case.dropped]
+    learned: set[str] = set()
+    for ensemble in ensembles:
+        results = ensemble.results_folder
+        if not results or not os.access(results / "list_samples" / "samples.parquet", os.R_OK):
+            continue
+        source = read_description(results / "list_samples" / "description.json").source
+        patients = {digest for run in ensemble.models for digest in run.patients}
+        training = _training_cases(results / "list_samples" / "samples.parquet", source, patients)
+        if not isinstance(source, FolderSource):
+            learned.update(_with_same_uid(usable, training.values()))
+            continue
+        labelled = [
+            case
+            for case in training.values()
+            if case.masks or case.category or case.legend.findings
+        ]
+        learned.update(_with_same_uid(usable, labelled))
+        start = _working_folder(labelled, _root_of(source), results)
+        files = {case.name: _image_files(case, start) for case in labelled if not case.is_series}
+        learned |= _with_same_files(usable, files.values())
+        gone = {name for name, paths in files.items() if not all(map(os.path.isfile, paths))}
+        namesakes = [case for case in usable if case.name in gone - learned]
+        if namesakes and (shards := sorted(results.glob("make_samples/*.h5"))):
+            with contextlib.closing(open_shards(shards)) as samples:
+                known = _sample_hashes(samples, patients) if samples.is_whole else {}
+            learned.update(_with_same_content(_prepared_hashes(namesakes, root, model), known))
+    return learned
+
+
+def _image_files(case: FolderCase, start: Path = Path()) -> list[Path]:
+    return [start / path for path in case.images]
+
+
+def _with_same_files(cases: Iterable[FolderCase], training: Iterable[Sequence[Path]]) -> set[str]:
+    """Return the cases whose files have the content of a training image's."""
+    digest = functools.cache(sha256_file)
+    by_sizes = defaultdict(list)
+    for files in training:
+        if all(os.access(file, os.R_OK) for file in files):
+            by_sizes[tuple(map(os.path.getsize, files))].append(files)
+
+    @functools.cache
+    def digests_of(sizes: tuple[int, ...]) -> set[tuple[str, ...]]:
+        return {tuple(map(digest, files)) for files in by_sizes[sizes]}
+
+    same = set()
+    for case in cases:
+        files = [file.absolute() for file in _image_files(case)]
+        # Its prediction reports a file that can't be read. A series has none of this name.
+        with contextlib.suppress(OSError):
+            sizes = tuple(map(os.path.getsize, files))
+            if sizes in by_sizes and tuple(map(digest, files)) in digests_of(sizes):
+                same.add(case.name)
+    return same
+
+
+def _root_of(source: FolderSource) -> Path:
+    return Path(os.path.expandvars(os.path.expanduser(source.root or "")))
+
+
 def _training_cases(
     listing: Path, source: SourceConfig, patients: Collection[str]
 ) -> dict[str, FolderCase]:
@@ -224,7 +297,7 @@ def _file_hashes(
     """Return the hashes of those training images whose files can still be read."""
     if not isinstance(source, FolderSource):
         return {}
-    root = Path(os.path.expandvars(os.path.expanduser(source.root or "")))
+    root = _root_of(source)
     start = _working_folder(training.values(), root, results)
 
     def read(name: str) -> _Hashes:
