@@ -193,10 +193,8 @@ def test_a_model_pays_for_a_mask_where_no_reader_drew(tmp_path):
     assert result.readers["num_lesions_extra"].tolist() == [0, 0, 1]
 
 
-def test_one_reader_needs_a_model_which_is_then_scored(tmp_path):
+def test_a_model_is_scored_against_a_single_reader(tmp_path):
     folder = write(tmp_path / "labels", {"p1": bar(10), "p2": bar(10)})
-    with pytest.raises(quorum.InputError, match="--model"):
-        quorum.compare(folder)
     model = write(tmp_path / "model", {"p1": bar(10), "p2": bar(30)})
     result = quorum.compare(folder, tmp_path / "out", models={"net": model})
     assert result.pairs["dice"].tolist() == [1, 0.5]

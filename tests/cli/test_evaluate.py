@@ -304,6 +304,19 @@ def test_learned_images_are_excluded_and_namesakes_only_warn(tmp_path, caplog, s
     assert "can't check" not in caplog.text
 
 
+def test_training_images_are_the_last_to_check(tmp_path):
+    save_labelled(tmp_path / "data", {"class": ["benign", "malignant", "benign"]}, image_2d)
+    results = save_study(tmp_path / "data", tmp_path / "results")
+    (tmp_path / "new").mkdir()
+    for name, case in {"a_learned": "c0", "b_held_out": "c2"}.items():
+        (original,) = (tmp_path / "data").rglob(f"{case}.*")
+        shutil.copy(original, tmp_path / "new" / f"{name}{original.suffix}")
+    predict(images=tmp_path / "new", models=[results], out_folder=tmp_path / "out", threads=1)
+    cases = read_table(tmp_path / "out/cases.csv", "predicted_cases")
+    assert cases["image"].tolist() == ["b_held_out", "a_learned"]
+    assert cases["is_training_image"].tolist() == [False, True]
+
+
 @pytest.mark.parametrize("has_samples", [True, False])
 def test_a_new_image_of_a_training_patient_is_not_scored(tmp_path, has_samples):
     classes = {"class": ["benign", "malignant", "benign"]}
@@ -610,6 +623,10 @@ def test_a_models_channels_join_the_series_to_predict_and_to_score(tmp_path, mon
 
     out = tmp_path / "predictions"
     predict(images=data, models=[model], out_folder=out, threads=1)
+    columns = ["count", "total_size", "mean_intensity_PET", "max_suv"]
+    for folder, num_rows in ((out, 2), (tmp_path / "out", 4)):
+        measured = read_table(folder / "measurements.csv", "measurements")[columns]
+        assert measured.to_numpy().tolist() == [[1, TUMOUR_VOX["PET"] * 4**3, 9, 9]] * num_rows
     cases = read_table(out / "cases.csv", "predicted_cases").set_index("image")
     assert cases["reason"].dropna().to_dict() == {"p2": "other frame of reference"}
     seg = pydicom.dcmread(out / "dicom/p0.dcm")
