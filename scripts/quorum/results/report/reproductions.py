@@ -5,17 +5,16 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple, Self, get_args
 
-from markupsafe import Markup
-
-from quorum import __version__
 from quorum.config.published import PublishedDetections, PublishedFile
 from quorum.core import advice
 from quorum.pages.formatting import capitalize, format_number
-from quorum.pages.templating import open_templates, read_style
+from quorum.pages.page import Page
+from quorum.pages.parts import Details, PageSection, Part
+from quorum.pages.tables import Heading, Table
+from quorum.pages.templating import open_templates
 from quorum.results.papers.measuring import Measurement
 from quorum.results.papers.paper import FigureKind, PaperFigure, Unit
 from quorum.results.papers.verdicts import Reproduction, Status
-from quorum.results.report.environment import read_asset
 from quorum.results.report.folders import REPORT_TEMPLATES
 
 # A figure's axis reaches this many tolerances to each side of the published number.
@@ -29,6 +28,12 @@ _KIND_TITLES: dict[FigureKind, str] = {
     "data": "Counts and scores of public annotations",
     "rescored": "The authors' own predictions, scored again",
 }
+_CONTEXT = (
+    "These published numbers are only for orientation: unless a paper appears above, we haven't "
+    "repeated its experiment. For most of these papers, we have read only an abstract or a "
+    "quotation. So we don't know their cohorts and splits, and their numbers can't be ranked "
+    "against each other or against ours."
+)
 
 
 class ChartRange(NamedTuple):
@@ -68,7 +73,7 @@ class ChartRange(NamedTuple):
 class ContextRow(NamedTuple):
     """A published result that we don't reproduce."""
 
-    data: str
+    topic: str
     method: str
     metric: str
     value: float | None
@@ -98,16 +103,14 @@ def render_page(reproductions: Sequence[Reproduction], context: Sequence[Publish
         for kind, title in _KIND_TITLES.items()
     }
     return templates.get_template("page.html.j2").render(
+        page=Page("Papers, reproduced", "", [_context_section(context)]),
         papers=papers,
         others=[entry for entry in ordered if entry.paper.kind != "paper"],
         totals=totals,
         num_recalled=len(verdicts) - len(counted),
         statuses=get_args(Status),
-        context=[row for file in context for row in _context_rows(file)],
         ChartRange=ChartRange,
         interval_kinds=_interval_kinds,
-        style=read_style("charts.css") + Markup(read_asset("reproductions/page.css")),
-        version=__version__,
         advice=advice,
     )
 
@@ -120,6 +123,16 @@ def _interval_kinds(measurements: Iterable[Measurement | None]) -> list[str]:
     """Return the distinct descriptions of the measurements' intervals, such as a bootstrap's."""
     kinds = [ours.interval for ours in measurements if ours and ours.interval]
     return list(dict.fromkeys(kinds))
+
+
+def _context_section(files: Sequence[PublishedFile]) -> PageSection:
+    rows = [row._asdict() for file in files for row in _context_rows(file)]
+    headings = [Heading(key, capitalize(key)) for key in ContextRow._fields if key != "url"]
+    table = Table.of_values("", "Published numbers", rows, headings)
+    parts: list[Part] = (
+        [_CONTEXT, Details(f"{len(rows)} published numbers", [table])] if rows else []
+    )
+    return PageSection("Context, not reproduced", parts, "context")
 
 
 def _context_rows(file: PublishedFile) -> list[ContextRow]:
