@@ -18,7 +18,7 @@ from quorum.core.output_folders import fill_folder
 def test_the_page_has_counts_sizes_and_the_odd_cases_first(tmp_path, capsys):
     save_pairs(tmp_path / "data", [*[ORGAN] * 5, LABELS, CORE, ORGAN[1:]])
     inspect_folder(folder=tmp_path / "data", out_folder=tmp_path / "out", max_cases=2)
-    page = (tmp_path / "out/index.html").read_text()
+    page = (tmp_path / "out/index.html").read_text().replace("\n", "")
     assert "<td>label 2</td><td>1</td><td>6</td><td>0</td><td>0.126</td>" in page
     assert "<td>c7</td><td>other size</td>" in page
     assert max(page.index("<b>c5</b>"), page.index("<b>c6</b>")) < page.index("<b>c0</b>")

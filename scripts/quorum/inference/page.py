@@ -132,7 +132,7 @@ class ReviewPage:
         if self._ensembles[0].is_for_nodules:
             return Gallery(cases, 40, colors, style="findings")
         has_removals = any(row.removed for case in self.cases for row in case.structures)
-        return Gallery(cases, 28 if self._has_objects else 22 if has_removals else 15, colors)
+        return Gallery(cases, 28 if self._has_objects or has_removals else 15, colors)
 
     def _show(self, case: CaseResult, colors: Mapping[str, str]) -> CasePicture:
         parts: list[Part] = [case.channels and f"channels: {case.channels}"]
