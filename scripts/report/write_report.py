@@ -1,4 +1,4 @@
-r"""Write the report: HTML pages that work offline.
+r"""Write the report, as HTML pages that work offline, and the cards.
 
 Example:
     python scripts/report/write_report.py \
@@ -27,6 +27,8 @@ from quorum.data.samples.pseudonyms import read_names
 from quorum.data.samples.shards import open_shards
 from quorum.results.prediction.explanations.files import Explanations
 from quorum.results.prediction.prediction_files import Predictions
+from quorum.results.report.cards import write_cards
+from quorum.results.report.facts import StudyFacts
 from quorum.results.report.inputs import Link, ReportInputs, StudyFlag, read_study_tables
 from quorum.results.report.labels import LABELS
 from quorum.results.report.page import report_files
@@ -42,16 +44,18 @@ def write_report(
     consensus_files: Sequence[Path] = (),
     predictions: Sequence[Path] = (),
     explanations: Sequence[Path] = (),
+    records: Sequence[Path] = (),
     documents: Sequence[Path] = (),
     names: Path | None = None,
     datasets: Path | None = None,
     benchmarks: Path | None = None,
     viewer: Path | None = None,
     out_report: Path,
+    out_cards: Sequence[Path] = (),
     out_names: Path | None = None,
     config: ReportConfig,
 ) -> None:
-    """Write the report: HTML pages that work offline.
+    """Write the report, as HTML pages that work offline, and the cards.
 
     Each registered section is shown if its tables exist. All numbers come from the inputs. Results
     on simulated images are always labelled as such.
@@ -63,13 +67,16 @@ def write_report(
         consensus_files: Their consensus, from build_consensus.
         predictions: The predictions of every run.
         explanations: The heat maps of every run.
-        documents: The cards, to link to.
+        records: The record.json of every scored run, for the cards.
+        documents: Other documents to link to, such as an extension's card.
         names: Table `names` of list_samples. The report has its pseudonyms in place of the names.
         datasets: config/datasets.yaml, for citations.
         benchmarks: The folder of Snakemake's benchmarks.
         viewer: The script of NiiVue. Without it, the report has no 3D viewer.
         out_report: The folder to write: index.html, the other pages, and in assets/ every table as
             CSV and every figure and sample as SVG.
+        out_cards: The model card, data card, methods, checklists and references to write, named as
+            in `report.CARD_FILES`. They need scores. checklists.csv is the table `checklists`.
         out_names: A private script to write, outside that folder. The pages load it, if it is
             there, to show the real names.
         config: Settings of the report.
@@ -77,6 +84,7 @@ def write_report(
     Raises:
         InputError: If the inputs are of different studies, or a document is missing.
     """
+    _check_documents(documents)
     study_tables = read_study_tables(tables)
     private_names = read_names(names)
     inputs = ReportInputs(
@@ -87,7 +95,7 @@ def write_report(
         predictions=[Predictions(path) for path in predictions],
         explanations=[Explanations(path) for path in explanations],
         catalog=read_catalog(datasets) if datasets else {},
-        links=_links_to(documents, out_report),
+        links=_links_to([*out_cards, *documents], out_report),
         names_url=_url_of(out_names, out_report)
         if out_names and private_names.pseudonyms
         else None,
@@ -97,6 +105,8 @@ def write_report(
     )
     inputs.check()
     inputs = with_pseudonyms(inputs, private_names)
+    if out_cards:
+        write_cards(StudyFacts(inputs, records), out_cards)
 
     num_files = 0
     with atomic_folder(out_report) as folder:
@@ -111,15 +121,18 @@ def write_report(
     LOG.info("%d files written", num_files)
 
 
-def _links_to(documents: Sequence[Path], report: Path) -> list[Link]:
-    """Return links from the report's folder to the documents; an InputError if one is missing."""
+def _check_documents(documents: Sequence[Path]) -> None:
     for path in documents:
         if not path.is_file():
             raise InputError(
                 f"{path}, which the report links to, is missing",
-                "a document that the script write_cards.py has written, such as the model card",
+                "a document that another script has written",
                 "run that script first, or remove the path from --documents",
             )
+
+
+def _links_to(documents: Sequence[Path], report: Path) -> list[Link]:
+    """Return links from the report's folder to the documents."""
     paths = {path.name: path for path in documents}
     return [
         Link(label, _url_of(paths[name], report))

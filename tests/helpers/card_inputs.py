@@ -35,7 +35,7 @@ _NUM_TEST_NODULES = 2
 
 
 def make_card_inputs(folder: Path, *, data_kind: str = "phantom") -> dict[str, object]:
-    """Write every input, and return the arguments of write_cards that name them."""
+    """Write every input, and return the arguments of write_report that name them."""
     cubes = open_shards(
         make_shard(folder / "shard00.h5", num_samples=6, shape=SHAPE, data_kind=data_kind)
     )

@@ -25,7 +25,6 @@ from scripts.evaluate.freeze_plan import freeze_plan
 from scripts.evaluate.judge_fifth_reader import judge_fifth_reader
 from scripts.evaluate.measure_fit import measure_fit
 from scripts.evaluate.score_segmentations import score_segmentations
-from scripts.report.write_cards import write_cards
 from scripts.report.write_report import write_report
 
 NUM_CASES = 10
@@ -121,14 +120,22 @@ def finish_study(data, results):
     tables += [results / "compare_experiments", results / "judge_fifth_reader"]
     inputs = {"study": study.config, "tables": tables, "shards": shards}
     pages = results / "pages"
-    write_report(**inputs, predictions=[predictions], out_report=pages, config=ReportConfig())
-    write_cards(
+    cards = results / "cards"
+    write_report(
         **inputs,
+        predictions=[predictions],
         records=[run / "record.json"],
         datasets=CONFIG / "datasets.yaml",
-        out_files=[pages / name for name in CARD_FILES],
+        out_report=pages,
+        out_cards=[cards / name for name in CARD_FILES],
+        config=ReportConfig(),
     )
-    texts = [*pages.glob("*.html"), *pages.glob("*.md"), *pages.glob("*/*.txt")]
+    texts = [
+        *pages.glob("*.html"),
+        *cards.glob("*.html"),
+        *cards.glob("*.md"),
+        *pages.glob("*/*.txt"),
+    ]
     return {path.name: path.read_text() for path in texts}
 
 

@@ -27,7 +27,7 @@ MODELS = TRAININGS | {"predict_baseline:ball", "predict_samples:unet"} | SCORES
 EXPERIMENTS = {"plan_experiment:ball", "plan_experiment:unet"}
 CHECKS = {"check_samples", "accept_samples"}
 CONSENSUS = {f"build_consensus:{shard}" for shard in SHARDS}
-PAGES = {"write_cards", "write_report"}
+PAGES = {"write_report"}
 AFTER_SCORES = {"compare_experiments", "describe_splits", "judge_fifth_reader"} | PAGES
 AFTER_PREDICTIONS = AFTER_SCORES | {"explain_predictions:unet"}
 AFTER_TRAINING = AFTER_PREDICTIONS | {"list_runs"}
@@ -166,7 +166,7 @@ def test_changed_code_reruns_its_rule_and_what_follows(tiny_copy, script, jobs):
 
 def test_a_job_records_the_digest_that_the_snakefile_has_for_its_script(tiny_run):
     record = json.loads((tiny_run / RUN / "record.json").read_text())
-    assert step_code("train_model").endswith(record["made_by"]["code_digest"])
+    assert step_code("train_model")(None).endswith(record["made_by"]["code_digest"])
 
 
 @pytest.mark.slow

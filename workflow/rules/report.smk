@@ -50,9 +50,6 @@ REPORT_TABLES += COHORT_TABLES.values()
 if CONFIG.make_samples.shape_vox is None:
     REPORT_TABLES += DATA.all_shards("<results>/make_samples/{shard}.pairs.csv")
 
-if RUNS.scored:
-    REPORT_DOCUMENTS = expand("<results>/write_cards/{file}", file=CARD_FILES) + REPORT_DOCUMENTS
-
 if CONFIG.uses_folds:
     REPORT_TABLES.append(rules.split_patients.output.splits)
 
@@ -95,38 +92,8 @@ if IS_XML:
 report: "../report/captions/workflow_phantom.rst" if IS_PHANTOM else "../report/captions/workflow.rst"
 
 
-rule write_cards:
-    """Write the model card, data card, methods, checklists and references."""
-    input:
-        tables=REPORT_TABLES,
-        shards=SHARD_FILES,
-        records=RUNS.all_runs("<results>/train_model/{run}/record.json", RUNS.scored),
-        names=rules.list_samples.output.names,
-        datasets=config_file("config/datasets.yaml"),
-    output:
-        files=expand("<results>/write_cards/{file}", file=CARD_FILES),
-    log:
-        "<logs>/write_cards/write_cards.log",
-    benchmark:
-        "<benchmarks>/write_cards/write_cards.tsv"
-    conda:
-        "../../envs/quorum.yaml"
-    resources:
-        mem_mb=RESOURCES.for_samples(2000, kb_per_image=20),
-        runtime=SITE.runtime(10, RESOURCES.minutes(ms_per_image=5)),
-    params:
-        scripts=SCRIPTS,
-        files=file_flags,
-        code=step_code("write_cards", CONSENSUS_MODULE, *plugin_modules(SUMMARIES)),
-        templates=files_digest(CARD_TEMPLATES, REPORT_TEMPLATES),
-        settings=as_flags(study=STUDY.shareable_config()),
-    shell:
-        "python {params.scripts:q}/report/write_cards.py {params.files} {params.settings}"
-        " > {log:q} 2>&1"
-
-
 rule write_report:
-    """Write the HTML report."""
+    """Write the HTML report, and the model card, data card, methods, checklists and references."""
     input:
         tables=REPORT_TABLES,
         shards=SHARD_FILES,
@@ -137,6 +104,7 @@ rule write_report:
             *branch(not CONFIG.run_folds, RUNS.training_fits("h5")),
         ],
         explanations=RUNS.explanations("h5"),
+        records=RUNS.all_runs("<results>/train_model/{run}/record.json", RUNS.scored),
         documents=REPORT_DOCUMENTS,
         names=rules.list_samples.output.names,
         datasets=config_file("config/datasets.yaml"),
@@ -148,6 +116,7 @@ rule write_report:
             category="Figures",
             labels={"figure": "{figure}"},
         ),
+        cards=expand("<results>/write_cards/{file}", file=CARD_FILES) if RUNS.scored else [],
         # The real names lie outside the report's folder, so that no copy of it has them.
         names="<results>/list_samples/names.js",
     log:
@@ -166,7 +135,7 @@ rule write_report:
         code=step_code(
             "write_report", CONSENSUS_MODULE, *plugin_modules(SECTIONS), *plugin_modules(SUMMARIES)
         ),
-        templates=files_digest(THEME, PUBLISHED, *report_template_folders()),
+        templates=files_digest(THEME, PUBLISHED, CARD_TEMPLATES, *report_template_folders()),
         settings=as_flags(
             CONFIG.write_report,
             study=STUDY.shareable_config(),

@@ -8,7 +8,6 @@ from collections.abc import Sequence
 from typing import SupportsInt
 
 import numpy as np
-import pandas as pd
 from numpy.typing import NDArray
 
 from quorum.agreement.settings import BOTH_TIES, Ties
@@ -83,6 +82,9 @@ def share_of_readers(readers: ReaderBits, num_readers: int) -> NDArray[np.float3
 
 def find_patterns(masks: Sequence[BoolArray]) -> tuple[BoolArray, IntArray]:
     """Return the distinct patterns of votes (patterns, masks), and each voxel's index in them."""
+    # Most jobs that count votes need no pandas.
+    import pandas as pd
+
     numbers = np.zeros(masks[0].size, np.int64)
     for start in range(0, len(masks), _MASKS_AT_ONCE):
         for mask in masks[start : start + _MASKS_AT_ONCE]:

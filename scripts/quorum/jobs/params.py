@@ -55,19 +55,22 @@ def project_file(path: str | Path) -> str:
     return portable_path(PROJECT / path)
 
 
-def step_code(rule: str, *plugins: str) -> str:
-    """Return the digest of a step's code. As a param, it reruns the rule when the code changes.
+def step_code(rule: str, *plugins: str) -> Callable[["Wildcards"], str]:
+    """Return a param with the digest of a step's code. It reruns the rule when the code changes.
+
+    The digest is only computed if the rule has a job.
 
     Args:
         rule: The name of the rule, and so of its script.
         plugins: Modules that the step loads by name.
     """
     with one_line_errors():
-        return module_code(find_script(rule), *plugins)
+        script = find_script(rule)
+    return lambda wildcards: module_code(script, *plugins)
 
 
 def module_code(*modules: Module) -> str:
-    """Return `step_code` for any modules, such as an experiment's plugins."""
+    """Return the digest of `step_code` for any modules, such as an experiment's plugins."""
     with one_line_errors():
         return _CODE_LABEL + code_digest(*modules)
 

@@ -4,7 +4,6 @@ from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import ArrayLike
-from scipy import stats
 
 from quorum.core.arrays import FloatArray
 from quorum.metrics.bootstrap import (
@@ -47,6 +46,9 @@ def sign_flip_test(
     if len(patient_ids) < 2:
         # SciPy needs two. A single patient's sum is as far from 0 with either sign.
         return SignFlipResult(np.ones(values.shape[1]), 2 ** len(patient_ids))
+    # Importing this takes longer than comparing a small study's models.
+    from scipy import stats
+
     # SciPy flips only the signs, so that one product gives the sums of all columns.
     result = stats.permutation_test(
         (np.ones(len(patient_ids)),),

@@ -1,5 +1,5 @@
 table: checklists
-made_by: write_cards
+made_by: write_report
 meaning: one row per item of the checklists CLAIM 2024, TRIPOD+AI and DOME, answered from the run
 columns:
   - {name: checklist, dtype: string, unit: null, nullable: false, meaning: "claim, tripod_ai or dome"}

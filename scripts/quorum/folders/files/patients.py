@@ -200,9 +200,6 @@ def _join_spellings(heads: _Heads) -> None:
 
 
 def _join_by_other_evidence(heads: Collection[FileRow], table: FileTable) -> None:
-    from scipy.cluster.hierarchy import DisjointSet
-
-    patients = DisjointSet(row.patient for row in heads)
     # By the kind of evidence and the ID that it gives, the patients so far.
     owners: dict[str, dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
     for row in heads:
@@ -212,6 +209,12 @@ def _join_by_other_evidence(heads: Collection[FileRow], table: FileTable) -> Non
         for evidence, text in ids.items():
             if text and not is_missing(text) and not _PLACEHOLDER.fullmatch(person_key(text)):
                 owners[evidence][person_key(text)].add(row.patient)
+    if all(len(group) == 1 for by_id in owners.values() for group in by_id.values()):
+        return
+    # Importing this takes longer than listing a small folder.
+    from scipy.cluster.hierarchy import DisjointSet
+
+    patients = DisjointSet(row.patient for row in heads)
     for evidence, by_id in owners.items():
         groups = [sorted(group) for group in by_id.values() if len(group) <= _MAX_JOINED_PATIENTS]
         if len(by_id) > 1 and sum(patients.merge(a, b) for a, *rest in groups for b in rest):

@@ -133,6 +133,8 @@ def join_duplicates(
 
     Both arguments have an entry per sample.
     """
+    if all(group is None for group in duplicate_groups):
+        return {patient_id: patient_id for patient_id in patient_ids}
     from scipy.cluster.hierarchy import DisjointSet
 
     patients = DisjointSet(patient_ids)

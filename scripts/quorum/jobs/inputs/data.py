@@ -1,6 +1,7 @@
 """Inputs and params of the rules that make samples."""
 
 import functools
+from collections.abc import Callable
 
 from snakemake.checkpoints import Checkpoints
 from snakemake.io import ancient, temp
@@ -72,7 +73,9 @@ class DataInputs:
         """Mark an input whose renewal is no reason to download deleted images again."""
         return ancient(path) if self._config.source.is_streamed else path
 
-    def code_unless_streamed(self, rule: str, *other_modules: str) -> str:
+    def code_unless_streamed(
+        self, rule: str, *other_modules: str
+    ) -> str | Callable[[Wildcards], str]:
         """Return `step_code`, unless rerunning the rule would download deleted images again.
 
         It then stands for the data set's settings, and the run warns of samples from older code.

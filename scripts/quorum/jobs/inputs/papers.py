@@ -60,7 +60,8 @@ class PaperRuleInputs:
 
     def protocol_code(self, wildcards: Wildcards) -> str:
         """Return the digest of the code of a paper's protocol."""
-        return step_code("run_paper", type(self._paper_of(wildcards).protocol).__module__)
+        protocol = type(self._paper_of(wildcards).protocol).__module__
+        return step_code("run_paper", protocol)(wildcards)
 
     def paper_measurements(self, wildcards: Wildcards) -> list[str]:
         """Return the measurements of the selected papers that can run."""

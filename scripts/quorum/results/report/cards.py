@@ -9,8 +9,9 @@ import jinja2
 import markdown
 
 from quorum.config.training import TrainingConfig
+from quorum.core.files import write_text
 from quorum.core.settings import Settings
-from quorum.core.tables import Row
+from quorum.core.tables import Row, write_table
 from quorum.core.yaml_files import load_yaml
 from quorum.metrics.bootstrap import MIN_PATIENTS
 from quorum.pages.formatting import MISSING, Record, capitalize, format_count, format_interval
@@ -63,6 +64,22 @@ def card_templates(folder: Path = CARD_TEMPLATES) -> jinja2.Environment:
         by_regularization=_by_regularization,
         choice=recipe.describe_selection,
     )
+
+
+def write_cards(facts: StudyFacts, files: Sequence[Path]) -> None:
+    """Write a study's cards to files that are named as in `report.CARD_FILES`.
+
+    Its results fill in the templates and answers of workflow/cards. What only the authors know
+    is a marked gap.
+
+    Sources: Mitchell 2019 (10.1145/3287560.3287596), Gebru 2021 (10.1145/3458723), CLAIM 2024
+    (10.1148/ryai.240300), TRIPOD+AI (10.1136/bmj-2023-078378), DOME (10.1038/s41592-021-01205-4).
+    """
+    cards = make_cards(facts)
+    paths = {path.name: path for path in files}
+    write_table(cards.checklist_rows, paths["checklists.csv"], "checklists")
+    for name, text in cards.files.items():
+        write_text(paths[name], text)
 
 
 def make_cards(facts: StudyFacts) -> Cards:

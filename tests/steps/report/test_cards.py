@@ -18,10 +18,16 @@ from quorum.core.extensions import extension_files
 from quorum.core.paths import CONFIG
 from quorum.core.tables import read_table
 from quorum.core.yaml_files import load_yaml
+from quorum.data.download.catalog import read_catalog
+from quorum.data.samples.pseudonyms import read_names
+from quorum.data.samples.shards import open_shards
 from quorum.results.report import CARD_FILES, CARD_TEMPLATES, CARDS, CHECKLISTS, SECTIONS
+from quorum.results.report.cards import write_cards
+from quorum.results.report.facts import StudyFacts
+from quorum.results.report.inputs import ReportInputs, read_study_tables
+from quorum.results.report.pseudonyms import with_pseudonyms
 from quorum.results.report.recipe import describe_training
 from quorum.study_config import StudyConfig
-from scripts.report.write_cards import write_cards
 
 CONFIG_FILES = [*sorted(CONFIG.glob("studies/*.yaml")), *extension_files("config/studies/*.yaml")]
 STUDIES = [path for path in CONFIG_FILES if "pathvars" in (load_yaml(path) or {})]
@@ -29,12 +35,18 @@ NUM_ITEMS = {"claim": 44, "tripod_ai": 52, "dome": 21}
 PAGES_WITH_VERDICT = ("methods.md", "model_card.md", "checklist_claim.md")
 
 
-def write(folder, inputs) -> Path:
-    """Run the step; return its folder."""
-    out = folder / "write_cards"
-    write_cards(
-        **inputs, datasets=CONFIG / "datasets.yaml", out_files=[out / name for name in CARD_FILES]
+def write(folder, arguments) -> Path:
+    """Write the cards as write_report does, but without the report; return their folder."""
+    inputs = ReportInputs(
+        study=arguments["study"],
+        tables=read_study_tables(arguments["tables"]).tables,
+        samples=open_shards(arguments["shards"]),
+        catalog=read_catalog(CONFIG / "datasets.yaml"),
     )
+    inputs = with_pseudonyms(inputs, read_names(arguments.get("names")))
+    out = folder / "write_cards"
+    facts = StudyFacts(inputs, arguments.get("records", ()))
+    write_cards(facts, [out / name for name in CARD_FILES])
     return out
 
 
