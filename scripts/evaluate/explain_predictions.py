@@ -26,7 +26,9 @@ from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, write_table
 from quorum.data.samples.shards import open_shards
-from quorum.learning.tasks.classification.feature_files import add_features
+from quorum.data.splits.split import fold_name, samples_of
+from quorum.learning.networks.dinov2_probe import Dinov2ProbeConfig
+from quorum.learning.tasks.classification.feature_files import add_features_for
 from quorum.learning.training.added_inputs import add_clinical, add_positions
 from quorum.learning.training.devices import choose_device
 from quorum.learning.training.model_files import load_models
@@ -107,10 +109,16 @@ def explain_predictions(
             "pass the files of a network, such as unet, as --model and --experiment",
         )
     add_positions(samples, planned.settings, slices)
-    add_features(samples, features)
     add_clinical(samples, trained.run.clinical)
 
-    if planned.settings.is_linear_probe and "cam" in config.methods:
+    if (
+        isinstance(network := planned.settings.network, Dinov2ProbeConfig)
+        and network.has_lesion_map
+    ):
+        # The last layer's map would explain only a part of its logit, and misses the lesions.
+        methods = ["intrinsic" if name in ("cam", "grad_cam") else name for name in config.methods]
+        config = config.replace(methods=list(dict.fromkeys(methods)))
+    elif planned.settings.is_linear_probe and "cam" in config.methods:
         # Only its last layer has gradients, where Grad-CAM would repeat CAM.
         config = config.replace(methods=[name for name in config.methods if name != "grad_cam"])
 
@@ -121,6 +129,9 @@ def explain_predictions(
         targets, num_left_out = segmented_nodules(Predictions(predictions), trained, config)
     else:
         parts = read_table(splits, "splits")
+        if features:
+            held_out = samples_of(samples, parts, [fold_name(trained.run.fold)])
+            add_features_for(trained.load_network(), samples, held_out, features)
         targets, num_left_out = positive_nodules(trained, task, samples, parts, config)
 
     # Compute each one's maps, repeat them with random weights, and test a classifier's.

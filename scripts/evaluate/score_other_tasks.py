@@ -28,7 +28,7 @@ from quorum.core.tables import read_table, write_table
 from quorum.data.samples.shard_writer import MAX_SINGLE_CHUNK_VOX
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.split import TEST_PART, fold_name, samples_of
-from quorum.learning.tasks.classification.feature_files import add_features
+from quorum.learning.tasks.classification.feature_files import add_features_for
 from quorum.learning.tasks.rating.task import PREDICTED_MASKS
 from quorum.learning.training.ablation import leave_inputs_out
 from quorum.learning.training.added_inputs import add_positions
@@ -98,9 +98,8 @@ def score_other_tasks(
     samples = open_shards(shards)
     trained = load_models(models, planned, samples.data_kind, planned.settings.task.name)
     add_positions(samples, planned.settings, slices)
-    add_features(samples, features)
     is_test = frozen_plan is not None
-    scorer = _Scorer(samples, read_table(splits, "splits"), is_test, masks, judges, rater)
+    scorer = _Scorer(samples, read_table(splits, "splits"), is_test, features, masks, judges, rater)
     if is_test:
         frozen = read_frozen_plan(frozen_plan)
         log_test_set_access(access_log, planned.name, predictions=models, frozen=frozen)
@@ -136,6 +135,7 @@ class _Scorer:
     samples: SampleSet
     splits: pd.DataFrame
     is_test: bool
+    features: Path | None
     predicted_masks: Sequence[Path]
     judges: Sequence[Path]
     rater: Path | None
@@ -144,7 +144,10 @@ class _Scorer:
         """Return a run's scores on its held-out fold, or on the test set."""
         task = model.create_task()
         part = TEST_PART if self.is_test else fold_name(model.run.fold)
-        indices = task.select(self.samples, samples_of(self.samples, self.splits, [part]), part)
+        held_out = samples_of(self.samples, self.splits, [part])
+        if self.features:
+            add_features_for(model.load_network(), self.samples, held_out, self.features)
+        indices = task.select(self.samples, held_out, part)
         predict, device = load_predictor_for(model, self.samples)
         store = self._open_store(task, indices, device)
         if isinstance(task, UsesJudges):

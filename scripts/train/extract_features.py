@@ -5,9 +5,10 @@ Example:
         --experiment results/studies/my_folder/plan_experiment/classes.yaml \
         --shards results/studies/my_folder/make_samples/*.h5 \
         --start results/studies/my_folder/download_weights/classes.weights \
-        --out-features out/features.safetensors
+        --out-features out/features.h5
 """
 
+from collections.abc import Iterator
 from pathlib import Path
 
 import torch
@@ -18,8 +19,18 @@ from quorum.core.errors import InputError
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
 from quorum.data.samples.shards import open_shards
-from quorum.learning.networks.dinov2_probe.model import Dinov2Probe, merge_windows
-from quorum.learning.tasks.classification.feature_files import write_features
+from quorum.learning.networks.dinov2_probe.lesion_head import local_contrast
+from quorum.learning.networks.dinov2_probe.model import (
+    Dinov2Probe,
+    Encoding,
+    LesionProbe,
+    merge_windows,
+)
+from quorum.learning.tasks.classification.feature_files import (
+    SampleFeatures,
+    WindowPatches,
+    write_features,
+)
 from quorum.learning.tasks.classification.task import ClassificationTask, large_images
 from quorum.learning.training.crops import EVALUATION_BATCH_SIZE, center_crops
 from quorum.learning.training.devices import choose_device
@@ -49,7 +60,8 @@ def extract_features(
         experiment: The file of plan_experiment.
         shards: The samples, from make_samples.
         start: The file of download_weights, unless `start_from.weights` is a file itself.
-        out_features: safetensors file to write, with one array per sample.
+        out_features: HDF5 file to write; `quorum.learning.tasks.classification.feature_files` has
+            its layout.
         threads: Number of threads.
 
     Raises:
@@ -75,23 +87,37 @@ def extract_features(
     network.to(device).eval()
 
     store = StreamedStore(samples, range(len(samples)), arrays=task.arrays, device=device)
+    has_patches = isinstance(network, LesionProbe)
+    with torch.inference_mode():
+        encodings = _encode_samples(network, task, store, samples.is_whole)
+        write_features((_stored(name, each, has_patches) for name, each in encodings), out_features)
+    log_counts("samples", came_in=len(samples), went_out=len(store))
+
+
+def _encode_samples(
+    network: Dinov2Probe, task: ClassificationTask, store: StreamedStore, is_whole: bool
+) -> Iterator[tuple[str, Encoding]]:
+    """Yield each sample's id, and the encoding of its central crop or else of all its windows."""
+    large = large_images(store, task.settings.crop_vox) if is_whole else {}
     # The slices of a volume are a batch already.
     batch_size = EVALUATION_BATCH_SIZE if task.settings.network.dimensions == 2 else 1
-    features = {}
     for first in progress(range(0, len(store), batch_size), "batches"):
         (crops,) = center_crops(store.part(first, first + batch_size), task.settings)
-        with torch.inference_mode():
-            pooled = network.pooled_features(task.downsample(crops.inputs))
-        for sample_id, values in zip(crops.part.sample_id, pooled, strict=True):
-            features[sample_id] = values.numpy(force=True).copy()
-    large = large_images(store, task.settings.crop_vox) if samples.is_whole else {}
-    for row, starts in large.items():
-        with torch.inference_mode():
-            windows = map(network.pooled_features, task.window_inputs(store, row, starts))
-            merged = merge_windows(torch.cat(list(windows)))
-        features[store.sample_id[row]] = merged.numpy(force=True)
-    write_features(features, out_features)
-    log_counts("samples", came_in=len(samples), went_out=len(features))
+        central = network.encode(task.downsample(crops.inputs))
+        for index, sample_id in enumerate(crops.part.sample_id):
+            row = first + index
+            if row in large:
+                windows = map(network.encode, task.window_inputs(store, row, large[row]))
+                yield sample_id, Encoding(*map(torch.cat, zip(*windows, strict=True)))
+            else:
+                yield sample_id, Encoding(*(values[index, None] for values in central))
+
+
+def _stored(sample_id: str, windows: Encoding, has_patches: bool) -> SampleFeatures:
+    patches = None
+    if has_patches:
+        patches = WindowPatches(local_contrast(windows.features), windows.slab_weights)
+    return SampleFeatures(sample_id, merge_windows(windows.pooled()), patches)
 
 
 if __name__ == "__main__":

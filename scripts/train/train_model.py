@@ -190,7 +190,7 @@ def train_model(
         if key is None:
             result: TrainingResult | None = _fit_baseline(task.run, data)
         elif isinstance(task, ClassificationTask) and task.settings.is_linear_probe:
-            result = fit_linear_probe(task, data, split_table)
+            result = fit_linear_probe(task, data, split_table, features)
         else:
             folders = RunFolders(checkpoints, resume, out_tensorboard, key.entries())
             result = _train_network(task, data, hardware, folders)
@@ -245,7 +245,7 @@ def _restore_equal_model(
     keep_models: KeepModels,
 ) -> bool:
     """Copy a saved model with this key to the outputs, and return whether there is one."""
-    saved = find_saved(store, key, study_digest, keep_models=keep_models) if key else None
+    saved = find_saved(store, key, keep_models=keep_models) if key else None
     if is_first_process():
         announce_replacement(store, key, saved)
         if saved and key:

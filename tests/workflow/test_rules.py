@@ -28,7 +28,7 @@ OTHER_TARGETS = [
     "generate_nodules/synthetic_few/fold0_seed0",
     "cut_out_nodules/volumes",
     "download_weights/lesion.weights",
-    "extract_features/lesion.safetensors",
+    "extract_features/lesion.h5",
     "require_samples/dropped.csv",
     "score_radiomics",
     "preview_masks",

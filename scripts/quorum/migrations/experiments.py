@@ -42,6 +42,14 @@ def _from_version_1(experiment: dict[str, Any]) -> dict[str, Any]:
             if isinstance(block, Mapping) and block.get("name") in names:
                 settings[key] = {**block, "name": f"{block['name']}_3_0"}
 
+    network = settings.get("network")
+    if (
+        "plan" in experiment
+        and isinstance(network, Mapping)
+        and network.get("name") == "dinov2_probe"
+    ):
+        settings["network"] = {"has_lesion_map": False, **network}
+
     if (target := settings.get("target")) in _FORMER_TARGETS:
         settings["target"] = "consensus"
         if target != (consensus := experiment.get("consensus")):

@@ -14,10 +14,15 @@ from sklearn.linear_model import LogisticRegression
 from quorum.core.files import remove
 from quorum.data.samples.shards import open_shards
 from quorum.learning.networks.blocks.dinov2 import NUM_FEATURES
+from quorum.learning.networks.dinov2_probe import NUM_PATCH_FEATURES
 from quorum.learning.tasks.classification.calibration import choose_threshold
-from quorum.learning.tasks.classification.feature_files import write_features
+from quorum.learning.tasks.classification.feature_files import (
+    SampleFeatures,
+    WindowPatches,
+    write_features,
+)
 from quorum.learning.tasks.classification.linear_models import UNKNOWN, fit_calibrated, fit_logistic
-from quorum.learning.training.saved_models import SAVED_MODELS, list_saved, save_outputs
+from quorum.learning.training.saved_models import SAVED_MODELS, list_saved
 
 
 def noisy_features(labels, signal, seed):
@@ -25,6 +30,16 @@ def noisy_features(labels, signal, seed):
     features = np.random.default_rng(seed).normal(size=(len(labels), 200))
     features[:, :10] += signal * labels[:, None]
     return features
+
+
+def write_as_features(sample_ids, features, path):
+    """Write features (n, feature, 1, 1, 1), of which the first also make up four patches."""
+
+    def stored(sample_id, pooled):
+        patches = pooled[None, :NUM_PATCH_FEATURES] * torch.tensor([[3, -1], [-1, -1]])
+        return SampleFeatures(sample_id, pooled, WindowPatches(patches, torch.ones(1, 1, 1, 1, 1)))
+
+    write_features(map(stored, sample_ids, torch.from_numpy(features)), path)
 
 
 def test_a_finding_in_one_percent_of_the_images_is_predicted():
@@ -76,7 +91,7 @@ def test_a_run_learns_from_clinical_data_and_nothing_from_its_scored_fold(tmp_pa
     features = np.zeros((len(samples), 3 * NUM_FEATURES, 1, 1, 1), np.float32)
     for name, scored_value in (("plain", 0), ("spoiled", np.nan)):
         features[parts == "fold0"] = scored_value
-        write_features(dict(zip(samples.sample_id, features, strict=True)), tmp_path / name)
+        write_as_features(samples.sample_id, features, tmp_path / name)
 
     model = cohort.train(experiment, tmp_path / "run", fold=0, features=tmp_path / "spoiled")
     runs = TrainedRuns(cohort, experiment, [model])
@@ -88,7 +103,7 @@ def test_a_run_learns_from_clinical_data_and_nothing_from_its_scored_fold(tmp_pa
 
 
 @pytest.mark.slow
-def test_a_probe_is_kept_by_an_upgrade_and_saved_when_its_features_change(tmp_path):
+def test_a_probe_is_restored_and_saved_when_its_features_change(tmp_path):
     cohort = make_sized_cohort(tmp_path)
     changes = {"network": {"name": "dinov2_probe"}, "has_validation_fold": False}
     experiment = cohort.write_experiment("probe", **CLASSIFIER | changes)
@@ -99,20 +114,14 @@ def test_a_probe_is_kept_by_an_upgrade_and_saved_when_its_features_change(tmp_pa
     def fit(seed):
         shape = (len(sample_ids), 3 * NUM_FEATURES, 1, 1, 1)
         features = np.random.default_rng(seed).random(shape, np.float32)
-        write_features(dict(zip(sample_ids, features, strict=True)), tmp_path / "features")
+        write_as_features(sample_ids, features, tmp_path / "features")
         remove(out)
         cohort.train(experiment, out, fold=0, features=tmp_path / "features", saved_models=saved)
         return json.loads((out / "record.json").read_text())
 
-    # As version 3.1 left it: without a key, and without a copy.
-    old = fit(seed=0) | {"digests": None}
-    old["made_by"]["versions"]["quorum"] = "3.1.0"
-    (out / "record.json").write_text(json.dumps(old))
-    remove(saved)
-    save_outputs(tmp_path)
-
+    old = fit(seed=0)
     assert fit(seed=0) == old
-    assert fit(seed=1)["digests"]
+    assert fit(seed=1)["digests"] != old["digests"]
     assert len(list_saved(saved)) == 2
 
 

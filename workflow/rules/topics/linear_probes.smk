@@ -9,7 +9,7 @@ rule extract_features:
         start=RUNS.starting_model,
         shards=SHARD_FILES,
     output:
-        features="<results>/extract_features/{experiment}.safetensors",
+        features="<results>/extract_features/{experiment}.h5",
     log:
         "<logs>/extract_features/{experiment}.log",
     benchmark:

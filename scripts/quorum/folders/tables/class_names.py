@@ -6,11 +6,12 @@ from collections.abc import Collection, Sequence
 from quorum.core.errors import InputError
 
 _NEGATIONS = ("no", "non", "not", "without")
+_HEALTHY = -2
 # From health to disease: `benign` is the disease beside `normal`, but not beside `carcinoma`. A
 # pattern must match all words that only one of the two names has: `triple negative` is a cancer.
 _SEVERITY_OF_NAMES = {
-    "no|none|absent|neg|negative|false|cn|hc|no ?(finding|tumou?r|cancer|disease)s?": -2,
-    "(normals?|healthy|controls?)( (control|subject|case|tissue)s?)?": -2,
+    "no|none|absent|neg|negative|false|cn|hc|no ?(finding|tumou?r|cancer|disease)s?": _HEALTHY,
+    "(normals?|healthy|controls?)( (control|subject|case|tissue)s?)?": _HEALTHY,
     "benign( .*)?|low|lgg": -1,
     "yes|present|pos|positive|true|abnormal|malignant( .*)?|cancer": 1,
 }
@@ -60,7 +61,7 @@ def find_disease(first: str, second: str) -> str | None:
     severity = {}
     for name, other in ((first, second), (second, first)):
         stem = "".join(_words(name))
-        if "".join(_words(other)) in {f"{stem}free", *(prefix + stem for prefix in _NEGATIONS)}:
+        if "".join(_words(other)) in _negations_of(stem):
             # As in `not normal`, the negation may be the disease.
             return other if _severity(stem) < 0 else name
         own = " ".join(word for word in _words(name) if word not in _words(other))
@@ -106,6 +107,31 @@ def severity_ranks(classes: Sequence[str], positive_class: str | None = None) ->
     words = [_words(name) for name in classes]
     shared = set(words[0]).intersection(*words)
     return [_severity(" ".join(word for word in own if word not in shared)) for own in words]
+
+
+def healthy_classes(classes: Sequence[str]) -> list[str]:
+    """Return those of some exclusive classes whose names show that they have no lesion.
+
+    These are names such as `normal`, `NonCOVID` and `grade 0`, but not `benign`.
+    """
+    ranks = severity_ranks(classes)
+    mildest = [name for name, rank in zip(classes, ranks, strict=True) if rank == min(ranks)]
+    if len(mildest) == len(classes):
+        return []
+    shared = set.intersection(*(set(_words(name)) for name in classes))
+    stems = {"".join(_words(name)) for name in classes}
+    negated = {form for stem in stems for form in _negations_of(stem)}
+
+    def is_healthy(name: str) -> bool:
+        own = " ".join(word for word in _words(name) if word not in shared) or name.casefold()
+        is_negation = own in _NEGATIONS or "".join(_words(name)) in negated
+        return is_negation or own == "0" or _severity(own) == _HEALTHY
+
+    return list(filter(is_healthy, mildest))
+
+
+def _negations_of(stem: str) -> set[str]:
+    return {f"{stem}free", *(prefix + stem for prefix in _NEGATIONS)}
 
 
 def _words(name: str) -> list[str]:

@@ -91,7 +91,7 @@ class RunInputs:
         """Return the samples' frozen features, if an experiment is a linear probe."""
         if not self.settings_of(wildcards.experiment).is_linear_probe:
             return []
-        return f"<results>/extract_features/{wildcards.experiment}.safetensors"
+        return f"<results>/extract_features/{wildcards.experiment}.h5"
 
     def nnunet_runs(self, pattern: str) -> list[str]:
         """Return one path per enabled variant of nnU-Net and fold."""

@@ -2,7 +2,6 @@
 
 from dataclasses import replace
 from pathlib import Path
-from typing import cast
 
 from quorum.config.experiment import Experiment
 from quorum.config.types import KeepModels
@@ -11,7 +10,6 @@ from quorum.core.code_digest import code_digest
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_file, sha256_text
 from quorum.core.logs import LOG
-from quorum.core.provenance import current_provenance
 from quorum.core.tables import read_table, write_table
 from quorum.core.user_code import read_user_code
 from quorum.learning.training.fit import TrainingData
@@ -60,9 +58,7 @@ def compute_digests(
     )
 
 
-def find_saved(
-    store: ModelStore, key: ModelKey, study_digest: str, *, keep_models: KeepModels
-) -> SavedModel | None:
+def find_saved(store: ModelStore, key: ModelKey, *, keep_models: KeepModels) -> SavedModel | None:
     """Return a model with a key; or else one that other code has trained, if it may be kept.
 
     Another experiment's model comes last, and only if it was trained with this key. A forced
@@ -77,7 +73,7 @@ def find_saved(
         model
         for model in own
         if model not in matches and may_keep(model.read_release(), store.root, keep_models)
-        if _can_keep(model, key) or _is_same_probe(model, key, study_digest)
+        if _can_keep(model, key)
     ]
     matches += [model for model in models if model not in own and _was_trained_with(model, key)]
     return next((model for model in matches if not _fault(model, key) and _is_usable(model)), None)
@@ -115,7 +111,7 @@ def announce_replacement(
     elif fault := _fault(old, key):
         reason = fault
     elif not old_keys and key.run.settings.is_linear_probe:
-        reason = "its settings, its samples or their features have changed"
+        reason = "a linear probe of an earlier version is fitted again, with a lesion map"
     elif old_keys and not _has_key(old, key):
         closest = min(old_keys, key=lambda each: len(each.differences(key)))
         reason = closest.describe_changes(key)
@@ -146,21 +142,6 @@ def _was_trained_with(model: SavedModel, key: ModelKey) -> bool:
 def _can_keep(model: SavedModel, key: ModelKey) -> bool:
     keys = model.read_keys()
     return bool(keys) and keys[0].differs_only_in_code(key)
-
-
-def _is_same_probe(model: SavedModel, key: ModelKey, study_digest: str) -> bool:
-    """Return whether a linear probe without a key, as up to version 3.1, had the same inputs."""
-    try:
-        record = load_record(model.files.record)
-    except InputError:
-        return False
-    if record.key or record.study_digest != study_digest:
-        return False
-    theirs = cast(dict[str, str], record.made_by.get("input_sha256", {}))
-    ours = current_provenance().get("input_sha256", {})
-    features = [name for name in ours if name.startswith("features:")]
-    has_same_features = bool(features) and all(theirs.get(name) == ours[name] for name in features)
-    return has_same_features and key.replace(run=record.run).differs_only_in_code(key)
 
 
 def _fault(model: SavedModel, key: ModelKey) -> str:

@@ -11,6 +11,8 @@ from quorum.config.types import Shape
 MAX_PATCHES_PER_SIDE = 64
 FEATURE_BYTES_PER_VIEW = 4 * 3456
 """The size of an image's pooled features, for each of its `count_views`."""
+NUM_PATCH_FEATURES = 384
+"""How many features of each patch and view the lesion map is computed from."""
 _NUM_COLOURS = 3
 
 _NumPatches: TypeAlias = Annotated[int, Field(ge=1, le=MAX_PATCHES_PER_SIDE)]
@@ -34,6 +36,12 @@ class Dinov2ProbeConfig(NetworkConfig):
     """Each slice is resized to this many patches of 14 pixels, along y and x."""
     slices_per_slab: PositiveInt = 1
     """How many neighbouring slices are seen at once, as their maximum, mean and minimum."""
+    has_lesion_map: bool = True
+    """Whether it also learns where the lesion is, from the classes alone.
+
+    That gives its heat map, and a second regression, on the patches that the map picks. Turn it
+    off for classes that aren't about a lesion, such as views or sequences.
+    """
 
     @override
     def total_stride(self) -> Shape:

@@ -1,5 +1,7 @@
 """The layers of the linear probe on DINOv2."""
 
+from typing import NamedTuple
+
 import torch
 from torch import Tensor, nn
 from torch.nn import functional
@@ -10,12 +12,26 @@ from quorum.learning.networks.blocks.convolution import Layers
 from quorum.learning.networks.blocks.dinov2 import NUM_FEATURES, Dinov2
 from quorum.learning.networks.blocks.settings import DINOV2_NUM_BLOCKS, DINOV2_PATCH_PX
 from quorum.learning.networks.dinov2_probe import Dinov2ProbeConfig, count_views
+from quorum.learning.networks.dinov2_probe.lesion_head import LesionHead, local_contrast
 
 # ASSUME: mean, standard deviation and maximum, chosen by cross-validation in the training sets of
 # COVID-CT and BUSI. The maximum doesn't dilute a small finding.
 _NUM_STATISTICS = 3
 _SPACE = (2, 3, 4)
 _MIN_VARIANCE = 1e-8
+
+
+class Encoding(NamedTuple):
+    """What DINOv2 sees in some images."""
+
+    features: Tensor
+    """(batch, feature, slab, y, x)."""
+    slab_weights: Tensor
+    """(batch, 1, slab, 1, 1), of mean 1. They are 0 where a volume is only padded."""
+
+    def pooled(self) -> Tensor:
+        """Return the features' statistics over all patches: (batch, feature, 1, 1, 1)."""
+        return torch.cat(_statistics(*self), 1)
 
 
 class Dinov2Probe(nn.Module):
@@ -45,31 +61,11 @@ class Dinov2Probe(nn.Module):
 
     def pooled_features(self, image: Tensor) -> Tensor:
         """Return (batch, feature, 1, 1, 1) for images (batch, channel, z, y, x)."""
-        return torch.cat(_statistics(*self._encode(add_depth(image))), 1)
+        return self.encode(image).pooled()
 
-    def class_map(self, inputs: Tensor) -> Tensor:
-        """Return the maps whose means are the logits: (batch, num_outputs, z, y, x).
-
-        Each statistic's difference from `center` is shared among the patches that cause it.
-        """
-        image = add_depth(prepare_inputs(self, inputs, self._config.dimensions))
-        maps, weights = self._encode(image)
-        mean, deviation, maximum = _statistics(maps, weights)
-        centers = self.center.reshape(_NUM_STATISTICS, -1, 1, 1, 1)
-        is_maximum = (maps == maximum).float()
-        contributions = [
-            (maps - centers[0]) * weights,
-            (deviation - centers[1]) * weights * ((maps - mean) / deviation) ** 2,
-            (maximum - centers[2]) * is_maximum / is_maximum.mean(_SPACE, keepdim=True),
-        ]
-        coarse_maps = self._apply_head(torch.cat(contributions, 1))
-        return functional.interpolate(coarse_maps, image.shape[2:], mode="nearest")
-
-    def _apply_head(self, maps: Tensor) -> Tensor:
-        return add_depth(self.head(drop_depth(maps, self._config.dimensions)))
-
-    def _encode(self, image: Tensor) -> tuple[Tensor, Tensor]:
-        """Return the patches' features (batch, feature, slab, y, x), and `_slab_weights`."""
+    def encode(self, image: Tensor) -> Encoding:
+        """Return the patches' features of images (batch, channel, z, y, x)."""
+        image = add_depth(image)
         num_channels, depth, height, width = map(int, image.shape[1:])
         thickness = self._config.slices_per_slab
         num_slabs = depth // thickness
@@ -84,7 +80,63 @@ class Dinov2Probe(nn.Module):
             views.reshape(-1, 3, height, width), size_px, mode="bilinear"
         )
         maps = self.features(resized).reshape(-1, self._num_views, num_slabs, NUM_FEATURES, *grid)
-        return maps.transpose(2, 3).flatten(1, 2), _slab_weights(slabs)
+        return Encoding(maps.transpose(2, 3).flatten(1, 2), _slab_weights(slabs))
+
+    def _apply_head(self, maps: Tensor) -> Tensor:
+        return add_depth(self.head(drop_depth(maps, self._config.dimensions)))
+
+
+class PlainProbe(Dinov2Probe):
+    """The probe without a lesion map."""
+
+    def class_map(self, inputs: Tensor) -> Tensor:
+        """Return the maps whose means are the logits: (batch, num_outputs, z, y, x).
+
+        Each statistic's difference from `center` is shared among the patches that cause it.
+        """
+        image = add_depth(prepare_inputs(self, inputs, self._config.dimensions))
+        maps, weights = self.encode(image)
+        mean, deviation, maximum = _statistics(maps, weights)
+        centers = self.center.reshape(_NUM_STATISTICS, -1, 1, 1, 1)
+        is_maximum = (maps == maximum).float()
+        contributions = [
+            (maps - centers[0]) * weights,
+            (deviation - centers[1]) * weights * ((maps - mean) / deviation) ** 2,
+            (maximum - centers[2]) * is_maximum / is_maximum.mean(_SPACE, keepdim=True),
+        ]
+        coarse_maps = self._apply_head(torch.cat(contributions, 1))
+        return functional.interpolate(coarse_maps, image.shape[2:], mode="nearest")
+
+
+class LesionProbe(Dinov2Probe):
+    """The probe with a `LesionHead`, whose logits are added to those of the whole image."""
+
+    def __init__(self, config: Dinov2ProbeConfig, num_inputs: int, num_outputs: int) -> None:
+        super().__init__(config, num_inputs, num_outputs)
+        self.lesions = LesionHead(self._num_views, num_outputs)
+
+    def forward(self, image: Tensor, pooled: Tensor | None = None) -> Tensor:
+        """Return logits (batch, num_outputs) for images (batch, channel, z, y, x).
+
+        Given the first result of `pooled_with_maps`, it doesn't look at the images.
+        """
+        pooled = self._pooled_with_maps(image)[0] if pooled is None else add_depth(pooled)
+        width = len(self.center)
+        return super().forward(image, pooled[:, :width]) + pooled[:, width:].flatten(1)
+
+    def pooled_with_maps(self, inputs: Tensor) -> tuple[Tensor, Tensor]:
+        """Return `pooled_features` followed by the lesion head's logits, and `intrinsic_map`."""
+        return self._pooled_with_maps(prepare_inputs(self, inputs, self._config.dimensions))
+
+    def intrinsic_map(self, inputs: Tensor) -> Tensor:
+        """Return the lesion maps (batch, num_outputs, slab, y, x); see `LesionHead.maps`."""
+        return self.pooled_with_maps(inputs)[1]
+
+    def _pooled_with_maps(self, image: Tensor) -> tuple[Tensor, Tensor]:
+        encoding = self.encode(image)
+        patches = local_contrast(encoding.features)
+        logits = self.lesions(patches, encoding.slab_weights)[:, :, None, None, None]
+        return torch.cat([encoding.pooled(), logits], 1), self.lesions.maps(patches)
 
 
 def merge_windows(pooled: Tensor) -> Tensor:
@@ -96,7 +148,8 @@ def merge_windows(pooled: Tensor) -> Tensor:
 
 def create(config: Dinov2ProbeConfig, num_inputs: int, num_outputs: int) -> nn.Module:
     """Return the network."""
-    return Dinov2Probe(config, num_inputs, num_outputs)
+    probe = LesionProbe if config.has_lesion_map else PlainProbe
+    return probe(config, num_inputs, num_outputs)
 
 
 def _slab_weights(slabs: Tensor) -> Tensor:

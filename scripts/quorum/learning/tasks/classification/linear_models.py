@@ -28,6 +28,9 @@ _NUM_PRINCIPAL_AXES = 512
 _UNSEEN_CLASS_LOGIT = -10.0
 # Calibration never reverses the order of the predictions.
 _SLOPE_LIMITS = (0.05, 20.0)
+# ASSUME: two models' logits count equally, give or take this share (choice). The better one at home
+# may be the worse one at another hospital, so only many samples may shift their shares.
+_SHARE_STD = 0.25
 
 
 class LinearModel(NamedTuple):
@@ -81,7 +84,12 @@ def fit_logistic(
 
 
 def fit_calibrated(
-    features: FloatArray, labels: IntArray, folds: Array, num_classes: int, penalty: float
+    features: FloatArray,
+    labels: IntArray,
+    folds: Array,
+    num_classes: int,
+    penalty: float,
+    other_logits: FloatArray | None = None,
 ) -> tuple[LinearModel, FloatArray]:
     """Return `fit_logistic` of all samples, calibrated on their out-of-fold predictions.
 
@@ -91,6 +99,8 @@ def fit_calibrated(
         folds: Each sample's fold, (n,).
         num_classes: At least 2.
         penalty: The strength of the L2 penalty.
+        other_logits: A second model's out-of-fold logits (n, outputs), to be averaged with the
+            regression's. The returned model takes them as further features, after the others.
 
     Returns:
         The model with the outputs of all findings, and its calibrated out-of-fold logits
@@ -105,18 +115,27 @@ def fit_calibrated(
     fitted = _fit_together(features, np.column_stack(label_sets), num_classes, penalty)
     predictions = np.hsplit(LinearModel.join(fitted).apply(features), len(fitted))
 
+    others = [] if other_logits is None else [np.hsplit(other_logits, len(findings))]
     models = []
     all_logits = []
-    for finding, first in zip(findings, range(0, len(fitted), 1 + len(held_out)), strict=True):
+    all_other_slopes = []
+    for index, finding in enumerate(findings):
+        first = index * (1 + len(held_out))
         model = fitted[first]
         logits = np.full_like(predictions[first], np.nan)
         for number, is_held in enumerate(held_out, start=first + 1):
             is_predicted = is_held & (finding != UNKNOWN) & np.isin(finding, finding[~is_held])
             logits[is_predicted] = predictions[number][is_predicted]
-        slope, offsets = _fit_platt_scaling(logits, finding, num_classes)
+        by_model = np.stack([logits, *(other[index] for other in others)], axis=2)
+        slopes, offsets = _fit_platt_scaling(by_model, finding, num_classes)
+        slope, *other_slopes = slopes.tolist()
         models.append(LinearModel(slope * model.weights, slope * model.biases + offsets))
-        all_logits.append(slope * logits + offsets)
-    return LinearModel.join(models), np.hstack(all_logits)
+        all_logits.append(by_model @ slopes + offsets)
+        all_other_slopes += other_slopes * len(offsets)
+    weights, biases = LinearModel.join(models)
+    if others:
+        weights = np.hstack([weights, np.diag(all_other_slopes)])
+    return LinearModel(weights, biases), np.hstack(all_logits)
 
 
 class _CrossEntropy:
@@ -221,28 +240,32 @@ def _preconditioner(
 
 def _fit_platt_scaling(
     logits: FloatArray, labels: IntArray, num_classes: int
-) -> tuple[float, FloatArray]:
-    """Return the slope and the offsets (outputs,) that make logits (n, outputs) most likely.
+) -> tuple[FloatArray, FloatArray]:
+    """Return the slopes (models,) and offsets (outputs,) that fit logits (n, outputs, models).
 
     Source: Platt 1999, Probabilistic outputs for support vector machines. Its soft targets keep a
     few separable samples from giving certainty. Logits that are nan don't count.
     """
-    num_outputs = logits.shape[1]
-    is_predicted = np.isfinite(logits[:, 0])
+    _, num_outputs, num_models = logits.shape
+    equal_shares = np.full(num_models, 1 / num_models)
+    is_predicted = np.isfinite(logits[:, 0, 0])
     logits, labels = logits[is_predicted], labels[is_predicted]
     if len(np.unique(labels)) < 2:
-        return 1.0, np.zeros(num_outputs)
+        return equal_shares, np.zeros(num_outputs)
     smoothing = 1 / (np.bincount(labels)[labels, None] + 2)
     is_true = labels[:, None] == np.arange(num_classes)
     target = np.where(is_true, 1 - smoothing, smoothing / (num_classes - 1))
 
     def cross_entropy(parameters: FloatArray) -> float:
-        scaled = parameters[0] * logits + parameters[1:]
+        slopes, offsets = np.split(parameters, [num_models])
+        scaled = logits @ slopes + offsets
         if num_classes == 2:
             scaled = np.hstack([np.zeros_like(scaled), scaled])
-        return float(-(target * scipy.special.log_softmax(scaled, axis=1)).sum())
+        prior = ((slopes[0] / slopes.sum() - equal_shares[0]) / _SHARE_STD) ** 2 / 2
+        return float(prior - (target * scipy.special.log_softmax(scaled, axis=1)).sum())
 
-    start = np.append(1.0, np.zeros(num_outputs))
-    bounds = [_SLOPE_LIMITS, *[(-np.inf, np.inf)] * num_outputs]
+    start = np.append(equal_shares, np.zeros(num_outputs))
+    limits = np.divide(_SLOPE_LIMITS, num_models)
+    bounds = [limits] * num_models + [(-np.inf, np.inf)] * num_outputs
     best = scipy.optimize.minimize(cross_entropy, start, bounds=bounds).x
-    return float(best[0]), best[1:]
+    return best[:num_models], best[num_models:]

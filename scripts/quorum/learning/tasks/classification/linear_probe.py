@@ -1,16 +1,20 @@
-"""Fit the last layer of the network `dinov2_probe` to features that were extracted once."""
+"""Fit the last layers of the network `dinov2_probe` to features that were extracted once."""
+
+from pathlib import Path
 
 import numpy as np
 import pandas as pd
 import scipy  # loads its parts on first use
 import torch
-from torch import nn
 
-from quorum.core.arrays import Array, FloatArray
+from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.core.errors import InputError
+from quorum.folders.tables.class_names import healthy_classes
 from quorum.learning.networks.blocks.added_inputs import CLINICAL_PREFIX
+from quorum.learning.networks.dinov2_probe.model import LesionProbe
 from quorum.learning.tasks.classification.calibration import ClassificationCalibration
-from quorum.learning.tasks.classification.feature_files import FEATURES
+from quorum.learning.tasks.classification.feature_files import FEATURES, open_features
+from quorum.learning.tasks.classification.lesion_models import LesionModel, fit_lesion_model
 from quorum.learning.tasks.classification.linear_models import (
     UNKNOWN,
     LinearModel,
@@ -20,7 +24,7 @@ from quorum.learning.tasks.classification.linear_models import (
 from quorum.learning.tasks.classification.task import ClassificationTask
 from quorum.learning.training.fine_tuning import load_start
 from quorum.learning.training.fit import TrainingData, TrainingResult
-from quorum.learning.training.model_files import TrainedModel, Weights
+from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.records import TrainingStatistics
 
 # ASSUME: in the training sets of COVID-CT and BUSI, 10 and 100 cross-validated alike, 1000 worse.
@@ -33,7 +37,7 @@ _NUM_INNER_FOLDS = 5
 
 
 def fit_linear_probe(
-    task: ClassificationTask, data: TrainingData, splits: pd.DataFrame
+    task: ClassificationTask, data: TrainingData, splits: pd.DataFrame, features_file: Path | None
 ) -> TrainingResult:
     """Return a run's model, with calibration and thresholds from an inner cross-validation.
 
@@ -41,12 +45,13 @@ def fit_linear_probe(
         task: What to learn, from `prepare_run`.
         data: The samples, with the column `FEATURES`. Only the training samples are read.
         splits: Table `splits`.
+        features_file: That of extract_features, which also has the patches.
 
     Raises:
         InputError: If the samples have no features, or the starting weights aren't DINOv2's.
     """
     columns = data.samples.columns
-    if FEATURES not in columns:
+    if features_file is None:
         raise InputError(
             "the linear probe (a logistic regression on the features of a pretrained network) "
             "has no features to learn from",
@@ -66,24 +71,52 @@ def fit_linear_probe(
         features = np.hstack([features, clinical], dtype=features.dtype)
     folds = _inner_folds(data.samples.patient_id[train], target, splits)
 
+    network = task.build_network(task.run.seed)
+    load_start(network, task.run)
+
+    is_healthy = _healthy_classes(task)
+    labels = np.nan_to_num(target, nan=UNKNOWN).astype(int)
     if task.is_exclusive:
-        model, logits = fit_calibrated(features, target.argmax(1), folds, target.shape[1], _PENALTY)
-        probabilities = scipy.special.softmax(logits, axis=1)
-    else:
-        labels = np.nan_to_num(target, nan=UNKNOWN).astype(int)
-        model, logits = fit_calibrated(features, labels, folds, 2, _PENALTY)
-        probabilities = scipy.special.expit(logits)
+        labels = labels.argmax(1, keepdims=True)
+    lesion_model, lesion_logits = None, None
+    if isinstance(network, LesionProbe):
+        with open_features(features_file) as file:
+            sample_ids = data.samples.sample_id[train]
+            lesion_model, lesion_logits = fit_lesion_model(
+                file, sample_ids, labels, folds, is_healthy
+            )
+    model, logits = fit_calibrated(
+        features, labels, folds, len(is_healthy), _PENALTY, lesion_logits
+    )
+
+    probabilities = (
+        scipy.special.softmax(logits, axis=1) if task.is_exclusive else scipy.special.expit(logits)
+    )
     calibration = ClassificationCalibration(
         class_weights=(1.0,) * task.num_outputs(),
         thresholds=task.choose_thresholds(probabilities, target, training_target=target),
         negative_class=task.negative_class,
     )
 
-    network = task.build_network(task.run.seed)
-    load_start(network, task.run)
-    weights = _weights_with(network, model, standardisation)
-    statistics = TrainingStatistics(num_parameters=model.weights.size + model.biases.size)
+    own_weights, lesion_slopes = np.hsplit(model.weights, [features.shape[1]])
+    fitted = _head_weights(LinearModel(own_weights, model.biases), standardisation)
+    if lesion_model:
+        fitted |= _lesion_weights(lesion_model, lesion_slopes.diagonal())
+    statistics = TrainingStatistics(
+        num_parameters=sum(values.size for name, values in fitted.items() if name != "center")
+    )
+    weights = network.state_dict()
+    for name, values in fitted.items():
+        weights[name] = torch.tensor(values, dtype=torch.float32).reshape(weights[name].shape)
     return TrainingResult(TrainedModel(task.run, weights, calibration), statistics)
+
+
+def _healthy_classes(task: ClassificationTask) -> BoolArray:
+    """Return which of the exclusive classes have no lesion, or else that of any one finding."""
+    if task.has_several_labels:
+        return np.array([True, False])
+    names = [task.negative_class, *task.run.classes] if task.negative_class else task.run.classes
+    return np.isin(names, healthy_classes(names))
 
 
 def _inner_folds(patients: Array, target: FloatArray, splits: pd.DataFrame) -> Array:
@@ -97,10 +130,8 @@ def _inner_folds(patients: Array, target: FloatArray, splits: pd.DataFrame) -> A
     return folds
 
 
-def _weights_with(
-    network: nn.Module, model: LinearModel, standardisation: Standardisation
-) -> Weights:
-    """Return a network's state dict with a model of z-scores and clinical data as its head."""
+def _head_weights(model: LinearModel, standardisation: Standardisation) -> dict[str, FloatArray]:
+    """Return the network's weights for a model of z-scores and clinical data, by their names."""
     image_weights, clinical_weights = np.hsplit(model.weights, [len(standardisation.mean)])
     fitted = {
         "center": standardisation.mean,
@@ -112,7 +143,14 @@ def _weights_with(
         fitted["head.bias"] = np.zeros_like(model.biases)
         fitted[f"{CLINICAL_PREFIX}0.bias"] = model.biases
         fitted[f"{CLINICAL_PREFIX}0.weight"] = _CLINICAL_SCALE * clinical_weights
-    weights = network.state_dict()
-    for name, values in fitted.items():
-        weights[name] = torch.tensor(values, dtype=torch.float32).reshape(weights[name].shape)
-    return weights
+    return fitted
+
+
+def _lesion_weights(model: LesionModel, slopes: FloatArray) -> dict[str, FloatArray]:
+    """Return the lesion head's weights by name, with the calibration's slopes (outputs,)."""
+    return {
+        "lesions.detector.weight": model.detectors,
+        "lesions.typical_peaks": model.typical_peaks,
+        "lesions.classifier.weight": slopes[:, None] * model.classifier.weights,
+        "lesions.classifier.bias": slopes * model.classifier.biases,
+    }
