@@ -27,7 +27,7 @@ from quorum.core.provenance import step
 from quorum.core.tables import read_table, write_table
 from quorum.data.samples.shards import open_shards
 from quorum.data.splits.split import fold_name, samples_of
-from quorum.learning.networks.dinov2_probe import Dinov2ProbeConfig
+from quorum.learning.networks.dinov2_probe import has_lesion_map
 from quorum.learning.tasks.classification.feature_files import add_features_for
 from quorum.learning.training.added_inputs import add_clinical, add_positions
 from quorum.learning.training.devices import choose_device
@@ -111,10 +111,7 @@ def explain_predictions(
     add_positions(samples, planned.settings, slices)
     add_clinical(samples, trained.run.clinical)
 
-    if (
-        isinstance(network := planned.settings.network, Dinov2ProbeConfig)
-        and network.has_lesion_map
-    ):
+    if has_lesion_map(planned.settings.network):
         # The last layer's map would explain only a part of its logit, and misses the lesions.
         methods = ["intrinsic" if name in ("cam", "grad_cam") else name for name in config.methods]
         config = config.replace(methods=list(dict.fromkeys(methods)))

@@ -24,11 +24,13 @@ from quorum.core.command_line import run_step
 from quorum.core.logs import log_counts, progress
 from quorum.core.output_folders import atomic_folder
 from quorum.core.provenance import step
-from quorum.core.tables import read_table, write_table
+from quorum.core.tables import Row, read_table, write_table
 from quorum.data.samples.shard_writer import MAX_SINGLE_CHUNK_VOX
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.split import TEST_PART, fold_name, samples_of
+from quorum.inference.heat_map_scores import with_fixed_point
 from quorum.learning.tasks.classification.feature_files import add_features_for
+from quorum.learning.tasks.classification.task import ClassificationTask
 from quorum.learning.tasks.rating.task import PREDICTED_MASKS
 from quorum.learning.training.ablation import leave_inputs_out
 from quorum.learning.training.added_inputs import add_positions
@@ -40,6 +42,7 @@ from quorum.results.evaluation.analysis_plan import (
     read_frozen_plan,
     read_test_set_accesses,
 )
+from quorum.results.prediction.explanations.held_out_maps import HeldOutMaps
 from quorum.results.prediction.explanations.weight_images import weight_image_tables
 from quorum.results.prediction.judge import UsesJudges
 from quorum.results.prediction.loading import load_predictor_for
@@ -55,6 +58,7 @@ def score_other_tasks(
     models: list[Path],
     splits: Path,
     shards: list[Path],
+    consensus_files: Sequence[Path] = (),
     slices: Path | None = None,
     features: Path | None = None,
     masks: Sequence[Path] = (),
@@ -69,7 +73,8 @@ def score_other_tasks(
     """Score an experiment's runs on their held-out folds or the test set, as its task defines it.
 
     This is for all tasks except segmentation, which has predict_samples and score_segmentations. If
-    clinical data are inputs, the table `left_out` has the task's measures without each of them.
+    clinical data are inputs, the table `left_out` has the task's measures without each of them. If
+    whole images have masks, the table `heat_map_scores` compares a classifier's maps with them.
 
     Source: the intervals are by bootstrap over patients (Efron and Tibshirani 1993); the task's
     module names the sources of its measures.
@@ -79,6 +84,7 @@ def score_other_tasks(
         models: The `model.pt` of each of its runs.
         splits: Table `splits`.
         shards: The samples, from make_samples.
+        consensus_files: Their consensus, from build_consensus.
         slices: Table `slices`; only needed if the position is an input.
         features: For a linear probe, the file of extract_features.
         masks: The predictions of the segmentation experiment in `task.masks_from`, if any.
@@ -95,7 +101,7 @@ def score_other_tasks(
     """
     torch.set_num_threads(threads)
     planned = Experiment.read(experiment)
-    samples = open_shards(shards)
+    samples = open_shards(shards, consensus_files)
     trained = load_models(models, planned, samples.data_kind, planned.settings.task.name)
     add_positions(samples, planned.settings, slices)
     is_test = frozen_plan is not None
@@ -111,6 +117,8 @@ def score_other_tasks(
         tables = task.summarize(scores, resamples=config.bootstrap_resamples, seed=0)
         if planned.settings.clinical:
             tables["left_out"] = pd.concat([run.left_out for run in runs])
+        if heat_maps := [row for run in runs for row in run.heat_maps]:
+            tables["heat_map_scores"] = with_fixed_point(pd.DataFrame(heat_maps))
         if is_test:
             tables["test_set_accesses"] = read_test_set_accesses(access_log)
         for name, table in (tables | weight_image_tables(trained[0])).items():
@@ -126,6 +134,8 @@ class _RunScores(NamedTuple):
     """The rows of `Task.score`, with the run and each sample's patient."""
     left_out: pd.DataFrame
     """The run's rows of the table `left_out`; empty without clinical data."""
+    heat_maps: list[Row]
+    """A classifier's rows of `score_heat_map`."""
 
 
 @dataclass(frozen=True)
@@ -163,7 +173,11 @@ class _Scorer:
         patients = [str(self.samples.patient_id[index]) for index in indices]
         patient_of = dict(zip(store.sample_id, patients, strict=True))
         scores = scores.assign(**run_columns, patient_id=scores["sample_id"].map(patient_of))
-        return _RunScores(scores, left_out.assign(**run_columns))
+        heat_maps = []
+        if isinstance(task, ClassificationTask) and self.samples.is_whole:
+            rows = HeldOutMaps(model, task, self.samples, self.features).score(scores)
+            heat_maps = [row | run_columns for row in rows]
+        return _RunScores(scores, left_out.assign(**run_columns), heat_maps)
 
     def _open_store(self, task: AnyTask, indices: list[int], device: Device) -> Store:
         """Return some samples as the task needs them, with a segmenter's masks if there are any."""

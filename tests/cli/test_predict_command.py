@@ -638,7 +638,10 @@ def test_two_classes_are_named_and_the_heat_is_on_the_evidence(
     assert table["is_called"].to_dict() == {"well": False, "sick": True}
     assert 0.2 < table.loc["sick", "probability"] < 0.5 < table.loc["well", "probability"]
     heat = sitk.GetArrayFromImage(sitk.ReadImage(out / "heat_maps/a_sick.nii.gz"))
-    assert np.array_equal(heat > 0.5, sitk.GetArrayFromImage(sitk.ReadImage(images / "a.mha")) > 0)
+    is_bright = sitk.GetArrayFromImage(sitk.ReadImage(images / "a.mha")) > 0
+    assert heat.max() == 1
+    assert is_bright[heat > 0.5].all()
+    assert (heat[is_bright] > 0).mean() > 0.9
 
 
 @pytest.mark.parametrize("is_single_file", [False, True])

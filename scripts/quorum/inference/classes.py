@@ -1,38 +1,40 @@
 """Classify new images with an ensemble, and write heat maps."""
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from functools import cached_property
 from pathlib import Path
 from typing import NamedTuple, TypeAlias
 
 import numpy as np
 from markupsafe import Markup
-from PIL import Image
 
-from quorum.core.arrays import BoolArray, FloatArray, IntArray, paste
+from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.errors import Dropped, InputError, check_name
-from quorum.core.files import safe_file_name
 from quorum.core.tables import Row
+from quorum.folders.preview.planes import Outline, draw_planes
 from quorum.folders.settings import SETTINGS_FILE
-from quorum.images.burned_in_text import cover_text
-from quorum.images.image_files import write_raster_image, write_volume
-from quorum.images.mask import Mask
+from quorum.folders.tables.class_names import healthy_classes
+from quorum.images.legend import Legend, Structure
 from quorum.inference.class_windows import WindowPooling, window_starts
 from quorum.inference.description import ClassifierDescription
+from quorum.inference.heat_maps import (
+    HOT_REGION,
+    hot_region,
+    join_windows,
+    mapped_outputs,
+    top_of_scale,
+    window_weights,
+    write_heat_map,
+)
 from quorum.inference.image_result import Contours, ImageResult, Outputs
 from quorum.inference.networks import Networks, require_finite
 from quorum.inference.page import draw_contours
 from quorum.inference.preparation import NewImage
 from quorum.inference.results import Prediction
-from quorum.pages.pictures import display_levels
 
 Threshold: TypeAlias = float | Mapping[str, float]
 """The probability from which a class is predicted: the only output's, or some outputs' by name."""
-
-HOT_REGION = "heat map, at half of its maximum"
-"""The name of a classifier's contour on the page."""
-
-_MAX_OPACITY = 0.6
-_MIN_PROBABILITY = 1e-30
 
 
 class ClassifierEnsemble(NamedTuple):
@@ -112,6 +114,7 @@ class ClassifiedImage(ImageResult):
         names: All classes. Of two exclusive ones, the negative class comes first.
         probabilities: The runs' mean for each, (class,).
         is_predicted: Which of them are predicted, (class,).
+        explained: The most probable of the predicted outputs, or else of all.
 
     Raises:
         InputError: If a network's output isn't a probability.
@@ -125,6 +128,8 @@ class ClassifiedImage(ImageResult):
         self._model = model = classifier.model
         self._networks = classifier.networks
         self._constants = constants
+        self._lesion_maps: list[FloatArray] = []
+        self._shows_heat = False
         box = image.prepared.covered_box
         corners = [*(side.start for side in box), *(side.stop for side in box)]
         self._starts = window_starts(image.prepared.shape_vox, corners, model.crop_vox)
@@ -138,8 +143,7 @@ class ClassifiedImage(ImageResult):
         is_predicted = classifier.decide(mean[None], classifier.own_thresholds)[0]
         predicted_by_run = classifier.decide(by_run, np.array(model.thresholds))
         self._agreement = share_of_runs_agreeing(predicted_by_run, is_predicted)
-        # The most probable of the predicted outputs, or else of all.
-        self._explained = int(np.argmax(mean + is_predicted))
+        self.explained = int(np.argmax(mean + is_predicted))
 
         self.names = model.classes
         own_thresholds = zip(model.classes, classifier.own_thresholds.tolist(), strict=True)
@@ -165,16 +169,19 @@ class ClassifiedImage(ImageResult):
         return self.image.warnings
 
     def write(self, folder: Path, name: str, outputs: Outputs) -> list[Prediction]:
-        """Write a heat map, if one is wanted, and return the classes."""
-        return [self.explain(folder) if outputs.heat_maps else self.summarize()]
+        """Write the heat maps, if they are wanted, and return the classes."""
+        return [self._explain(folder) if outputs.heat_maps else self.summarize()]
 
     def draw(self, contours: Contours, all_names: Sequence[str]) -> list[Markup]:
-        """Return the image's planes with the contours."""
+        """Return the image's planes with the contours, and its heat map if that was written."""
+        if self._shows_heat:
+            outlines = [Outline(name, name, mask()) for name, mask in contours.items()]
+            return self.draw_heat_map(self.explained, outlines)
         return draw_contours(self.image.case, self.image.original, contours, all_names)
 
     def summarize(self) -> Prediction:
         """Return the classes as rows and in words."""
-        name = self._model.classes[self._explained]
+        name = self._model.classes[self.explained]
         index = self.names.index(name)
         evidence = f"probability of {name} {self.probabilities[index]:.2f}"
         if name in self._thresholds:
@@ -195,28 +202,61 @@ class ClassifiedImage(ImageResult):
             probabilities=self.probabilities.tolist(),
         )
 
-    def explain(self, folder: Path) -> Prediction:
-        """Write a heat map into `heat_maps` in a folder, and return `summarize` with it."""
+    def heat_map(self, output: int) -> FloatArray | None:
+        """Return the runs' mean map (z, y, x) on the image's own grid, if the network has any."""
+        if output != self.explained:
+            return self._compute_heat_map(output)
+        return self._explained_map
+
+    def draw_heat_map(self, output: int, outlines: Sequence[Outline]) -> list[Markup]:
+        """Return the image's planes with an output's heat map, and some outlines."""
+        heat = self.heat_map(output)
+        shares = None if heat is None else heat / top_of_scale(self._model)
+        names = tuple(Structure(outline.name) for outline in outlines)
+        case = replace(self.image.case, legend=Legend(self.image.case.legend.channels, names))
+        original = self.image.original
+        return draw_planes(case, original.values, original.geometry, outlines, heat=shares)
+
+    @cached_property
+    def _explained_map(self) -> FloatArray | None:
+        return self._compute_heat_map(self.explained)
+
+    def _explain(self, folder: Path) -> Prediction:
+        """Write the heat maps into `heat_maps` in a folder, and return `summarize` with them."""
         summary = self.summarize()
-        heat = self._heat_map()
+        model, heat = self._model, self._explained_map
         if heat is None:
             return summary._replace(remarks=[*summary.remarks, "the network gives no heat map"])
-        name = self._model.classes[self._explained]
-        _write_heat_map(folder / "heat_maps", self.image, heat, name)
+        for output in mapped_outputs(model, self.explained):
+            if (values := self.heat_map(output)) is not None:
+                name = model.classes[output]
+                write_heat_map(folder / "heat_maps", self.image, values, name, top_of_scale(model))
+        self._shows_heat = True
+        remark = f"heat map for {model.classes[self.explained]}{'' if heat.any() else ': empty'}"
+        if model.has_lesion_maps:
+            subject = model.classes[self.explained] if model.has_findings else "lesions"
+            remark = f"heat map of {subject}, with a peak of {heat.max():.1f}"
+        # Every map has a peak, but a contour around it would suggest a lesion.
+        is_healthy = set(self.predicted) <= set(healthy_classes(self.names))
+        has_contour = not (model.has_lesion_maps and is_healthy)
         return summary._replace(
-            remarks=[*summary.remarks, f"heat map for {name}{'' if heat.any() else ': empty'}"],
-            contours={HOT_REGION: lambda: Mask.of(heat >= 0.5)},
+            remarks=[*summary.remarks, remark],
+            contours={HOT_REGION: lambda: hot_region(heat)} if has_contour else {},
         )
 
     def _crop(self, start: IntArray) -> FloatArray:
         return self.image.prepared.crop(start.tolist(), self._model.crop_vox, self._constants)
 
     def _predict(self, start: IntArray) -> FloatArray:
-        """Return one window's probabilities (run, output)."""
-        outputs = self._networks.predict(self._crop(start)[None])
-        by_run = np.concatenate(list(map(self._networks.backend.to_numpy, outputs)), dtype=float)
+        """Return one window's probabilities (run, output), and keep its lesion maps."""
+        if self._model.has_lesion_maps:
+            by_run, maps = self._networks.predict_with_maps(self._crop(start))
+            self._lesion_maps.append(maps)
+        else:
+            outputs = self._networks.predict(self._crop(start)[None])
+            by_run = np.concatenate(list(map(self._networks.backend.to_numpy, outputs)))
         require_finite(by_run)
-        return by_run
+        return by_run.astype(float)
 
     def _row(self, index: int) -> Row:
         threshold = self._thresholds.get(self.names[index])
@@ -232,26 +272,23 @@ class ClassifiedImage(ImageResult):
             "num_windows": len(self._starts),
         }
 
-    def _heat_map(self) -> FloatArray | None:
-        """Return the runs' mean map (z, y, x) on the image's own grid, divided by its maximum.
-
-        Each window's map counts with the window's probability, and the highest is kept.
-        """
-        crop_vox = self._model.crop_vox
-        probabilities = self._by_window[:, self._explained].clip(min=_MIN_PROBABILITY)
-        weights = probabilities / probabilities.max()
-        prepared = np.zeros(self.image.prepared.shape_vox, np.float32)
-        for start, weight in zip(self._starts, weights.tolist(), strict=True):
-            coarse = self._networks.heat_map(self._crop(start), self._explained)
-            if coarse is None:
-                return None
-            sides = zip(crop_vox, coarse.shape, strict=True)
-            nearest = [np.arange(side) * coarse_side // side for side, coarse_side in sides]
-            in_crop = weight * coarse[np.ix_(*nearest)]
-            region = prepared[*map(slice, start.clip(min=0), start + crop_vox)]
-            np.maximum(region, paste(in_crop, start.clip(max=0), region.shape), out=region)
-        heat = self.image.to_original_grid(prepared)
-        return heat / (float(heat.max()) or 1)
+    def _compute_heat_map(self, output: int) -> FloatArray | None:
+        """Return `heat_map`. Except for lesion maps, each window counts with its probability."""
+        if self._model.has_lesion_maps:
+            maps = [of_window[output] for of_window in self._lesion_maps]
+        else:
+            maps = []
+            weights = window_weights(self._by_window[:, output])
+            for start, weight in zip(self._starts, weights, strict=True):
+                coarse = self._networks.heat_map(self._crop(start), output)
+                if coarse is None:
+                    return None
+                maps.append(weight * coarse)
+        joined = join_windows(
+            maps, self._starts, self._model.crop_vox, self.image.prepared.shape_vox
+        )
+        heat = self.image.to_original_grid(joined)
+        return heat if self._model.has_lesion_maps else heat / (float(heat.max()) or 1)
 
 
 def parse_thresholds(flags: Sequence[str]) -> Threshold | None:
@@ -307,20 +344,3 @@ def _describe_disagreement(model: ClassifierDescription, num_windows: int) -> st
         "classes, and the classes' names don't show which is the disease; crop the image to the "
         f"part that you mean {remedy}"
     )
-
-
-def _write_heat_map(folder: Path, image: NewImage, heat: FloatArray, class_name: str) -> None:
-    """Write a volume's map as NIfTI, and a 2D image's in colour on top of it, without its text."""
-    # It is slow to import, and only heat maps need it.
-    import matplotlib as mpl
-
-    folder.mkdir(exist_ok=True)
-    name = safe_file_name(f"{image.case.name}_{class_name}")
-    if image.suffix != ".png":
-        write_volume(folder / f"{name}.nii.gz", heat, image.original.geometry, "heat map")
-        return
-    levels = display_levels(cover_text(np.nan_to_num(image.original.values)))[0]
-    colours = mpl.colormaps["inferno"](heat[0], bytes=True)[..., :3]
-    opacity = _MAX_OPACITY * heat[0, ..., None]
-    blended = (1 - opacity) * levels + opacity * colours
-    write_raster_image(folder / f"{name}.png", Image.fromarray(blended.round().astype(np.uint8)))

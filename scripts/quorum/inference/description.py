@@ -253,6 +253,13 @@ class ClassifierDescription(ModelDescription):
     """Whether the most probable output is predicted, whatever the thresholds."""
     thresholds: tuple[tuple[_Threshold, ...], ...]
     """The probability from which a class is predicted, (run, output)."""
+    has_lesion_maps: bool = False
+    """Whether its heat maps show lesions, on one scale for all images."""
+
+    @property
+    def has_findings(self) -> bool:
+        """Whether an image can have any number of the classes."""
+        return not (self.is_exclusive or self.negative_class)
 
     @property
     def output_shape(self) -> tuple[int, ...]:

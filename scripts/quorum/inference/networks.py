@@ -31,6 +31,13 @@ class Networks(ABC):
             crops: Of `NetworkImage.crop`, (batch, channel, z, y, x).
         """
 
+    def predict_with_maps(self, crop: FloatArray) -> tuple[FloatArray, FloatArray]:
+        """Return one crop's probabilities (run, class), and the runs' mean maps (class, z, y, x).
+
+        That takes a single pass. It is only for a classifier that `has_lesion_maps`.
+        """
+        raise NotImplementedError
+
     @abstractmethod
     def heat_map(self, crop: FloatArray, output: int) -> FloatArray | None:
         """Return the runs' mean evidence (z, y, x) for a class, at any resolution, if there is any.

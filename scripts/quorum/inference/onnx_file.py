@@ -5,7 +5,7 @@ The graph has the input `image`: one crop (1, channel, z, y, x) of `NetworkImage
     output      the runs' mean, such as the probabilities (1, class), or (1, structure, z, y, x); a
                 class of instances or boxes has two, its borders' and its cores'
     run_1, ..   each run's own, if there are several
-    class_maps  the mean class activation maps (1, class, z, y, x), if the classifier has such
+    class_maps  the mean heat maps (1, class, z, y, x), of any size, unless they need gradients
 
 The metadata are JSON: the `version`, the `card`, and the description under the name of what applies
 it, such as the inferer `segmenter`.
@@ -147,20 +147,33 @@ class OnnxNetworks(Networks):
         Raises:
             InputError: If the graph fails, or doesn't give what its metadata say.
         """
-        shape = (1, *self._model.output_shape)
-        names = run_outputs(self._model.num_runs)
+        return iter(self._run(crops))
+
+    def predict_with_maps(self, crop: FloatArray) -> tuple[FloatArray, FloatArray]:
+        """Return one crop's probabilities (run, class), and the mean maps (class, z, y, x)."""
+        (maps,), *by_run = self._run(crop[None], CLASS_MAPS_OUTPUT)
         with self._file.reading():
-            outputs: list[FloatArray] = self._file.session.run(names, {"image": crops})
-            if any(output.shape != shape or output.dtype != np.float32 for output in outputs):
-                raise ValueError(f"the ONNX file's output isn't an array of {list(shape)} numbers")
-        return iter(outputs)
+            if maps.ndim != 4 or maps.shape[:1] != self._model.output_shape:
+                raise ValueError("the ONNX file doesn't give a heat map for each class")
+        return np.concatenate(by_run), maps
 
     def heat_map(self, crop: FloatArray, output: int) -> FloatArray:
-        """Return the runs' mean class activation map."""
+        """Return the runs' mean heat map."""
         with self._file.reading():
             (maps,) = self._file.session.run([CLASS_MAPS_OUTPUT], {"image": crop[None]})
             class_map: FloatArray = maps[0, output, :, :, :]
         return class_map
+
+    def _run(self, crops: FloatArray, *further: str) -> list[FloatArray]:
+        """Return some further outputs, followed by each run's."""
+        shape = (1, *self._model.output_shape)
+        names = [*further, *run_outputs(self._model.num_runs)]
+        with self._file.reading():
+            outputs: list[FloatArray] = self._file.session.run(names, {"image": crops})
+            by_run = outputs[len(further) :]
+            if any(output.shape != shape or output.dtype != np.float32 for output in by_run):
+                raise ValueError(f"the ONNX file's output isn't an array of {list(shape)} numbers")
+        return outputs
 
 
 class _Message:

@@ -16,6 +16,7 @@ from quorum.folders.voxels.reading import CaseImage
 from quorum.images.display import Display
 from quorum.images.legend import Legend, Structure
 from quorum.images.mask import Mask
+from quorum.inference.heat_maps import HOT_REGION
 from quorum.inference.results import MAX_DROPPED_CLOSE_UPS, MAX_KEPT_CLOSE_UPS, CaseResult
 from quorum.inference.structure_table import StructureTable
 from quorum.pages.formatting import format_count
@@ -52,6 +53,8 @@ class ShownEnsemble(NamedTuple):
     is_for_nodules: bool = False
     """Whether the CT reader applies it."""
     needs_points: bool = False
+    heat_maps: str = ""
+    """What its heat maps show, if it classifies."""
 
 
 class ReviewPage:
@@ -108,7 +111,7 @@ class ReviewPage:
             title = "The most uncertain first"
         reasons = [(name, *why) for name, why in excluded.items()]
         sections = [
-            PageSection(title, [texts["order"], self._gallery()]),
+            PageSection(title, [texts["order"], *self._heat_map_keys(), self._gallery()]),
             excluded_section("Excluded", "image", reasons),
         ]
         scales = dict.fromkeys(ensemble.scale for ensemble in ensembles)
@@ -125,6 +128,11 @@ class ReviewPage:
     @property
     def _has_objects(self) -> bool:
         return self._ensembles[0].kind == "objects"
+
+    def _heat_map_keys(self) -> list[Part]:
+        if all(contour.name != HOT_REGION for contour in self._legend.structures):
+            return []
+        return [Paragraph(ensemble.heat_maps) for ensemble in self._ensembles if ensemble.heat_maps]
 
     def _gallery(self) -> Gallery:
         colors = contour_colors(self._legend)

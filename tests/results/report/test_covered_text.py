@@ -20,7 +20,7 @@ from quorum.folders.preview.planes import Outline, draw_close_ups
 from quorum.images.geometry import Geometry
 from quorum.images.legend import Legend, Structure
 from quorum.images.mask import Mask
-from quorum.inference.classes import _write_heat_map
+from quorum.inference.heat_maps import write_heat_map
 from quorum.inference.lesion_errors import CENTER_COLUMNS, MISSED, ScoredImage, mask_outlines
 from quorum.pages.pictures import PictureView
 from quorum.results.report.sample_pictures import shown_slices, shown_volume
@@ -111,7 +111,7 @@ def test_close_ups(page):
 def test_the_image_under_a_heat_map_of_predict(tmp_path):
     original = SimpleNamespace(values=np.moveaxis(named_photo(), -1, 0)[:, None])
     image = SimpleNamespace(case=FolderCase("a", "a"), suffix=".png", original=original)
-    _write_heat_map(tmp_path, image, np.zeros(LESION[None].shape), "sick")
+    write_heat_map(tmp_path, image, np.zeros(LESION[None].shape), "sick", top=1)
     pixels = np.array(Image.open(tmp_path / "a_sick.png"), int)
     assert np.array_equal(pixels[..., 0], pixels[..., 1])
     assert np.array_equal(pixels[LESION], named_photo()[LESION])

@@ -17,6 +17,7 @@ rule score_other_tasks:
         rater=RUNS.rater_model,
         frozen_plan=RUNS.frozen_plan_if_opened,
         shards=SHARD_FILES,
+        consensus_files=CONSENSUS_FILES,
     output:
         tables=directory("<results>/score_other_tasks/{experiment}"),
     log:

@@ -7,7 +7,7 @@ from typing import NamedTuple
 import numpy as np
 from markupsafe import Markup
 
-from quorum.core.arrays import Array
+from quorum.core.arrays import Array, FloatArray
 from quorum.folders.cases import FolderCase
 from quorum.folders.voxels.reading import CaseMasks, open_scans, read_channels, read_masks
 from quorum.images.burned_in_text import cover_text
@@ -17,6 +17,7 @@ from quorum.images.instances import Instance
 from quorum.images.legend import Legend, ObjectKind
 from quorum.images.mask import Mask
 from quorum.images.orientation import plane_name, upright_orientation
+from quorum.pages.heat_colors import overlay
 from quorum.pages.pictures import (
     NUM_READER_COLORS,
     ContourPath,
@@ -111,10 +112,12 @@ def draw_planes(
     geometry: Geometry,
     outlines: Sequence[Outline],
     display: Display | None = None,
+    heat: FloatArray | None = None,
 ) -> list[Markup]:
     """Return the pictures of `draw_case` for an image (channel, z, y, x).
 
-    The slices suit the outlines, and so does the display, unless one is given.
+    The slices suit the outlines, and so does the display, unless one is given. `heat` is a map
+    (z, y, x) from 0 to 1 to draw on the image.
     """
     masks = [outline.mask for outline in outlines if outline.name != _IGNORED]
     display = display or choose_display(image, masks, case.legend.channels)
@@ -132,6 +135,8 @@ def draw_planes(
     for axis in axes:
         plane = _Plane(geometry, axis, slices[axis], side_px)
         pixels = plane.pixels(image, display)
+        if heat is not None:
+            pixels = overlay(pixels, plane.fit(heat[*plane.box].astype(np.float32)))
         contours = _contours(plane, outlines, colors)
         title = f"{case.name}, {plane_name(geometry.vector(axis))}" if len(axes) > 1 else case.name
         note = display.label if axis == axes[-1] else ""

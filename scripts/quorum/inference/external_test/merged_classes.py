@@ -70,6 +70,11 @@ class _SummingNetworks(Networks):
         for output in self.networks.predict(crops):
             yield (self.networks.backend.to_numpy(output) @ self.membership).clip(max=1)
 
+    def predict_with_maps(self, crop: FloatArray) -> tuple[FloatArray, FloatArray]:
+        by_run, maps = self.networks.predict_with_maps(crop)
+        # Classes that exclude each other share one lesion map.
+        return (by_run @ self.membership).clip(max=1), maps[: self.membership.shape[1]]
+
     def heat_map(self, crop: FloatArray, output: int) -> None:
         return None
 

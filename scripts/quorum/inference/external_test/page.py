@@ -49,6 +49,7 @@ from quorum.inference.external_test.scoring import (
 )
 from quorum.inference.external_test.summary import (
     SUMMARY,
+    heat_map_scores,
     judge_model,
     lesion_scores,
     measurements_of,
@@ -59,6 +60,12 @@ from quorum.inference.external_test.thresholds import (
     format_thresholds,
     measure_thresholds,
 )
+from quorum.inference.heat_map_scores import (
+    HEAT_MAP_MEASURES,
+    HOW_MAPS_ARE_SCORED,
+    format_heat_map_scores,
+)
+from quorum.inference.heat_maps import describe_heat_maps
 from quorum.inference.lesion_errors import describe_colors, error_gallery, worst_errors
 from quorum.inference.page import ReviewPage
 from quorum.inference.postprocessing import describe_dropped
@@ -92,6 +99,7 @@ _SUMMARY_FILE = "summary.csv"
 _VERDICT_FILE = "fifth_reader.csv"
 _AGREEMENT_FILE = "measurement_agreement.csv"
 _ESTIMATES = ("value", "low", "high", "internal", "internal_low", "internal_high")
+_HEAT_MAPS_FILE = "heat_map_scores.csv"
 _THRESHOLDS_FILE = "thresholds.csv"
 _FLATTERS = (
     "A threshold that is chosen on these cases flatters the model on them. "
@@ -186,6 +194,10 @@ class ExternalTestPage(ReviewPage):
     def _lesions(self) -> LesionScores:
         return lesion_scores(self.cases)
 
+    @functools.cached_property
+    def _heat_maps(self) -> pd.DataFrame | None:
+        return heat_map_scores(self.cases)
+
     def console_lines(self) -> list[str]:
         """Return a sentence and a table of the main measures for each model, after `write`."""
         lines = []
@@ -215,6 +227,9 @@ class ExternalTestPage(ReviewPage):
         else:
             for structure, verdict in self._verdicts.items():
                 lines += ["", f"Fifth-reader test of {structure}:", *verdict.lines()]
+        if self._heat_maps is not None:
+            sentence = "The heat maps were compared with the masks (95 % CI)"
+            lines += ["", *result_lines(sentence, format_heat_map_scores(self._heat_maps))]
         if self.thresholds is not None:
             lines += ["", *self._threshold_lines(self.thresholds), _FLATTERS]
         return lines
@@ -229,6 +244,9 @@ class ExternalTestPage(ReviewPage):
         if self.thresholds is not None:
             write_table(self.thresholds, folder / _THRESHOLDS_FILE, THRESHOLDS)
             files = [_THRESHOLDS_FILE, *files]
+        if self._heat_maps is not None:
+            write_table(self._heat_maps, folder / _HEAT_MAPS_FILE, "evaluated_heat_maps")
+            files = [*files, _HEAT_MAPS_FILE]
         names = PrivateNames.numbered(
             [*(case.name for case in self._folder.cases), *excluded]
             + [case.patient for case in self._folder.cases]
@@ -248,6 +266,7 @@ class ExternalTestPage(ReviewPage):
             ),
             *self._measurement_sections(measurements),
             self._lesions_section(names),
+            self._heat_maps_section(),
             self._thresholds_section(),
             self._cases_section(names),
             excluded_section(
@@ -295,6 +314,17 @@ class ExternalTestPage(ReviewPage):
             parts = [Paragraph(describe_rules(self._lesions), "note"), *parts, *self._errors(names)]
         return PageSection(f"{capitalize(self._lesions.noun)}s found and missed", parts)
 
+    def _heat_maps_section(self) -> PageSection:
+        parts: list[Part] = []
+        if self._heat_maps is not None and (classifier := self._predictor.classifier):
+            table = format_heat_map_scores(self._heat_maps)
+            parts = [
+                HOW_MAPS_ARE_SCORED,
+                Table.of_texts("", "Heat maps compared with the masks", table),
+                Paragraph(describe_heat_maps(classifier.model)),
+            ]
+        return PageSection("Do the heat maps find the lesions?", parts, "heat-maps")
+
     def _thresholds_section(self) -> PageSection:
         parts: list[Part] = []
         if self.thresholds is not None:
@@ -312,6 +342,8 @@ class ExternalTestPage(ReviewPage):
             key = describe_colors(kind)
         elif any(STRUCTURE_SCORES in case.rows for case in self.cases):
             key = f"Each image shows the structure with its lowest Dice. {describe_colors(None)}"
+        elif self._heat_maps is not None:
+            key = "An image with a mask shows its heat map, and the mask as a dashed line."
         cases = [
             CasePicture(
                 case.name,
@@ -372,7 +404,7 @@ class ExternalTestPage(ReviewPage):
     def _by_model(self) -> list[tuple[str, pd.DataFrame]]:
         titles = {card.experiment: card.title for card in self._predictor.cards}
         # The verdict compares the model with a reader, and summary.csv has all references.
-        rows = self.summary
+        rows = self.summary[~self.summary["measure"].isin(HEAT_MAP_MEASURES)]
         is_listed = rows["measure"].isin(_SHOWN_MASK_MEASURES)
         is_shown = rows["reference"].isna() | (is_listed & (rows["reference"] == CONSENSUS))
         by_experiment = rows[is_shown].groupby("experiment", sort=False)

@@ -10,6 +10,8 @@ from itertools import compress
 from pathlib import Path
 from typing import NamedTuple, TypeVar
 
+from markupsafe import Markup
+
 from quorum.agreement.consensus import MAJORITY, consensus_method, single_reader
 from quorum.agreement.consensus.readings import ImageReadings
 from quorum.agreement.lesion_scores.instances import InstanceScorer
@@ -28,6 +30,7 @@ from quorum.agreement.scoring import (
 from quorum.agreement.structure import StructureMasks
 from quorum.core.errors import Dropped
 from quorum.core.tables import Row, round_significant
+from quorum.core.logs import LOG
 from quorum.folders.cases import FolderCase
 from quorum.folders.described import FolderDescription
 from quorum.folders.preview.planes import Outline
@@ -36,8 +39,10 @@ from quorum.images.instances import Instance
 from quorum.images.legend import ObjectKind
 from quorum.images.mask import Mask
 from quorum.inference.batch import PredictCase, ReadCase
+from quorum.inference.classes import ClassifiedImage
 from quorum.inference.description import ClassifierDescription
 from quorum.inference.external_test.matching import StructureMatch
+from quorum.inference.heat_map_scores import score_heat_map, scored_maps
 from quorum.inference.lesion_errors import ScoredImage, mask_outlines, match_outlines, worst_errors
 from quorum.inference.masks import SegmentedImage
 from quorum.inference.results import CasePredictions, Prediction
@@ -49,6 +54,8 @@ STRUCTURE_SCORES = "evaluated_structures"
 LESION_SCORES = "evaluated_lesions"
 LESION_COUNTS = "evaluated_lesion_counts"
 SCORES = "evaluated_scores"
+HEAT_MAP_SCORES = "heat_map_scores"
+"""These rows become a table once all masks are known, by `with_fixed_point`."""
 VOTES = "votes"
 """These rows only serve the fifth-reader test, and get no file."""
 
@@ -77,6 +84,7 @@ class Scorer:
         unit: That of lengths.
         object_kind: From `match_object_kind`. With one, objects are scored in place of lesions.
         model_name: The segmenter's, as a source of measurements.
+        heat_references: From `reference_structures`, if the classifier's heat maps are scored.
     """
 
     read_image: ReadCase
@@ -88,6 +96,7 @@ class Scorer:
     unit: str
     object_kind: ObjectKind | None
     model_name: str
+    heat_references: Mapping[str, Sequence[str]]
 
     def read_case(self, case: FolderCase, root: Path) -> PredictCase:
         """Read an image with its reference, and return what predicts and scores it.
@@ -158,14 +167,21 @@ class Scorer:
 
     def _consensus(self, case: FolderCase, masks: CaseMasks) -> dict[str, Mask]:
         """Return the reference of each scored structure that has one."""
-        scored = [match.references for match in self.structures.values()]
+        parts = {name: match.references for name, match in self.structures.items()}
+        return self._combined(case, masks, parts)
+
+    def _combined(
+        self, case: FolderCase, masks: CaseMasks, parts_of: Mapping[str, Sequence[str]]
+    ) -> dict[str, Mask]:
+        """Return the consensus of each union of structures that has one."""
+        scored = list(parts_of.values())
         # As in a study, the folder's other structures compete for the voxels at their borders.
         others = [(name,) for name in masks.by_structure if not any(name in s for s in scored)]
         drawn = [self._drawn(case, masks, parts) for parts in (*scored, *others)]
         readings = ImageReadings.of_names(drawn, masks.geometry, case.legend, masks.ignored)
         # A folder's only reader is the reference, whichever reader the model's study chose.
         rule = self.rules.consensus if len(case.legend.readers) > 1 else MAJORITY
-        combined = zip(self.structures, readings.consensus(consensus_method(rule)), strict=False)
+        combined = zip(parts_of, readings.consensus(consensus_method(rule)), strict=False)
         return dict(compress(combined, drawn))
 
     def _structure(
@@ -271,6 +287,38 @@ class Scorer:
 
         return _ScoredMasks(rows, shown, lambda _: shown())
 
+    def _score_heat_maps(
+        self,
+        case: FolderCase,
+        root: Path,
+        results: CasePredictions,
+        true_classes: Mapping[str, bool],
+    ) -> tuple[list[Row], Callable[[], list[Markup]]]:
+        """Return the rows of the maps that have a mask, and what draws the last of them."""
+        rows: list[Row] = []
+        draw = results.draw
+        classified = next(part for part in results.parts if isinstance(part, ClassifiedImage))
+        try:
+            masks = read_masks(case, root)
+        except Dropped as dropped:
+            # Its class can be scored all the same.
+            LOG.warning("warning: a heat map isn't scored: %s", dropped.reason)
+            return rows, draw
+        if masks.is_sparse or masks.geometry.shape != classified.image.original.geometry.shape:
+            return rows, draw
+        assert self.classifier
+        present = [name for name, is_true in true_classes.items() if is_true]
+        outputs = scored_maps(self.classifier, self.heat_references, present, classified.explained)
+        for name, output in outputs.items():
+            parts = [part for part in self.heat_references[name] if part in masks.by_structure]
+            mask = self._combined(case, masks, {name: parts}).get(name) if parts else None
+            if mask and mask.num_voxels and (heat := classified.heat_map(output)) is not None:
+                reoriented = map(classified.image.orientation.apply, (heat, mask.to_array()))
+                rows.append({"map": name, **score_heat_map(*reoriented)})
+                reference = Outline("reference", "reference", mask, is_reference=True)
+                draw = partial(classified.draw_heat_map, output, [reference])
+        return rows, draw
+
     def _score(
         self,
         case: FolderCase,
@@ -283,6 +331,11 @@ class Scorer:
         rows: dict[str, list[Row]] = {}
         if true_classes:
             rows[CLASS_SCORES] = _class_rows(by_table["classified_images"], true_classes)
+            if self.heat_references and case.masks:
+                rows[HEAT_MAP_SCORES], draw = self._score_heat_maps(
+                    case, root, results, true_classes
+                )
+                results = results._replace(draw=draw)
         if masks:
             predicted = by_table["segmented_images"]
             any_contour, *_ = predicted.contours.values()

@@ -19,11 +19,13 @@ from quorum.inference.description import ClassifierDescription
 from quorum.inference.diagnostic_measures import ALL_CLASSES
 from quorum.inference.external_test.scoring import (
     CLASS_SCORES,
+    HEAT_MAP_SCORES,
     LESION_COUNTS,
     LESION_SCORES,
     SCORES,
     VOTES,
 )
+from quorum.inference.heat_map_scores import summarize_heat_maps, with_fixed_point
 from quorum.inference.predictor import Predictor
 from quorum.inference.results import CaseResult
 from quorum.metrics.bootstrap import Bootstrap
@@ -58,6 +60,8 @@ def summarize(
         if sites.nunique() > 1:
             for site, site_scores in scores.groupby(sites):
                 model_rows += [row | {"site": site} for row in measure(site_scores)]
+        if table == CLASS_SCORES and (heat_maps := heat_map_scores(results)) is not None:
+            model_rows += summarize_heat_maps(heat_maps)
         rows += [row | {"experiment": model.name} for row in model_rows]
     return round_table(make_table(rows, SUMMARY), 4)
 
@@ -98,6 +102,12 @@ def lesion_scores(results: Sequence[CaseResult]) -> LesionScores:
         table = make_table([row for each in in_order for row in each.rows.get(name, ())], name)
         tables.append(table.assign(sample_id=table["image"], seed=0))
     return LesionScores(*tables)
+
+
+def heat_map_scores(results: Sequence[CaseResult]) -> pd.DataFrame | None:
+    """Return the table `evaluated_heat_maps`, if the results of a `Scorer` have any such rows."""
+    scores = _table_of(results, HEAT_MAP_SCORES)
+    return None if scores.empty else with_fixed_point(scores).drop(columns="sample_id")
 
 
 def _table_of(results: Sequence[CaseResult], name: str) -> pd.DataFrame:

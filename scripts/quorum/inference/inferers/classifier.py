@@ -4,10 +4,12 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import IO, Self
 
-from quorum.inference.classes import HOT_REGION, ClassifiedImage, ClassifierEnsemble
+from quorum.inference.classes import ClassifiedImage, ClassifierEnsemble
 from quorum.inference.description import ClassifierDescription
+from quorum.inference.heat_maps import HOT_REGION, describe_heat_maps
 from quorum.inference.image_result import Outputs
 from quorum.inference.inferers import INFERERS, Options, WholeImageInferer
+from quorum.inference.page import ShownEnsemble
 from quorum.inference.preparation import NewImage
 
 
@@ -25,6 +27,11 @@ class ClassifierInferer(WholeImageInferer[ClassifierDescription]):
     def ensemble(self) -> ClassifierEnsemble:
         """Its networks with their thresholds."""
         return ClassifierEnsemble(self.model, self.networks, self.user_thresholds)
+
+    @property
+    def shown(self) -> Sequence[ShownEnsemble]:
+        """What the page says of its ensemble, and of its heat maps."""
+        return [each._replace(heat_maps=describe_heat_maps(self.model)) for each in super().shown]
 
     def contour_names(self, outputs: Outputs) -> Sequence[str]:
         """Return the name of a heat map's contour, if these are wanted."""

@@ -28,6 +28,7 @@ from quorum.inference.external_test.matching import (
 )
 from quorum.inference.external_test.merged_classes import with_merged_classes
 from quorum.inference.external_test.scoring import Scorer, length_unit
+from quorum.inference.heat_map_scores import reference_structures
 from quorum.inference.image_result import Outputs
 from quorum.inference.inferers import Options
 from quorum.inference.inferers.point_segmenter import PointInferer
@@ -176,6 +177,7 @@ def prepare_test(
         unit=length_unit(folder),
         object_kind=object_kind,
         model_name=predictor.models[0].name,
+        heat_references=_heat_references(predictor, folder),
     )
     cases = _with_linked_patients(fit_to_model(folder, predictor.models[0]), folder)
     cases, warnings = _without_training_cases(cases, folder, predictor, models.ensembles, threads)
@@ -192,6 +194,7 @@ def prepare_test(
                 scorer.classes,
                 scorer.structures,
                 scorer.rules,
+                scorer.heat_references,
                 lesions,
                 object_kind,
                 folder.settings.merged_classes,
@@ -266,6 +269,14 @@ def _with_references(predictor: Predictor, folder: FolderDescription) -> Predict
             fix,
         )
     return replace(predictor, inferers=inferers)
+
+
+def _heat_references(predictor: Predictor, folder: FolderDescription) -> dict[str, list[str]]:
+    """Return `reference_structures`, if there is a classifier that gives heat maps."""
+    classifier = predictor.classifier
+    if classifier and (classifier.model.has_lesion_maps or classifier.networks.has_heat_maps):
+        return reference_structures(classifier.model, folder.structures)
+    return {}
 
 
 def _with_confidences(predictor: Predictor, outputs: set[str]) -> Predictor:

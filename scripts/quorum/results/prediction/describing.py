@@ -12,6 +12,7 @@ from quorum.inference.description import (
 )
 from quorum.inference.domain import TrainingDomain
 from quorum.inference.point_postprocessing import PointRule
+from quorum.learning.networks.dinov2_probe import has_lesion_map
 from quorum.learning.tasks.classification.calibration import ClassificationCalibration
 from quorum.learning.tasks.classification.task import ClassificationTask
 from quorum.learning.tasks.segmentation.calibration import (
@@ -94,6 +95,7 @@ def describe_classifier(models: Sequence[TrainedModel]) -> ClassifierDescription
         negative_class=calibrations[0].negative_class,
         is_exclusive=task.is_exclusive,
         thresholds=tuple(calibration.thresholds for calibration in calibrations),
+        has_lesion_maps=has_lesion_map(models[0].settings.network),
     )
 
 

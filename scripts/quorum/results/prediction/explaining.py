@@ -99,7 +99,8 @@ class Explainer:
         settings = self._model.settings
         # The tests take about a hundred passes: through all slices of a volume, that is too slow.
         is_slice_by_slice = settings.is_linear_probe and settings.network.dimensions == 3
-        if target.output is not None and not is_slice_by_slice:
+        # The maps of whole images are scored on all held-out images, by score_other_tasks.
+        if target.output is not None and not (is_slice_by_slice or self._samples.is_whole):
             tests = self._test_maps(network, inputs, check.trained, target)
         evidence = []
         if isinstance(self._task, ListsEvidence):

@@ -79,8 +79,15 @@ class TorchNetworks(Networks):
         for graph in self._graphs:
             yield torch.no_grad()(self._speed.predictor(graph))(inputs)
 
+    @torch.no_grad()
+    def predict_with_maps(self, crop: FloatArray) -> tuple[FloatArray, FloatArray]:
+        """Return one crop's probabilities (run, class), and the mean maps (class, z, y, x)."""
+        inputs = torch.from_numpy(crop[None]).to(self._device)
+        by_run, maps = zip(*(graph.with_maps(inputs) for graph in self._graphs), strict=True)
+        return torch.cat(by_run).numpy(force=True), torch.cat(maps).mean(0).numpy(force=True)
+
     def heat_map(self, crop: FloatArray, output: int) -> FloatArray | None:
-        """Return the runs' mean class activation map or Grad-CAM."""
+        """Return the runs' mean heat map."""
         inputs = torch.from_numpy(crop[None]).to(self._device)
         maps = []
         for graph in self._graphs:

@@ -3,12 +3,11 @@
 from typing import Generic, TypeVar
 
 from torch import Tensor, nn
-from torch.nn import functional
 
 from quorum.core.depth_axis import add_depth
 from quorum.learning.networks.blocks.added_inputs import prepare_inputs
 from quorum.learning.networks.blocks.convolution import Layers
-from quorum.learning.networks.blocks.tensors import spatial_mean
+from quorum.learning.networks.blocks.tensors import resize_to, spatial_mean
 
 _Features = TypeVar("_Features", bound=nn.Module)
 
@@ -40,4 +39,4 @@ class AveragingClassifier(nn.Module, Generic[_Features]):
         """Return the maps whose means are the logits: (batch, num_outputs, z, y, x)."""
         image = prepare_inputs(self, inputs, self.dimensions)
         coarse_maps = self.head(self.features(image))
-        return add_depth(functional.interpolate(coarse_maps, image.shape[2:], mode="nearest"))
+        return add_depth(resize_to(coarse_maps, image.shape[2:]))

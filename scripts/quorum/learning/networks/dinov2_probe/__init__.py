@@ -48,6 +48,11 @@ class Dinov2ProbeConfig(NetworkConfig):
         return (self.slices_per_slab, 1, 1)
 
 
+def has_lesion_map(network: NetworkConfig) -> bool:
+    """Return whether a network is this probe, with its lesion map."""
+    return isinstance(network, Dinov2ProbeConfig) and network.has_lesion_map
+
+
 def count_views(num_channels: int, *, is_2d: bool) -> int:
     """Return how often DINOv2 sees each slab: a colour image once, any other once per channel."""
     return 1 if is_2d and num_channels == _NUM_COLOURS else num_channels

@@ -11,6 +11,7 @@ from quorum.learning.networks.blocks.added_inputs import prepare_inputs
 from quorum.learning.networks.blocks.convolution import Layers
 from quorum.learning.networks.blocks.dinov2 import NUM_FEATURES, Dinov2
 from quorum.learning.networks.blocks.settings import DINOV2_NUM_BLOCKS, DINOV2_PATCH_PX
+from quorum.learning.networks.blocks.tensors import resize_to
 from quorum.learning.networks.dinov2_probe import Dinov2ProbeConfig, count_views
 from quorum.learning.networks.dinov2_probe.lesion_head import LesionHead, local_contrast
 
@@ -105,7 +106,7 @@ class PlainProbe(Dinov2Probe):
             (maximum - centers[2]) * is_maximum / is_maximum.mean(_SPACE, keepdim=True),
         ]
         coarse_maps = self._apply_head(torch.cat(contributions, 1))
-        return functional.interpolate(coarse_maps, image.shape[2:], mode="nearest")
+        return resize_to(coarse_maps, image.shape[2:])
 
 
 class LesionProbe(Dinov2Probe):

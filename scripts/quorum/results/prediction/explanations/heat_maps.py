@@ -42,6 +42,7 @@ RANDOMISED_SHARES = (0.25, 0.5, 0.75, 1.0)
 """The shares of the layers that the sanity check randomises, from the output backwards."""
 
 _OCCLUSION_BATCH_SIZE = 8
+_ROUNDING = 1e-4
 
 
 @runtime_checkable
@@ -109,6 +110,25 @@ class SanityCheck(NamedTuple):
     """With all layers randomised."""
     rows: list[Row]
     """The columns `method`, `randomised_share` and `spearman` of the table `explanation_sanity`."""
+
+
+def own_maps(network: nn.Module, inputs: Tensor) -> Tensor | None:
+    """Return a classifier's intrinsic or class activation maps (batch, output, z, y, x), if any."""
+    if isinstance(network, HasIntrinsicMap):
+        return network.intrinsic_map(inputs)
+    return network.class_map(inputs) if isinstance(network, HasClassMap) else None
+
+
+def classifier_map(network: nn.Module, inputs: Tensor, output: int) -> FloatArray | None:
+    """Return the map (z, y, x) that a user gets of one crop: the network's own, or else Grad-CAM.
+
+    It may have any size, and negative values.
+    """
+    with torch.no_grad():
+        maps = own_maps(network, inputs)
+    if maps is not None:
+        return maps[0, output].numpy(force=True)
+    return grad_cam(ClassMap(network, output), inputs, np.ones(inputs.shape[2:], bool))
 
 
 def explain_crop(
@@ -216,10 +236,12 @@ def cam(network: nn.Module, inputs: Tensor) -> FloatArray | None:
     def enlarged(maps: Tensor) -> Tensor:
         """Return maps in the crop's size. A classifier's head works on a coarser grid."""
         maps = maps if maps.ndim == logits.ndim else maps.unsqueeze(2)
-        return nn.functional.interpolate(maps, logits.shape[2:], mode="nearest")
+        return resize_to(maps, logits.shape[2:])
 
     is_pointwise = set(head.kernel_size) == {1} and head.groups == 1
-    if not is_pointwise or not torch.equal(enlarged(head_output[:, outputs]), logits):
+    if not is_pointwise or not torch.allclose(
+        enlarged(head_output[:, outputs]), logits, atol=_ROUNDING
+    ):
         return None
     weights = head.weight.detach()[outputs].flatten(1)
     # o: output, c: channel, b: batch.

@@ -49,8 +49,12 @@ class RunGraph(nn.Module, Generic[_Model]):
         raise NotImplementedError
 
     def class_maps(self, crops: Tensor) -> Tensor | None:
-        """Return the class activation maps (batch, output, z, y, x), if the network has such."""
+        """Return the heat maps (batch, output, z, y, x), unless they need gradients."""
         return None
+
+    def with_maps(self, crops: Tensor) -> tuple[Tensor, Tensor]:
+        """Return the output and the `class_maps` from one pass, if it has lesion maps."""
+        raise NotImplementedError
 
     def heat_map(self, crop: Tensor, output: int) -> FloatArray | None:
         """Return one crop's evidence (z, y, x) for a class, if there is any."""

@@ -1,12 +1,11 @@
 """The graph that classifies."""
 
-import numpy as np
 import torch
 from torch import Tensor
 
 from quorum.core.arrays import FloatArray
 from quorum.inference.description import ClassifierDescription, ModelDescription
-from quorum.learning.networks import HasClassMap
+from quorum.learning.networks.dinov2_probe.model import LesionProbe
 from quorum.learning.tasks.classification.calibration import ClassificationCalibration
 from quorum.learning.tasks.classification.task import ClassificationTask, pool_logits
 from quorum.learning.training.devices import CPU
@@ -14,7 +13,7 @@ from quorum.learning.training.model_files import TrainedModel
 from quorum.results.prediction.describing import (
     describe_classifier,
 )
-from quorum.results.prediction.explanations.heat_maps import ClassMap, grad_cam
+from quorum.results.prediction.explanations.heat_maps import classifier_map, own_maps
 from quorum.results.prediction.graphs import GRAPHS, RunGraph
 
 
@@ -39,20 +38,23 @@ class ClassifierGraph(RunGraph[ClassifierDescription]):
 
     def forward(self, crops: Tensor) -> Tensor:
         """Return the probabilities (batch, output) by which the run was scored, on the CPU."""
-        logits = pool_logits(self.network(self.network_inputs(crops))).cpu()
-        return self._task.probability_tensor(logits, torch.tensor(self._class_weights)).float()
+        return self._probabilities(self.network(self.network_inputs(crops)))
 
     def class_maps(self, crops: Tensor) -> Tensor | None:
-        """Return the class activation maps (batch, output, z, y, x), if the network has such."""
-        if not isinstance(self.network, HasClassMap):
-            return None
-        return self.network.class_map(self.network_inputs(crops))
+        """Return `own_maps` of the crops."""
+        return own_maps(self.network, self.network_inputs(crops))
+
+    def with_maps(self, crops: Tensor) -> tuple[Tensor, Tensor]:
+        """Return a linear probe's probabilities and lesion maps, from one pass."""
+        assert isinstance(self.network, LesionProbe)
+        inputs = self.network_inputs(crops)
+        pooled, maps = self.network.pooled_with_maps(inputs)
+        return self._probabilities(self.network(inputs, pooled)), maps
 
     def heat_map(self, crop: Tensor, output: int) -> FloatArray | None:
-        """Return one crop's class activation map (z, y, x) or, if there is none, Grad-CAM."""
-        with torch.no_grad():
-            maps = self.class_maps(crop)
-        if maps is not None:
-            return maps[0, output].numpy(force=True)
-        inputs = self.network_inputs(crop)
-        return grad_cam(ClassMap(self.network, output), inputs, np.ones(inputs.shape[2:], bool))
+        """Return one crop's `classifier_map`."""
+        return classifier_map(self.network, self.network_inputs(crop), output)
+
+    def _probabilities(self, output: Tensor) -> Tensor:
+        logits = pool_logits(output).cpu()
+        return self._task.probability_tensor(logits, torch.tensor(self._class_weights)).float()

@@ -2,31 +2,20 @@
 
 from typing import NamedTuple
 
-import numpy as np
 import pandas as pd
 from markupsafe import Markup
 
-from quorum.core.arrays import Array, FloatArray
+from quorum.inference.heat_maps import LESION_MAP_MEANING
 from quorum.metrics.bootstrap import Bootstrap, significant_signs
 from quorum.pages import charts, pictures
 from quorum.pages.figures import RenderedChart
 from quorum.pages.formatting import Record, python_value
+from quorum.pages.heat_colors import color_scale, overlay
 from quorum.results.prediction.explanations.files import METHOD_LABELS, TEST_SIGNS, Explanations
 from quorum.results.report import SECTIONS
 from quorum.results.report.labels import IS_BETTER, Terms
 from quorum.results.report.sample_pictures import sample_display, sample_view, shown_volume
 from quorum.results.report.section import Content, File, Section
-
-# From transparent to bright: share of the maximum, red, green, blue, opacity.
-_COLOR_RAMP = np.array(
-    [
-        [0.0, 60, 10, 110, 0.0],
-        [0.15, 60, 10, 110, 0.0],
-        [0.4, 190, 55, 85, 0.45],
-        [0.7, 250, 140, 10, 0.6],
-        [1.0, 255, 255, 120, 0.7],
-    ]
-)
 
 
 class _HeatMap(NamedTuple):
@@ -79,6 +68,8 @@ class HeatMaps(Section):
                 "samples": samples,
                 "largest_correlation": python_value(fully_randomised["spearman_max"].max()),
                 "is_tested": is_tested,
+                "lesion_maps": self._describe_lesion_maps(sanity),
+                "color_scale": color_scale(1),
             },
             files=[
                 File(heat_map.path, pictures.standalone(heat_map.picture))
@@ -86,6 +77,12 @@ class HeatMaps(Section):
                 for heat_map in sample.heat_maps
             ],
         )
+
+    def _describe_lesion_maps(self, sanity: pd.DataFrame) -> list[tuple[str, str]]:
+        """Return the title of each linear probe with a lesion map, and what that shows."""
+        names = sanity.loc[sanity["method"] == "intrinsic", "experiment"].unique()
+        probes = filter(self.inputs.is_linear_probe, names)
+        return [(self.terms.title_of(name), LESION_MAP_MEANING) for name in probes]
 
     def _draw_sample(self, run: Explanations, sample_id: str) -> _ExplainedSample:
         """Return a picture of each of a sample's heat maps, over its image and its consensus."""
@@ -105,7 +102,7 @@ class HeatMaps(Section):
         model = self.terms.title_of(run.experiment)
         heat_maps = []
         for number, (label, shares) in enumerate(run.of_sample(sample_id, consensus.shape, model)):
-            pixels = pictures.join_planes(_overlay(levels, shares), samples.coverage(index), view)
+            pixels = pictures.join_planes(overlay(levels, shares), samples.coverage(index), view)
             title = self.inputs.picture_title(f"{label}, {self.terms.sample} {sample_id}")
             picture = pictures.Picture(title, pixels, [contour], view)
             heat_maps.append(_HeatMap(label, f"{stem}_{number}.svg", picture.inline()))
@@ -157,13 +154,3 @@ def _draw_similarity(similarity: pd.DataFrame, terms: Terms) -> RenderedChart:
         x_label="fraction of layers randomised, from the output on",
         y_label="Spearman’s ρ",
     )
-
-
-def _overlay(levels: Array, shares: FloatArray) -> Array:
-    """Return a heat map in [0, 1], (z, y, x), drawn over `display_levels`: uint8 (z, y, x, 3)."""
-    # Each voxel's red, green, blue and opacity are interpolated between the rows of the ramp.
-    stops, *channels = _COLOR_RAMP.T
-    colors = np.stack([np.interp(shares, stops, channel) for channel in channels], axis=-1)
-    opacity = colors[..., 3:]
-    mixed: Array = levels * (1 - opacity) + colors[..., :3] * opacity
-    return mixed.round().astype(np.uint8)

@@ -1,0 +1,11 @@
+table: heat_map_scores
+made_by: score_other_tasks
+meaning: "one row per run, held-out image with a lesion's mask, and heat map of a classifier"
+columns:
+  - run
+  - sample_id
+  - patient_id
+  - {name: map, dtype: string, unit: null, nullable: false, meaning: "the finding whose heat map it is; `lesion` if the classes exclude each other"}
+  - {name: pointing, dtype: boolean, unit: null, nullable: false, meaning: "whether the map has its peak inside the mask"}
+  - {name: fixed_point_pointing, dtype: boolean, unit: null, nullable: false, meaning: "whether the mask has the place at which those of the other patients lie most often"}
+  - {name: heat_map_dice, dtype: number, unit: null, nullable: false, meaning: "Dice of the mask and the part of the map above half of its peak"}
