@@ -9,6 +9,7 @@ import re
 import shutil
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -16,6 +17,7 @@ import nibabel
 import numpy as np
 import pandas as pd
 import yaml
+from diagnoses import breast_cases, busi_cases, lgg_cases, write_diagnosed
 from metastases import lay_out_metastases
 from PIL import Image
 from quarter_dose import lay_out_quarter_dose
@@ -48,6 +50,7 @@ def main() -> None:
         "breast": _breast,
         "breast_clinical": _breast_clinical,
         "btcv": _btcv,
+        "breast-normal": partial(_breast, classes="*"),
         "busi": _busi,
         "busi_classes": _busi_classes,
         "cfos": _cfos,
@@ -56,6 +59,7 @@ def main() -> None:
         "hippocampus": _hippocampus,
         "isbi": _isbi,
         "kvasir": _kvasir,
+        "lgg-slices": _lgg_slices,
         "lgg": _lgg,
         "lgg_sites": _lgg_sites,
         "metastases": lay_out_metastases,
@@ -176,6 +180,11 @@ def _read_lgg(
         yield hospital, hospital + patient, channels, mask
 
 
+def _lgg_slices(sources: Path, out: Path) -> None:
+    masks = _find(sources, "lgg/TCGA*/*_mask.tif")
+    write_diagnosed(list(lgg_cases(masks, LGG_UNSEEN_HOSPITALS)), out)
+
+
 def _kvasir(sources: Path, out: Path) -> None:
     images = _find(sources, "kvasir/images/*.jpg")
     _split_2d(out, {image: [sources / "kvasir/masks" / image.name] for image in images})
@@ -189,12 +198,15 @@ def _busi(sources: Path, out: Path) -> None:
 def _busi_classes(sources: Path, out: Path) -> None:
     """Benign, malignant and normal images, with the same split as their masks."""
     images = _find(sources, "busi/*/*).png")
-    held_out = _held_out_2d(images)
-    for image in images:
-        folder = "held_out/images" if image in held_out else f"training/{image.parent.name}"
-        shutil.copy(image, _folder(out, folder) / f"{_case_name(image)}.png")
-    rows = [{"case": _case_name(image), "class": image.parent.name} for image in sorted(held_out)]
-    pd.DataFrame(rows).to_csv(out / "held_out/classes.csv", index=False)
+    write_diagnosed(list(busi_cases(images, _held_out_2d(images))), out)
+
+
+def _breast(sources: Path, out: Path, classes: str = "[bm]*") -> None:
+    """Some of BUSI's classes from Egypt, split as its masks, and BrEaST's lesions from Poland."""
+    held_out = _held_out_2d(_find(sources, "busi/*/*).png"))
+    busi = busi_cases(_find(sources, f"busi/{classes}/*).png"), held_out)
+    folder = _find(sources, "breast_usg/*/case001.png")[0].parent
+    write_diagnosed([*breast_cases(_find(sources, "breast_usg/*.xlsx")[0], folder), *busi], out)
 
 
 def _isbi(sources: Path, out: Path) -> None:
@@ -212,19 +224,6 @@ def _drishti(sources: Path, out: Path) -> None:
             votes = f"drishti_gs/{split}/GT/{image.stem}/SoftMap/*_cupsegSoftmap.png"
             share = np.array(Image.open(_find(sources, votes)[0]).convert("L")) / 255
             _write_2d(out / part, _case_name(image), image, np.rint(4 * share) >= 3)
-
-
-def _breast(sources: Path, out: Path) -> None:
-    """Benign and malignant lesions: BUSI's from Egypt to train on, and BrEaST's from Poland."""
-    for image in _find(sources, "busi/[bm]*/*).png"):
-        shutil.copy(image, _folder(out, "training", image.parent.name))
-    table = pd.read_excel(_find(sources, "breast_usg/*.xlsx")[0])
-    lesions = table[table["Classification"] != "normal"]
-    for name in lesions["Image_filename"]:
-        shutil.copy(_find(sources, f"breast_usg/*/{name}")[0], _folder(out, "held_out/images"))
-    cases = lesions["Image_filename"].str.removesuffix(".png")
-    classes = pd.DataFrame({"case": cases, "class": lesions["Classification"]})
-    classes.to_csv(out / "held_out/classes.csv", index=False)
 
 
 def _breast_clinical(sources: Path, out: Path) -> None:

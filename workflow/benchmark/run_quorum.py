@@ -32,6 +32,7 @@ def main() -> None:
         prediction_s = sum(_predict_fold(folder, images, options.seed) for images in folds)
     else:
         paths = ["--models", "results", "--out-folder", "predictions"]
+        paths += ["--heat-maps"] if "heat_maps" in entry else []
         prediction_s = run_timed(folder, "prediction", "predict", data / "held_out/images", *paths)
 
     plans = sorted(folder.glob("results/plan_experiment/*.yaml"))

@@ -6,7 +6,8 @@ Every row has a `case`, its `patient` and a `value`. By the set's measure, a row
     AJI    an image
     F1     an image, with the model's mean F1 with single readers, theirs with each other
            (`reader_value`), and everyone's count of objects
-    AUROC  an image, with its probability of cancer, and whether that `is_true`
+    AUROC  an image, with its probability of cancer, and whether that `is_true`; see also
+           score_heat_maps.py
     AP50   a box of a `label`, with its confidence, and whether it `is_true`; a missed one has none
     PSNR   a restored image; see score_restored.py
 """
@@ -28,6 +29,7 @@ from PIL import Image
 from pycocotools.mask import iou as box_ious
 from scipy import ndimage
 from score_restored import score_restored
+from score_heat_maps import score_heat_map
 
 Array: TypeAlias = NDArray[Any]
 Rows: TypeAlias = Iterator[dict[str, object]]
@@ -59,7 +61,8 @@ def main() -> None:
     scores = pd.DataFrame(scorer(options.held_out, options.record.parent / "predictions"))
     # ACDC's images of diastole and systole share a patient too.
     patients = [FIRST_SCANS.get(case, re.sub("_E[DS]$", "", case)) for case in scores["case"]]
-    scores.insert(1, "patient", patients)
+    if "patient" not in scores:
+        scores.insert(1, "patient", patients)
     scores.to_csv(options.out_scores, index=False, float_format="%.6g")
 
 
@@ -119,11 +122,18 @@ def score_counts(held_out: Path, predictions: Path) -> Rows:
 
 
 def score_classes(held_out: Path, predictions: Path) -> Rows:
-    """Yield each image's probability of being malignant, and whether it is."""
+    """Yield each image's probability of cancer, whether it has one, and its heat map's scores."""
     predicted = pd.read_csv(predictions / "classes.csv", index_col=["image", "class"])
-    for case, name in pd.read_csv(held_out / "classes.csv").itertuples(index=False):
-        probability = predicted["probability"][case, "malignant"]
-        yield {"case": case, "value": probability, "is_true": name == "malignant"}
+    classes = pd.read_csv(held_out / "classes.csv")
+    cancer = "tumour" if "tumour" in set(classes["class"]) else "malignant"
+    for row in classes.to_dict("records"):
+        case = row["case"]
+        scores = {
+            "value": predicted["probability"][case, cancer],
+            "is_true": row["class"] == cancer,
+        }
+        known = {key: row[key] for key in ("patient", "part") if key in row}
+        yield {"case": case, **known, **scores, **score_heat_map(held_out, predictions, case)}
 
 
 def score_boxes(held_out: Path, predictions: Path) -> Rows:

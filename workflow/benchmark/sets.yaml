@@ -6,6 +6,8 @@
 #   published       a figure from a GPU, mostly on another split
 #   readme_task     the first cell of its row, if the README shows the set
 #   counts_lesions  whether the table also gives the found lesions and the false positives
+#   heat_maps       what a classifier learns from, if its heat maps are scored too
+#   part            the held-out set whose score is its row's, if there are several
 breast:
   title: BrEaST, cancer in ultrasound, at an unseen hospital
   measure: AUROC
@@ -13,9 +15,29 @@ breast:
   config: []
   published: ""
   readme_task: "[Classification](docs/guides/classifier.md)"
-  sources:
+  heat_maps: BUSI, benign and malignant
+  part: BrEaST
+  sources: &breast
     busi: &busi benign, malignant and normal of https://scholar.cu.edu.eg/?q=afahmy/pages/dataset
     breast_usg: the images' folder and the workbook of https://www.cancerimagingarchive.net/collection/breast-lesions-usg
+breast-normal:
+  title: BrEaST, after also learning from normal images
+  measure: AUROC
+  seeds: {1: [0]}
+  config: []
+  published: ""
+  heat_maps: BUSI, with its normal images
+  part: BrEaST
+  sources: *breast
+lgg-slices:
+  title: LGG, slices with a glioma, at two unseen hospitals
+  measure: AUROC
+  seeds: {1: [0]}
+  config: []
+  published: ""
+  heat_maps: LGG's slices, at three hospitals
+  sources:
+    lgg: the folder kaggle_3m of https://www.kaggle.com/datasets/mateuszbuda/lgg-mri-segmentation
 btcv:
   title: BTCV, 13 organs in CT
   measure: Dice

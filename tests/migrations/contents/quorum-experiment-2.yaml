@@ -231,6 +231,7 @@ network dinov2_classifier:
 - num_frozen_blocks
 network dinov2_probe:
 - dimensions
+- has_lesion_map
 - name
 - num_patches
 - slices_per_slab
