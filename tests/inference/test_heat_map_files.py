@@ -5,8 +5,8 @@ import pandas as pd
 import pytest
 import SimpleITK as sitk
 import torch
-from PIL import Image
 from model_factory import tiny_run_spec
+from PIL import Image
 
 from quorum.cli.evaluate import evaluate
 from quorum.cli.predict import predict

@@ -28,8 +28,8 @@ from numpy.typing import NDArray
 from PIL import Image
 from pycocotools.mask import iou as box_ious
 from scipy import ndimage
-from score_restored import score_restored
 from score_heat_maps import score_heat_map
+from score_restored import score_restored
 
 Array: TypeAlias = NDArray[Any]
 Rows: TypeAlias = Iterator[dict[str, object]]

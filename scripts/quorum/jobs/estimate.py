@@ -27,7 +27,8 @@ from quorum.jobs.dry_run import DryRunError, plan_run
 from quorum.jobs.events import JobStarted
 from quorum.jobs.status import format_duration
 from quorum.jobs.study import Study
-from quorum.learning.networks.dinov2_probe import FEATURE_BYTES_PER_VIEW
+from quorum.learning.networks.blocks.settings import DINOV2_PATCH_PX
+from quorum.learning.networks.dinov2_probe import FEATURE_BYTES_PER_VIEW, PATCH_BYTES
 from quorum.learning.planning.costs import expected_voxels
 from quorum.learning.planning.resolution import choose_resolution
 from quorum.study_config import StudyConfig
@@ -243,6 +244,9 @@ def _folder_results_mb(config: StudyConfig, size: DataSetSize, num_jobs: Counter
     samples_bytes = _FOLDER_BYTES_PER_VOX * size.total_sample_vox * size.num_channels
     features_bytes = num_jobs["extract_features"] * FEATURE_BYTES_PER_VIEW * size.num_channels
     rows_bytes = size.num_samples * (_TABLE_BYTES_PER_IMAGE + features_bytes)
+    # Roughly: a small budget affords fewer patches, and a volume has them for each channel.
+    num_patches = size.total_sample_vox / DINOV2_PATCH_PX**2
+    rows_bytes += round(num_jobs["extract_features"] * num_patches * PATCH_BYTES)
     fold_vox = size.total_file_vox / config.split_patients.num_folds
     predictions_bytes = num_jobs["predict_samples"] * fold_vox * _PREDICTION_BYTES_PER_VOX
     models_mb = sum(num_jobs[rule] * run_mb for rule, run_mb in _RUN_MB.items())

@@ -45,7 +45,7 @@ def draw_color_scale(picture: Image.Image, top: float) -> None:
     """Draw the scale from 0 to `top` into an RGB picture's lower right corner, if it has room."""
     line_px = max(min(picture.size) // _LINES_PER_IMAGE, _MIN_FONT_PX)
     width_px = 8 * line_px
-    if picture.width < 1.5 * width_px or picture.height < 6 * line_px:
+    if picture.width < 2 * width_px or picture.height < 6 * line_px:
         return
     right, bottom = picture.width - line_px, picture.height - line_px
     left, upper = right - width_px, bottom - line_px

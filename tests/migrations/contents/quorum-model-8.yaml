@@ -154,8 +154,8 @@ network dense:
 network dinov2_classifier:
 - 2D 222 tensors 8fff14b81dab
 network dinov2_probe:
-- 2D 223 tensors fdc3fb6b21c6
-- 3D 223 tensors 905a6524695b
+- 2D 227 tensors 0d2c2a749dc4
+- 3D 227 tensors 8e48af2952a3
 network dinov2_segmenter:
 - 2D 252 tensors 3a1e9fcfcab0
 network dynunet:

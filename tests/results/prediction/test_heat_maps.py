@@ -172,4 +172,6 @@ def test_a_classifier_with_a_frozen_encoder_is_explained_by_its_head():
     inputs = torch.zeros(1, 1, 1, 16, 16)
     inputs[..., 4:8, 8:12] = 1
     assert coarsest_layer(ClassMap(classifier, 0), inputs) == "network.head"
-    np.testing.assert_allclose(cam(ClassMap(classifier, 0), inputs), inputs[0, 0])
+    # The map is smooth, so only its half maximum has the square's edges.
+    heat_map = cam(ClassMap(classifier, 0), inputs)
+    assert np.array_equal(heat_map > heat_map.max() / 2, inputs[0, 0] > 0)

@@ -29,8 +29,8 @@ from quorum.agreement.scoring import (
 )
 from quorum.agreement.structure import StructureMasks
 from quorum.core.errors import Dropped
-from quorum.core.tables import Row, round_significant
 from quorum.core.logs import LOG
+from quorum.core.tables import Row, round_significant
 from quorum.folders.cases import FolderCase
 from quorum.folders.described import FolderDescription
 from quorum.folders.preview.planes import Outline

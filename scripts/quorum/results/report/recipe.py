@@ -10,9 +10,15 @@ from quorum.data.splits.split import MAX_VALIDATION_SAMPLES
 from quorum.images.intensities import FULL_SCALE, PHYSICAL_SCALE, SCALING_PERCENTILES
 from quorum.images.legend import HU, RELATIVE, Channel
 from quorum.learning.networks.blocks.settings import DINOV2_PATCH_PX
-from quorum.learning.networks.dinov2_probe import Dinov2ProbeConfig
+from quorum.learning.networks.dinov2_probe import Dinov2ProbeConfig, has_lesion_map
 from quorum.learning.tasks.classification import ClassificationConfig
 from quorum.pages.formatting import format_count, format_number
+
+_LESION_REGRESSION = (
+    "Its logits were averaged with those of a second logistic regression, on the patches that a "
+    "linear lesion detector weighted. That detector was learned from the images' labels alone "
+    "(multiple-instance learning). "
+)
 
 
 def describe_training(settings: TrainingConfig) -> str:
@@ -21,6 +27,7 @@ def describe_training(settings: TrainingConfig) -> str:
         return (
             f"a logistic regression on the features{_describe_subset(settings)} from frozen "
             f"{describe_start(settings)}. It saw {describe_probe_input(settings)}. "
+            f"{_LESION_REGRESSION if has_lesion_map(settings.network) else ''}"
             f"{describe_selection(settings)}"
         )
     batches = f"batches of {settings.batch_size}"

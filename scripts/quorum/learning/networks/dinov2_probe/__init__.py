@@ -13,6 +13,8 @@ FEATURE_BYTES_PER_VIEW = 4 * 3456
 """The size of an image's pooled features, for each of its `count_views`."""
 NUM_PATCH_FEATURES = 384
 """How many features of each patch and view the lesion map is computed from."""
+PATCH_BYTES = 2 * NUM_PATCH_FEATURES
+"""Their size on the disk."""
 _NUM_COLOURS = 3
 
 _NumPatches: TypeAlias = Annotated[int, Field(ge=1, le=MAX_PATCHES_PER_SIDE)]
