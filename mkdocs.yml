@@ -60,6 +60,7 @@ nav:
           - guides/own-images.md
           - guides/pet.md
           - guides/objects.md
+          - guides/restoration.md
           - guides/cubes.md
           - guides/consensus.md
           - guides/few-cases.md
@@ -125,6 +126,7 @@ nav:
       - extensions/radiomics.md
       - extensions/textbook.md
       - extensions/generation.md
+      - extensions/restoration.md
       - extensions/low_dose.md
       - extensions/federated.md
       - extensions/architecture_search.md

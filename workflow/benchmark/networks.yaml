@@ -181,7 +181,7 @@ restoration:
       training_crop_vox: [1, 64, 64]
       crop_vox: [1, 256, 512]
   flair:
-    flair_from_t1: {task: *pairs, budget: 0.5}
+    flair_from_t1: {task: *pairs, budget: 0.25}
 
 # The default classifier with and without clinical data. run_clinical_alone.py fits these without images.
 clinical:

@@ -53,6 +53,8 @@ preprocessing:
     {% if not samples.is_whole %}
     Each {{ terms.sample }} was resampled to a cube of {{ samples.shape_vox|shape }} voxels of
     {{ facts.spacing }} (z, y, x); masks keep their volume.
+    {% elif 'target_image' in samples.arrays %}
+    Images and their targets kept their own voxels.
     {% elif terms.length == 'mm' %}
     Images were resampled to a spacing of {{ facts.spacing }}.
     {% elif samples.spacing_zyx_mm == (1, 1, 1) %}

@@ -13,6 +13,7 @@ from quorum_restoration.measures import Reference
 
 # Noise only shows pixel by pixel, so a large slice is cropped, and never shrunk.
 _MAX_SIDE_PX = 256
+_COLOUR_BAR_PARTS = 8
 _WINDOW_PERCENTILES = (1, 99)
 _DIFFERENCE_PERCENTILE = 99
 # From too dark, over no difference, to too bright (ColorBrewer's RdBu).
@@ -33,7 +34,9 @@ def draw_panels(versions: Sequence[FloatArray], reference: Reference) -> tuple[l
     window = np.percentile(target, _WINDOW_PERCENTILES)
     differences = [(plane - target).mean(axis=0) * is_counted for plane in planes]
     limit = float(np.percentile(np.abs(differences), _DIFFERENCE_PERCENTILE)) or 1.0
-    ramp = np.broadcast_to(np.linspace(-limit, limit, is_counted.shape[1]), is_counted.shape)
+    height, width = is_counted.shape
+    ramp = np.zeros((height, width))
+    ramp[-max(1, height // _COLOUR_BAR_PARTS) :] = np.linspace(-limit, limit, width)
     panels = [grey_levels(plane, window) for plane in (*planes, target)]
     return panels + [difference_colours(each / limit) for each in (*differences, ramp)], limit
 

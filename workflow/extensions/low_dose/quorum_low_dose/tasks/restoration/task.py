@@ -21,6 +21,7 @@ from quorum.learning.tasks.segmentation.whole_images import foreground_voxels
 from quorum.learning.training.augmentation import normalize
 from quorum.learning.training.batches import BatchKey, BatchSpec, Stream, clip_starts
 from quorum.learning.training.crops import crop_batch
+from quorum.learning.training.degradation import vary_degradation
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.store import MemoryStore, Store
@@ -33,6 +34,7 @@ from quorum_low_dose.tasks.restoration.measures import summarize_doses
 from quorum_low_dose.tasks.restoration.nodules import SuspicionRater, cut_nodules
 
 _NUM_VALIDATION_SCANS = 4
+_VARIED_SHARE = 0.5
 # What a scanner's 12 bits hold.
 _MIN_HU = -1024
 _MAX_HU = 3071
@@ -75,10 +77,11 @@ class RestorationTask(Task[RestorationBatch, Calibration]):
         return spec
 
     def make_batch(self, store: Store, spec: BatchSpec) -> RestorationBatch:
-        """Return the crops of a batch at both doses."""
+        """Return the crops of a batch at both doses; some have less noise than that, or more."""
         crops = crop_batch(store, spec, self.settings.train_crop_vox, self.settings)
         # `masks` holds all of the store's further arrays, so also the image at low dose.
         low_dose = normalize(crops.masks["low_dose"].float()[:, None], self.settings.first_window)
+        low_dose = vary_degradation(low_dose, crops.inputs, _VARIED_SHARE, spec.noise_seed)
         return RestorationBatch(low_dose, crops.inputs, crops.is_valid[:, None].float())
 
     def loss(self, trainer: TrainingContext, batch: RestorationBatch) -> Tensor:

@@ -2,7 +2,7 @@
 
 import pandas as pd
 
-from quorum.pages.formatting import Record, format_number, python_rows
+from quorum.pages.formatting import Record, python_rows
 from quorum.pages.parts import CasePicture
 from quorum.pages.pictures import Picture
 from quorum.results.report import SECTIONS
@@ -49,18 +49,23 @@ class RestoredImages(Section):
 
     def _show(self, example: Record) -> list[CasePicture]:
         """Return a row with an image's versions, and one with their differences from the target."""
-        limit = f"{format_number(example['difference_limit'])} {example['unit']}"
-        notes = (*_VERSIONS, "target", *_VERSIONS, f"−{limit} to +{limit}")
-        planes = [
-            Picture(self.inputs.picture_title(note), pixels, note=note).inline()
-            for note, pixels in zip(notes, decode_panels(example["panels"]), strict=True)
-        ]
-        gist = f"{example['gain_db']:+.1f} dB over its best filter ({example['filter']})"
-        title = f"The {example['place']} result, {example['sample_id']}"
-        advice = "anatomy that shows here was blurred, erased or invented"
+        titles = map(self.inputs.picture_title, (*_VERSIONS, "target", *_VERSIONS, "colour scale"))
+        panels = zip(titles, decode_panels(example["panels"]), strict=True)
+        planes = [Picture(title, pixels).inline() for title, pixels in panels]
+        limit = f"{example['difference_limit']:.3g} {example['unit']}"
         return [
-            CasePicture(title, planes[: len(planes) // 2], gist),
-            CasePicture("Differences from the target", planes[len(planes) // 2 :], advice),
+            CasePicture(
+                f"The {example['place']} result, {example['sample_id']}",
+                planes[: len(planes) // 2],
+                f"{example['gain_db']:+.1f} dB over its best filter ({example['filter']})",
+                ["From the left: unchanged, filtered, restored, and the target."],
+            ),
+            CasePicture(
+                "Their differences from the target",
+                planes[len(planes) // 2 :],
+                f"from −{limit} (blue) to +{limit} (red)",
+                ["Anatomy that shows here was blurred, erased or invented."],
+            ),
         ]
 
 

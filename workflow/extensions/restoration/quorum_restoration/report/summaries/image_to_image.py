@@ -52,7 +52,7 @@ class ImageToImageSummary(Summary):
             answer=(
                 f"{self.subject(experiment)} takes the mean error from {before} to **{after}** "
                 f"{unit}, and beats the best simple filter in {over_filter['num_beaten']:.0f} of "
-                f"{over_filter['num_samples']} images"
+                f"{over_filter['num_samples']} cases"
             ),
             measure="PSNR, dB",
             rows=[

@@ -21,7 +21,8 @@ PERCENT = "% of the range"
 
 _ERRORS = ("error", "lesion_error", "lesion_bias")
 _BOUNDS = dict.fromkeys((*_ERRORS, "psnr_db", "gain_db"), UNBOUNDED) | {"ssim": SCORE}
-_PLACES = {"worst": 0.0, "median": 0.5, "best": 1.0}
+# If there are fewer images than places, an image has the last one that fits it.
+_PLACES = {"median": 0.5, "best": 1.0, "worst": 0.0}
 
 
 @dataclass(frozen=True, eq=False)
@@ -74,7 +75,7 @@ def summarize_pairs(scores: pd.DataFrame, bootstrap: Bootstrap) -> dict[str, pd.
     """Return the task's three tables, given the rows of `score_pairs` of all runs."""
     drawn = scores.dropna(subset="panels").reset_index(drop=True)
     places = {index: place for place, index in _spread_by_rank(drawn["gain_db"]).items()}
-    pictures = drawn.loc[list(places)].assign(place=list(places.values()))
+    pictures = drawn.loc[list(places)].assign(place=list(places.values())).sort_values("gain_db")
     summary = pd.DataFrame(_summarize_measures(scores, bootstrap))
     shared = scores[["experiment", "data_kind", "unit"]].iloc[0].to_dict()
     return {

@@ -19,12 +19,12 @@ from quorum.learning.training.adversarial import TaskWithCritic
 from quorum.learning.training.augmentation import normalize
 from quorum.learning.training.batches import BatchKey, BatchSpec, fixed_spec
 from quorum.learning.training.crops import EVALUATION_BATCH_SIZE, crop_batch
+from quorum.learning.training.degradation import vary_degradation
 from quorum.learning.training.precision import Predict
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.store import DEFAULT_ARRAYS, Store, Stores
 from quorum.learning.training.task import AnyTask, Calibration, Metrics, Task, TrainingContext
 from quorum.metrics.bootstrap import Bootstrap
-from quorum_restoration.degradation import vary_degradation
 from quorum_restoration.measures import Reference
 from quorum_restoration.tasks.image_to_image import ImageToImageConfig
 from quorum_restoration.tasks.image_to_image.restorer import (
