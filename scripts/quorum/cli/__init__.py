@@ -58,6 +58,10 @@ _OWN_SUBCOMMANDS = {
         "quorum.cli.evaluate:evaluate",
         first_flag="--folder",
     ),
+    "register": Subcommand(
+        "align one image and its masks with another, of any modality",
+        "quorum.cli.register:register_images",
+    ),
     "inspect": Subcommand(
         "show how a folder of your images and masks is understood",
         "quorum.cli.inspect_folder:inspect_folder",

@@ -113,15 +113,16 @@ def draw_planes(
     outlines: Sequence[Outline],
     display: Display | None = None,
     heat: FloatArray | None = None,
+    slices: Sequence[int] = (),
 ) -> list[Markup]:
     """Return the pictures of `draw_case` for an image (channel, z, y, x).
 
-    The slices suit the outlines, and so does the display, unless one is given. `heat` is a map
-    (z, y, x) from 0 to 1 to draw on the image.
+    The display and the slices along z, y and x suit the outlines, unless they are given. `heat` is
+    a map (z, y, x) from 0 to 1 to draw on the image.
     """
     masks = [outline.mask for outline in outlines if outline.name != _IGNORED]
     display = display or choose_display(image, masks, case.legend.channels)
-    slices = best_slices(masks, geometry.shape)
+    slices = slices or best_slices(masks, geometry.shape)
     colors = contour_colors(case.legend)
     axes = upright_orientation(geometry).order
     if 1 in geometry.shape:

@@ -6,20 +6,21 @@ only a part; a smooth deformation; and around each location that is asked for, a
 
 import itertools
 from functools import cached_property
-from typing import NamedTuple
 
 import numpy as np
 import SimpleITK as sitk
 from numpy.typing import ArrayLike
-from scipy import fft, ndimage
+from scipy import ndimage
 
 from quorum.core.arrays import FloatArray
-from quorum.images.geometry import Geometry, whole_geometry
+from quorum.images.alignment.deformable import deform
+from quorum.images.alignment.template_matching import best_match, best_shift_mm
+from quorum.images.alignment.volumes import Volume, coarser_grid, resample, upright_grid
+from quorum.images.geometry import Geometry
 from quorum.images.image_files import as_itk
 from quorum.images.padding import OUTSIDE_HU
 from quorum.images.points import Point, rounded_point
 from quorum_ct_reader.follow_up.records import ScanRecord
-from quorum_ct_reader.follow_up.volumes import Volume
 from quorum_ct_reader.lungs.extent import SPACING_MM
 
 # ASSUME: two scans show the same lungs if the pattern of their vessels correlates by at least 0.6
@@ -33,12 +34,7 @@ MIN_LOCATION_CORRELATION = 0.5
 _LOWEST_HU = -1000
 _HIGHEST_HU = 200
 _SHIFT_SPACING_MM = 8.0
-_MIN_OVERLAP = 0.4
-"""The share of the smaller image that must be in the other."""
-# ASSUME: the lungs move smoothly: coarse steps first, each field smoothed over 1.5 voxels (choice;
-# the test warps a real scan by up to 20 mm).
-_ITERATIONS_BY_SPACING_MM = {8.0: 60, 4.0: 15}
-_SMOOTHING_VOX = 1.5
+_DEFORMATION_SPACING_MM = 4.0
 _SURROUNDINGS_MM = 20.0
 """How far around a nodule or a point the images are compared."""
 _SEARCH_VOX = 4
@@ -57,14 +53,6 @@ _MIN_DEVIATION_HU = 5.0
 """An image that varies less is blank, and correlates with nothing."""
 
 
-class TemplateMatch(NamedTuple):
-    """Where a template fits best in an image."""
-
-    offset_vox: FloatArray
-    """The image's index (z, y, x) of the template's first voxel. It may be fractional."""
-    correlation: float
-
-
 class Registration:
     """The map from locations in one scan to the same anatomy in another.
 
@@ -75,10 +63,10 @@ class Registration:
 
     def __init__(self, source: ScanRecord, target: ScanRecord) -> None:
         self._lungs = source.lungs
-        self._source = _as_image(source.overview)
-        self._target = _as_image(target.overview)
-        shift_mm = _best_shift_mm(source.overview, target.overview)
-        self._transform = _deform(source.overview, target.overview, shift_mm)
+        source_hu, target_hu = _clipped(source), _clipped(target)
+        self._source = as_itk(*source_hu)
+        self._target = as_itk(*target_hu)
+        self._transform = _align(source_hu, target_hu)
 
     def estimate(self, point_lps_mm: ArrayLike) -> Point:
         """Return about where a point of the source is in the target, even beyond its ends."""
@@ -167,164 +155,44 @@ class Registration:
         wider_shape = np.add(grid.shape, 2 * _SEARCH_VOX)
         wider_grid = grid.continued([-_SEARCH_VOX] * 3, wider_shape.tolist())
         surroundings = _sample(self._target, wider_grid, self._transform)
-        match = best_match(template, surroundings, offsets=[range(2 * _SEARCH_VOX + 1)] * 3)
+        offsets = [range(2 * _SEARCH_VOX + 1)] * 3
+        match = best_match(template, surroundings, offsets, min_deviation=_MIN_DEVIATION_HU)
         shift_zyx_mm = (match.offset_vox - _SEARCH_VOX) * SPACING_MM
         return shift_zyx_mm[::-1], match.correlation
 
 
-def best_match(template: FloatArray, image: FloatArray, offsets: list[range]) -> TemplateMatch:
-    """Return where a template correlates best with an image. Both are (z, y, x), nan if unknown.
-
-    Source: masked normalised cross-correlation, Padfield 2012 (doi 10.1109/TIP.2011.2181402).
-
-    Args:
-        template: What is looked for.
-        image: Where it is looked for.
-        offsets: For each axis, the indices in the image to try for the template's first voxel.
-    """
-    correlations = _correlations(template, image, offsets)
-    peak = np.unravel_index(correlations.argmax(), correlations.shape)
-    first_offset = np.array([axis.start for axis in offsets])
-    return TemplateMatch(first_offset + _refine_peak(correlations, peak), float(correlations[peak]))
-
-
-def _correlations(template: FloatArray, image: FloatArray, offsets: list[range]) -> FloatArray:
-    """Return Pearson's correlation at each offset (z, y, x); 0 where too little overlaps.
-
-    It needs only sums over the voxels that are known in both images. Each sum is computed for all
-    offsets at once, as a cross-correlation by FFT. The arguments are those of `best_match`.
-    """
-    # An FFT wraps around. Pad so that the template meets only zeros where it sticks out of the
-    # image: before its start at the lowest offset tried, and past its end at the highest.
-    padded_shape = [
-        fft.next_fast_len(max(image_length - tried.start, template_length + tried[-1]), real=True)
-        for template_length, image_length, tried in zip(
-            template.shape, image.shape, offsets, strict=True
-        )
+def _align(source: Volume, target: Volume) -> sitk.Transform:
+    """Return the transform from one `_clipped` scan's points to another's."""
+    source, target = (
+        scan.averaged_for(coarser_grid(scan.geometry, _DEFORMATION_SPACING_MM))
+        for scan in (source, target)
+    )
+    grids = [upright_grid(scan.geometry, _SHIFT_SPACING_MM) for scan in (source, target)]
+    upright = [
+        Volume(scan.on_grid(grid), grid) for scan, grid in zip((source, target), grids, strict=True)
     ]
-
-    def spectra_of_powers(values: FloatArray) -> list[FloatArray]:
-        """Return the spectra of the values to the powers 0, 1 and 2, with 0 in place of nan."""
-        is_known = ~np.isnan(values)
-        known_values = np.nan_to_num(values).astype(float)
-        return [fft.rfftn(is_known * known_values**power, padded_shape) for power in (0, 1, 2)]
-
-    template_spectra = spectra_of_powers(template)
-    image_spectra = spectra_of_powers(image)
-
-    def sum_over_overlap(template_power: int, image_power: int) -> FloatArray:
-        """Return at each offset the sum of the two images' product, each raised to its power."""
-        product = template_spectra[template_power].conj() * image_spectra[image_power]
-        # A negative offset indexes from the end, which is where the FFT wraps its sum to.
-        sums: FloatArray = fft.irfftn(product, padded_shape)[np.ix_(*offsets)]
-        return sums
-
-    count = sum_over_overlap(0, 0).clip(min=1)
-    template_mean = sum_over_overlap(1, 0) / count
-    image_mean = sum_over_overlap(0, 1) / count
-    covariance = sum_over_overlap(1, 1) / count - template_mean * image_mean
-    template_variance = sum_over_overlap(2, 0) / count - template_mean**2
-    image_variance = sum_over_overlap(0, 2) / count - image_mean**2
-    min_variance = _MIN_DEVIATION_HU**2
-    deviations = np.sqrt(template_variance.clip(min_variance) * image_variance.clip(min_variance))
-
-    num_known = min(np.isfinite(template).sum(), np.isfinite(image).sum())
-    return np.where(count >= _MIN_OVERLAP * num_known, covariance / deviations, 0)
-
-
-def _refine_peak(values: FloatArray, peak: tuple[np.intp, ...]) -> FloatArray:
-    """Return a maximum's fractional index, from a parabola through it and its two neighbours.
-
-    Each axis is refined on its own. At the array's border, the index stays whole.
-    """
-    refined = np.array(peak, float)
-    for axis, index in enumerate(peak):
-        other_indices = tuple(np.delete(peak, axis))
-        line = np.moveaxis(values, axis, -1)[other_indices]
-        if 0 < index < len(line) - 1:
-            before, top, after = line[index - 1 : index + 2]
-            curvature = before - 2 * top + after
-            refined[axis] += (before - after) / (2 * curvature) if curvature else 0
-    return refined
-
-
-def _best_shift_mm(source: Volume, target: Volume) -> FloatArray:
-    """Return the shift (x, y, z) from the source's points to the target's."""
-    source_grid = _upright_grid(source, _SHIFT_SPACING_MM)
-    target_grid = _upright_grid(target, _SHIFT_SPACING_MM)
-    template = _sample(_as_image(source, _SHIFT_SPACING_MM), source_grid)
-    image = _sample(_as_image(target, _SHIFT_SPACING_MM), target_grid)
-    # Every offset at which the two overlap by at least one voxel.
-    all_offsets = [
-        range(1 - template_length, image_length)
-        for template_length, image_length in zip(template.shape, image.shape, strict=True)
-    ]
-    match = best_match(template, image, all_offsets)
-    return target_grid.index_to_lps(match.offset_vox) - source_grid.index_to_lps((0, 0, 0))
-
-
-def _deform(source: Volume, target: Volume, shift_mm: FloatArray) -> sitk.Transform:
-    """Return the transform from the source's points to the target's, starting from a shift.
-
-    Source: demons with symmetric forces, Vercauteren 2009 (doi 10.1016/j.neuroimage.2008.10.040).
-    """
+    shift_mm = best_shift_mm(*upright, min_deviation=_MIN_DEVIATION_HU)
     shift = sitk.TranslationTransform(3, shift_mm.tolist())
-    field = None
-    for spacing_mm, num_iterations in _ITERATIONS_BY_SPACING_MM.items():
-        grid = _upright_grid(source, spacing_mm)
-        fixed_hu = _sample(_as_image(source, spacing_mm), grid)
-        moving_hu = _sample(_as_image(target, spacing_mm), grid, shift)
-        fixed = as_itk(_filled(fixed_hu, moving_hu), grid)
-        moving = as_itk(_filled(moving_hu, fixed_hu), grid)
-        demons = sitk.FastSymmetricForcesDemonsRegistrationFilter()
-        demons.SetNumberOfIterations(num_iterations)
-        demons.SetStandardDeviations(_SMOOTHING_VOX)
-        if field is None:
-            field = demons.Execute(fixed, moving)
-        else:
-            field = sitk.Resample(field, fixed, useNearestNeighborExtrapolator=True)
-            field = demons.Execute(fixed, moving, field)
-    # A composite applies its last transform first: the deformation, and then the shift.
-    return sitk.CompositeTransform([shift, sitk.DisplacementFieldTransform(field)])
+    fixed, moving = (
+        Volume((scan.values - _LOWEST_HU) / (_HIGHEST_HU - _LOWEST_HU), scan.geometry)
+        for scan in (source, target)
+    )
+    return deform(fixed, moving, shift, fixed.geometry).followed_by(shift)
 
 
-def _filled(image_hu: FloatArray, other_hu: FloatArray) -> FloatArray:
-    """Return `image_hu` with `other_hu` in place of nan, so the two don't differ there."""
-    return np.nan_to_num(np.where(np.isnan(image_hu), other_hu, image_hu), nan=_LOWEST_HU)
-
-
-def _as_image(overview: Volume, spacing_mm: float = SPACING_MM) -> sitk.Image:
-    """Return an overview as a SimpleITK image for registration, averaged to about this spacing.
-
-    Its HU are clipped to the range from lung to soft tissue, with nan where nothing was scanned.
-    """
+def _clipped(record: ScanRecord) -> Volume:
+    """Return an overview from lung to soft tissue [HU], with nan where nothing was scanned."""
+    overview = record.overview
     clipped_hu = overview.image_hu.clip(_LOWEST_HU, _HIGHEST_HU).astype(np.float32)
     clipped_hu[overview.image_hu == OUTSIDE_HU] = np.nan
-    factor = round(spacing_mm / SPACING_MM)
-    factors_xyz = [min(factor, length) for length in reversed(clipped_hu.shape)]
-    return sitk.BinShrink(as_itk(clipped_hu, overview.geometry), factors_xyz)
+    return Volume(clipped_hu, overview.geometry)
 
 
 def _sample(
     image: sitk.Image, grid: Geometry, transform: sitk.Transform | None = None
 ) -> FloatArray:
     """Return an image's values (z, y, x) at a grid's points, after a transform; nan outside."""
-    reference = as_itk(np.zeros(grid.shape, np.uint8), grid)
-    sampled = sitk.Resample(
-        image, reference, transform or sitk.Transform(), sitk.sitkLinear, np.nan
-    )
-    values: FloatArray = sitk.GetArrayFromImage(sampled)
-    return values
-
-
-def _upright_grid(volume: Volume, spacing_mm: float) -> Geometry:
-    """Return a grid along the patient's axes, with the size and the centre of a volume."""
-    own_grid = whole_geometry(volume.geometry, spacing_mm)
-    half_extent_vox = (np.array(own_grid.shape) - 1) / 2
-    center_lps_mm = own_grid.index_to_lps(half_extent_vox)
-    half_extent_xyz_mm = half_extent_vox[::-1] * spacing_mm
-    origin_lps_mm = center_lps_mm - half_extent_xyz_mm
-    return Geometry.regular(own_grid.shape, own_grid.spacing_mm, origin_lps_mm)
+    return resample(image, grid, transform, sitk.sitkLinear, np.nan)
 
 
 def _patch_grid(center_lps_mm: ArrayLike, radius_mm: float) -> Geometry:

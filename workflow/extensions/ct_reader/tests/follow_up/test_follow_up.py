@@ -23,7 +23,7 @@ from quorum_ct_reader.follow_up.earlier_scans import compare_with_earlier
 from quorum_ct_reader.follow_up.error_limits import error_limit
 from quorum_ct_reader.follow_up.growth import Change, NoduleComparer, doubling_time_days
 from quorum_ct_reader.follow_up.records import ScanRecord, record_scan
-from quorum_ct_reader.follow_up.registration import Registration, best_match
+from quorum_ct_reader.follow_up.registration import Registration
 from quorum_ct_reader.follow_up.volumes import Reconstruction
 from quorum_ct_reader.masks.segmenter import RegionSegmenter
 from quorum_ct_reader.models.loading import load_models
@@ -85,17 +85,6 @@ def test_the_limit_for_thick_slices_is_that_of_simulated_balls():
     thin_limit = error_limit(16, "solid", THIN, THIN)
     # Independent errors add in squares, so this is the part that thick slices add.
     assert np.sqrt(thick_limit**2 - thin_limit**2) == pytest.approx(simulated_limit, rel=0.05)
-
-
-def test_a_template_is_found_although_it_reaches_beyond_the_image():
-    noise = np.random.default_rng(0).normal(0, 1000, (30, 20, 20))
-    whole = ndimage.gaussian_filter(noise, 1)
-    template = whole[4:20, 3:15, 2:14].copy()
-    template[:, :4] = np.nan  # a part without data
-    # The template starts at (4, 3, 2) of the whole, and the image at slice 10: 4 - 10 = -6.
-    match = best_match(template, whole[10:], offsets=[range(-15, 20), range(10), range(10)])
-    assert match.offset_vox == pytest.approx([-6, 3, 2], abs=0.1)
-    assert match.correlation == pytest.approx(1)
 
 
 @pytest.fixture(scope="module")

@@ -1,0 +1,89 @@
+"""Write a warped image, its masks and the transform, in formats that suit the fixed image."""
+
+import tempfile
+from collections.abc import Sequence
+from pathlib import Path
+
+import numpy as np
+import SimpleITK as sitk
+from PIL import Image
+
+from quorum.core.arrays import Array
+from quorum.folders.voxels.label_files import write_labels
+from quorum.images.alignment.registration import Stage
+from quorum.images.image_files import write_raster_image, write_volume
+from quorum.images.legend import COLOURS
+from quorum.registration.inputs import InputImage, MaskFile
+
+_NIFTI = ".nii.gz"
+_NOTE = "registered and resampled by Quorum"
+# These formats are lossless, and need one file.
+_KEPT_VOLUME_SUFFIXES = (".nii.gz", ".nii", ".nrrd", ".mha")
+_TIFF_SUFFIXES = (".tif", ".tiff")
+
+
+def write_warped(folder: Path, values: Array, fixed: InputImage) -> None:
+    """Write an image (channel, z, y, x) on the fixed one's grid: as NIfTI, or else PNG or TIFF.
+
+    Several channels get a file each, numbered as in nnU-Net, unless they are colours.
+    """
+    is_colour = fixed.is_raster and len(values) == len(COLOURS) and values.dtype == np.uint8
+    arrays = [np.moveaxis(values, 0, -1)] if is_colour else list(values)
+    for number, array in enumerate(arrays):
+        name = "warped" if len(arrays) == 1 else f"warped_{number:04d}"
+        if not fixed.is_raster:
+            write_volume(folder / f"{name}{_NIFTI}", array, fixed.geometry, _NOTE)
+            continue
+        is_unsigned = array.dtype in (np.uint8, np.uint16)
+        suffix = ".png" if is_unsigned and len(array) == 1 else ".tif"
+        pages = array if is_unsigned else array.astype(np.float32)
+        write_raster_image(folder / f"{name}{suffix}", *map(Image.fromarray, pages))
+
+
+def write_masks(folder: Path, masks: Sequence[MaskFile], fixed: InputImage) -> None:
+    """Write masks on the fixed image's grid into the subfolder `masks`, under their own names."""
+    for mask in masks:
+        path = folder / "masks" / f"{mask.name}{_mask_suffix(mask, fixed)}"
+        path.parent.mkdir(parents=True, exist_ok=True)
+        write_labels(path, mask.labels, fixed.geometry)
+
+
+def write_transform(folder: Path, stage: Stage, fixed: InputImage) -> None:
+    """Write `transform.h5`, in ITK's format.
+
+    ITK opens a PNG or the like with two axes, and so needs a 2D transform for it. 3D Slicer needs
+    three axes, which `transform_3d.h5` then has.
+    """
+    is_flat = fixed.is_raster and fixed.geometry.shape[0] == 1
+    _write_h5(folder / ("transform_3d.h5" if is_flat else "transform.h5"), stage.transform)
+    if is_flat:
+        _write_h5(folder / "transform.h5", _in_2d(stage))
+
+
+def _mask_suffix(mask: MaskFile, fixed: InputImage) -> str:
+    if not fixed.is_raster:
+        return mask.suffix if mask.suffix in _KEPT_VOLUME_SUFFIXES else _NIFTI
+    if mask.suffix in _TIFF_SUFFIXES:
+        return mask.suffix
+    return ".png" if len(mask.labels) == 1 else ".tif"
+
+
+def _in_2d(stage: Stage) -> sitk.Transform:
+    linear = sitk.AffineTransform(
+        stage.matrix[:2, :2].ravel().tolist(), stage.matrix[:2, 3].tolist()
+    )
+    if stage.deformation is None:
+        return linear
+    shifts_mm, grid = stage.deformation
+    field = sitk.GetImageFromArray(np.dstack(shifts_mm[::-1, 0]).astype(float), isVector=True)
+    field.SetSpacing(grid.spacing_mm[:0:-1])
+    field.SetOrigin(grid.index_to_lps((0, 0, 0))[:2])
+    return sitk.CompositeTransform([linear, sitk.DisplacementFieldTransform(field)])
+
+
+def _write_h5(path: Path, transform: sitk.Transform) -> None:
+    # ITK's HDF5 library crashes on a full disk, so it doesn't get to write to the user's.
+    with tempfile.TemporaryDirectory() as folder:
+        written = Path(folder, path.name)
+        sitk.WriteTransform(transform, str(written))
+        path.write_bytes(written.read_bytes())
