@@ -8,35 +8,6 @@ codes:
     cut_out: images of patients, cut out around nodules
     pasted: nodules of other patients, or generated ones, pasted into lungs
     empty: no images
-  measure:
-    hit_rate: hit rate (IoU at least 0.1)
-    case_sensitivity: sensitivity by case (Dice above 0.1)
-    case_specificity: specificity by case
-    baseline_dice: Dice of the average training mask
-    baseline_gain: Dice gained over the average training mask
-    share_empty: fraction of empty masks
-    brier_band: Brier score around the mask
-    bias_band: calibration bias around the mask
-    ged_squared: GED²
-    ged_squared_distinct: GED², distinct pairs
-    readers_diversity: diversity of the readers
-    diversity: diversity (1 − IoU)
-    icc_diameter_mm: ICC(1,1) of the diameter
-    icc_volume_mm3: ICC(1,1) of the volume
-    existence_drawn: both saw a nodule of at least 3 mm
-    existence_any_mark: both marked something
-    auroc: AUROC
-    auroc_like_volume: AUROC, pairs of similar volume
-    auroc_others: AUROC, against the other readers
-    average_precision: average precision
-    ppv: positive predictive value
-    npv: negative predictive value
-    balanced_accuracy: balanced accuracy
-    weighted_kappa: quadratic weighted kappa
-    brier: Brier score
-    calibration_in_the_large: calibration in the large
-    calibration_error: calibration error
-    surface_dice_1mm: surface Dice at 1 {length_unit}
   reference: &reference
     consensus: consensus of all readers
     latent: the simulated true surface

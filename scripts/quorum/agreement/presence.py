@@ -11,8 +11,7 @@ HIT_DICE = 0.1
 
 SENSITIVITY = "case_sensitivity"
 SPECIFICITY = "case_specificity"
-PRESENCE_MEASURES = {SENSITIVITY: "sensitivity by case", SPECIFICITY: "specificity by case"}
-"""The label of each measure, by its name."""
+PRESENCE_MEASURES = (SENSITIVITY, SPECIFICITY)
 
 
 def presence_outcomes(

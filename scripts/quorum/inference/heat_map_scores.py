@@ -22,7 +22,7 @@ from quorum.inference.description import ClassifierDescription
 from quorum.inference.heat_maps import hot_region
 from quorum.metrics.bootstrap import Bootstrap
 from quorum.metrics.intervals import proportion
-from quorum.pages.formatting import format_interval
+from quorum.pages.scores import format_interval
 
 ANY_LESION = "lesion"
 """The name of the one map of classes that exclude each other."""

@@ -27,7 +27,8 @@ from quorum.pages.figures import (
     open_canvas,
     series_color,
 )
-from quorum.pages.formatting import format_interval, format_number, slug
+from quorum.pages.formatting import format_number, slug
+from quorum.pages.scores import format_estimate
 
 _LETTER_WIDTH = 7.0  # on average [px]
 _MAX_LABEL_LETTERS = 26
@@ -242,7 +243,7 @@ def intervals(
             _draw_vertical_line(axes, limit, label, series_color(1))
         for y, (label, estimate, color_number) in enumerate(rows):
             color = series_color(color_number)
-            tooltip = f"{label}: {format_interval(estimate.value, estimate.low, estimate.high)}"
+            tooltip = f"{label}: {format_estimate(estimate)}"
             axes.plot([estimate.low, estimate.high], [y, y], color=color, linewidth=3)
             if math.isfinite(estimate.value):
                 _draw_dots(canvas, axes, [Point(estimate.value, y, tooltip)], color, diameter=11)

@@ -32,19 +32,6 @@ def format_number(value: float | None, digits: int | None = None) -> str:
     return f"{value:z,.{digits}f}".replace("-", "−")
 
 
-def format_interval(
-    value: float | None,
-    low: float | None = None,
-    high: float | None = None,
-    digits: int | None = None,
-) -> str:
-    """Return `0.812 (0.800 to 0.824)`, or only the value if there is no interval."""
-    text = format_number(value, digits)
-    if low is None or math.isnan(low):
-        return text
-    return f"{text} ({format_number(low, digits)} to {format_number(high, digits)})"
-
-
 def enough_digits(value: float | None, digits: int) -> int:
     """Return `digits`, or more if a value would look like 0, as lengths under a microscope do."""
     if value and abs(value) < 10**-digits:

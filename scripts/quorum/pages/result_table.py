@@ -4,7 +4,6 @@ import pandas as pd
 
 from quorum.core.terminal import printable
 
-_MEASURE_NAMES = {"auroc": "AUROC", "ppv": "PPV", "npv": "NPV", "brier": "Brier score"}
 _GAP = "  "
 
 
@@ -23,8 +22,3 @@ def result_lines(sentence: str, table: pd.DataFrame, note: str = "") -> list[str
     lines = [f"result: {printable(sentence)}."]
     lines += [_GAP + _GAP.join(map(str.ljust, row, widths)).rstrip() for row in rows]
     return [*lines, _GAP + note] if note else lines
-
-
-def measure_name(name: str) -> str:
-    """Return what a table calls a classifier's measure."""
-    return _MEASURE_NAMES.get(name, name.replace("_", " "))

@@ -12,10 +12,10 @@ from quorum.pages.formatting import (
     MISSING,
     NO_BREAK_SPACE,
     Record,
-    format_interval,
     format_number,
     python_rows,
 )
+from quorum.pages.scores import format_interval
 
 # A browser takes seconds to lay out a longer table.
 _MAX_SHOWN_ROWS = 6000

@@ -14,7 +14,8 @@ from matplotlib.textpath import TextPath
 
 from quorum.metrics.bootstrap import Estimate
 from quorum.pages import charts, figures, pictures
-from quorum.pages.formatting import enough_digits, format_interval
+from quorum.pages.formatting import enough_digits
+from quorum.pages.scores import format_interval
 from quorum.pages.tables import Heading
 from quorum.pages.templating import read_style
 from quorum.results.report.inputs import ReportInputs

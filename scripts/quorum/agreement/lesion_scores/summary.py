@@ -19,20 +19,6 @@ from quorum.metrics.unseen_patient import UNBOUNDED
 SENSITIVITY = "lesion_sensitivity"
 FALSE_POSITIVES = "false_positives_per_image"
 OBJECT_SENSITIVITY = "object_sensitivity"
-LESION_MEASURES = {
-    "panoptic_quality": "panoptic quality",
-    "f1": "F1",
-    "ap10": "AP10",
-    "ap50": "AP50",
-    "ap": "AP",
-    "froc_score": "FROC score",
-    SENSITIVITY: "sensitivity by lesion",
-    OBJECT_SENSITIVITY: "sensitivity by object",
-    FALSE_POSITIVES: "false positives per image",
-    "count_error": "error of the count",
-    "absolute_count_error": "absolute error of the count",
-}
-"""What tables call each measure."""
 MAIN_LESION_MEASURES = (SENSITIVITY, FALSE_POSITIVES)
 MAIN_OBJECT_MEASURES: dict[ObjectKind, tuple[str, ...]] = {
     "instances": ("panoptic_quality", "f1", "absolute_count_error"),
@@ -98,7 +84,7 @@ class LesionScores:
         return int(self.counts["seed"].nunique())
 
     def measures(self) -> dict[str, CohortEstimate]:
-        """Return those of the `LESION_MEASURES` that suit the `kind`, the most important first.
+        """Return the measures that suit the `kind`, the most important first.
 
         The panoptic quality, F1, the average precisions and the FROC score pool the objects of all
         images, and are then averaged over the classes. The others disregard which class a row is

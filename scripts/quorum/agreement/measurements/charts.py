@@ -13,7 +13,8 @@ from quorum.agreement.measurements.quantities import Quantity
 from quorum.agreement.measurements.reliability import limits_of_agreement
 from quorum.pages.charts import short_label
 from quorum.pages.figures import GRID, INK, Canvas, RenderedChart, open_canvas
-from quorum.pages.formatting import capitalize, digits_for, format_interval, format_number
+from quorum.pages.formatting import capitalize, digits_for, format_number
+from quorum.pages.scores import format_interval
 
 _MARKERS = {"reader": "o", "consensus": "D", "model": "s"}
 _MAX_COLUMNS = 4

@@ -18,12 +18,12 @@ from quorum.pages.formatting import (
     Record,
     capitalize,
     digits_for,
-    format_interval,
     format_number,
     python_rows,
 )
 from quorum.pages.parts import Bullets, Details, Grid, PageSection, Paragraph, Part
 from quorum.pages.private_names import PrivateNames
+from quorum.pages.scores import format_score
 from quorum.pages.tables import Table
 
 _ICC_FORMS = {"icc_2_1": "ICC(2,1)", "icc_1_1": "ICC(1,1)"}
@@ -151,7 +151,7 @@ class MeasuredStructure:
             "Measure": quantity.heading,
             "Cases": format_number(row["num_cases"]),
             "Mean": format_number(row["mean"], digits),
-            "Bias": format_interval(row["bias"], row["bias_low"], row["bias_high"], digits),
+            "Bias": format_score(row, "bias", digits),
             "Limits of agreement": MISSING if MISSING in limits else " to ".join(limits),
             "ICC": _icc(row),
         }
@@ -167,9 +167,7 @@ class MeasuredStructure:
                     "Measure": heading,
                     "Group": row["group"],
                     "Patients": f"{row['num_patients']} and {row['num_control_patients']}",
-                    "Difference": format_interval(
-                        row["difference"], row["low"], row["high"], digits
-                    ),
+                    "Difference": format_score(row, "difference", digits),
                 }
             )
         return Table.of_texts(
@@ -207,4 +205,4 @@ def _question(grouping: str) -> str:
 
 
 def _icc(row: Record) -> str:
-    return format_interval(row["icc"], row["icc_low"], row["icc_high"], 3)
+    return format_score(row, "icc", 3)

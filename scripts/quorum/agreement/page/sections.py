@@ -22,34 +22,21 @@ from quorum.pages.formatting import (
     digits_for,
     enough_digits,
     format_count,
-    format_interval,
     format_number,
     python_rows,
 )
 from quorum.pages.private_names import PrivateNames
+from quorum.pages.scores import format_interval, format_score, score_name
 from quorum.pages.tables import Table
 
 ALL_CASES = "all cases"
 
-_STATISTIC_LABELS = {
-    "observed_agreement": "observed agreement",
-    "cohen_kappa": "Cohen’s κ",
-    "fleiss_kappa": "Fleiss’ κ",
-    "linear_kappa": "weighted κ, linear",
-    "quadratic_kappa": "weighted κ, quadratic",
-    "gwet_ac1": "Gwet’s AC1",
-    "alpha_nominal": "Krippendorff’s α, nominal",
-    "alpha_ordinal": "Krippendorff’s α, ordinal",
-    "alpha_interval": "Krippendorff’s α, interval",
-    "icc_1_1": "ICC(1,1)",
-    "icc_2_1": "ICC(2,1)",
-}
 _LESION_HEADINGS = {
     "num_lesions_found": "Lesions found",
     "num_lesions_missed": "Missed",
     "num_lesions_extra": "Marked by no other reader",
 }
-_OBJECT_MEASURES = {"f1": "F1", "mean_iou": "mean IoU", "panoptic_quality": "panoptic quality"}
+_OBJECT_MEASURES = {name: score_name(name) for name in ("f1", "mean_iou", "panoptic_quality")}
 _NUM_SHOWN_LESIONS = 5
 
 
@@ -77,7 +64,7 @@ class StructureSection(StructureVerdicts):
         summary = self.summary
         within = ""
         if summary["dice_within"] is not None:
-            dice = _estimate(summary, "dice_within", 3)
+            dice = format_score(summary, "dice_within", 3)
             within = f" Within a reader, repeated readings agree with a Dice of {dice}."
         if not summary["num_cases"]:
             return f"Each case has one reader, whose mask is the reference.{within}"
@@ -166,7 +153,7 @@ class StructureSection(StructureVerdicts):
     def _scores(self, row: Record) -> str:
         if row["dice"] is None:
             return "no mean Dice"
-        dice = f"a mean Dice of {_estimate(row, 'dice', 3)}"
+        dice = f"a mean Dice of {format_score(row, 'dice', 3)}"
         if row["hd95_mm"] is None:
             return dice
         hd95 = f"an HD95 of {self._hd95(row)} {self.units.length}"
@@ -179,7 +166,7 @@ class StructureSection(StructureVerdicts):
             {
                 "Subgroup": row["subgroup"],
                 "Cases": format_number(row["num_cases"]),
-                "Dice": _estimate(row, "dice", 3),
+                "Dice": format_score(row, "dice", 3),
             }
             for row in python_rows(self._rows(self._comparison.subgroups))
         ]
@@ -222,8 +209,8 @@ class StructureSection(StructureVerdicts):
             {
                 "Reader": row["reader"],
                 "Cases": format_number(row["num_cases"]),
-                "Dice": _estimate(row, "dice", 3),
-                **({"Dice within": _estimate(row, "dice_within", 3)} if has_repeats else {}),
+                "Dice": format_score(row, "dice", 3),
+                **({"Dice within": format_score(row, "dice_within", 3)} if has_repeats else {}),
                 f"HD95, {self.units.length}": self._hd95(row),
                 "Cases with a penalty": format_number(row["num_penalized"]),
                 self._size_heading: self._size(row["volume_mm3"]),
@@ -252,7 +239,7 @@ class StructureSection(StructureVerdicts):
     def _measure(self, row: Record, column: str, digits: int) -> str:
         """Return a mean with its interval. A length is in the page's unit."""
         if row[column] is None or not column.endswith("_mm"):
-            return _estimate(row, column, digits)
+            return format_score(row, column, digits)
         columns = (column, f"{column}_low", f"{column}_high")
         value, low, high = self.units.length_factor * np.array([row[key] for key in columns], float)
         return format_interval(value, low, high, enough_digits(value, digits))
@@ -286,7 +273,7 @@ def object_sentences(comparison: ReaderComparison) -> list[str]:
         subject = f"{row['reader_a']} against the readers" if row["reader_a"] else "between readers"
         prefix = "" if row["structure"] == UNNAMED_STRUCTURE else f"{row['structure']}, "
         scores = ", ".join(
-            f"{label} {_estimate(row, column, 3)}"
+            f"{label} {format_score(row, column, 3)}"
             for column, label in _OBJECT_MEASURES.items()
             if row[column] is not None
         )
@@ -308,7 +295,7 @@ def objects_table(comparison: ReaderComparison) -> Table:
             "Objects": f"{row['num_objects_a']:,} and {row['num_objects_b']:,}",
             "Matched": format_number(row["num_matched"]),
             **({"Other class": format_number(row["num_other_class"])} if has_classes else {}),
-            **{capitalize(label): _estimate(row, name, 3) for name, label in measures.items()},
+            **{capitalize(label): format_score(row, name, 3) for name, label in measures.items()},
         }
         for row in python_rows(objects.dropna(subset=["reader_b", "subgroup"], how="all"))
     ]
@@ -339,8 +326,8 @@ def ratings_table(comparison: ReaderComparison) -> Table:
             "Rating": row["rating"],
             "Agreement": f"{row['readers']} readers",
             "Subgroup": row["subgroup"] or ALL_CASES,
-            "Statistic": _STATISTIC_LABELS[row["statistic"]],
-            "Value": format_interval(row["value"], row["low"], row["high"]),
+            "Statistic": score_name(row["statistic"]),
+            "Value": format_score(row),
             "Cases": format_number(row["num_cases"]),
             "Patients": format_number(row["num_patients"]),
             "Readers": format_number(row["num_readers"]),
@@ -348,7 +335,3 @@ def ratings_table(comparison: ReaderComparison) -> Table:
         for row in python_rows(comparison.ratings)
     ]
     return Table.of_texts("ratings", "Agreement on classes and ratings", rows)
-
-
-def _estimate(row: Record, column: str, digits: int) -> str:
-    return format_interval(row[column], row[f"{column}_low"], row[f"{column}_high"], digits)

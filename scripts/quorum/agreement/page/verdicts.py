@@ -16,10 +16,10 @@ from quorum.pages.figures import RenderedChart
 from quorum.pages.formatting import (
     Record,
     format_count,
-    format_interval,
     format_number,
     python_rows,
 )
+from quorum.pages.scores import format_score
 from quorum.pages.tables import Table
 
 _CLAIMS = {
@@ -173,7 +173,7 @@ def differences_table(comparison: ReaderComparison) -> Table:
 
 
 def _difference(row: Record) -> str:
-    return format_interval(row["difference"], row["low"], row["high"], 3)
+    return format_score(row, "difference", 3)
 
 
 def _by_model(tests: pd.DataFrame) -> dict[str, list[Record]]:

@@ -20,7 +20,6 @@ from quorum.agreement.lesion_scores.display import (
 )
 from quorum.agreement.lesion_scores.summary import (
     FALSE_POSITIVES,
-    LESION_MEASURES,
     MAIN_LESION_MEASURES,
     MAIN_OBJECT_MEASURES,
     LesionScores,
@@ -77,7 +76,6 @@ from quorum.pages.formatting import (
     capitalize,
     enough_digits,
     format_count,
-    format_interval,
     python_rows,
 )
 from quorum.pages.page import Page
@@ -92,7 +90,8 @@ from quorum.pages.parts import (
     link_tables,
 )
 from quorum.pages.private_names import PrivateNames
-from quorum.pages.result_table import measure_name, result_lines
+from quorum.pages.result_table import result_lines
+from quorum.pages.scores import format_score, score_name
 from quorum.pages.tables import Table
 
 _SUMMARY_FILE = "summary.csv"
@@ -418,16 +417,14 @@ class ExternalTestPage(ReviewPage):
             first_cells = {"label": row["of"], "measure": self._measure_name(row["measure"])}
             cells = lines.setdefault((row["of"], row["measure"]), first_cells)
             digits = enough_digits(row["value"], 2) if "_mm" in row["measure"] else 2
-            value = format_interval(row["value"], row["low"], row["high"], digits)
+            value = format_score(row, digits=digits)
             if row["site"]:
                 cells[f"site {row['site']}"] = f"{value}, n = {row['num_patients']}"
                 continue
             cells["patients"] = str(row["num_patients"])
             cells["external (95 % CI)"] = value
             if has_internal:
-                cells["internal"] = format_interval(
-                    row["internal"], row["internal_low"], row["internal_high"], digits
-                )
+                cells["internal"] = format_score(row, "internal", digits)
                 cells["internal"] += f", n = {row['internal_patients']}"
         return pd.DataFrame(lines.values()).fillna("")
 
@@ -440,7 +437,7 @@ class ExternalTestPage(ReviewPage):
     def _measure_name(self, name: str) -> str:
         if name in MEASURES:
             return MEASURES[name].heading(self._unit)
-        return (PRESENCE_MEASURES | LESION_MEASURES).get(name) or measure_name(name)
+        return score_name(name)
 
     def _caption(self, case: CaseResult) -> list[str]:
         lines = []

@@ -12,7 +12,8 @@ from quorum.inference.classes import ClassifierEnsemble
 from quorum.inference.external_test.scoring import CLASS_SCORES
 from quorum.inference.results import CaseResult
 from quorum.metrics.intervals import proportion
-from quorum.pages.formatting import format_interval, python_rows
+from quorum.pages.formatting import python_rows
+from quorum.pages.scores import format_score
 
 THRESHOLDS = "external_thresholds"
 
@@ -50,7 +51,7 @@ def format_thresholds(table: pd.DataFrame) -> pd.DataFrame:
             threshold += " (yours)"
         first_cells = {"label": row["class"], "threshold": threshold}
         cells = lines.setdefault((row["class"], row["threshold"]), first_cells)
-        value = format_interval(row["value"], row["low"], row["high"], 2)
+        value = format_score(row, digits=2)
         cells[row["measure"]] = f"{value}, n = {row['num_patients']}"
     return pd.DataFrame(lines.values())
 

@@ -14,7 +14,8 @@ from quorum.core.settings import Settings
 from quorum.core.tables import Row, write_table
 from quorum.core.yaml_files import load_yaml
 from quorum.metrics.bootstrap import MIN_PATIENTS
-from quorum.pages.formatting import MISSING, Record, capitalize, format_count, format_interval
+from quorum.pages.formatting import MISSING, capitalize, format_count
+from quorum.pages.scores import format_score
 from quorum.pages.templating import open_templates
 from quorum.results.report import CARD_TEMPLATES, CARDS, recipe, references
 from quorum.results.report.answers import REPORTED, CardAnswer, answer_items, mark_gap
@@ -48,7 +49,7 @@ def card_templates(folder: Path = CARD_TEMPLATES) -> jinja2.Environment:
     return open_templates(
         folder,
         is_html=False,
-        mean=_format_mean,
+        mean=format_score,
         counted=format_count,
         percent=lambda percent: MISSING if percent is None else f"{percent:.1f} %",
         shape=recipe.format_shape,
@@ -193,8 +194,3 @@ def _group_titles(
     for network in networks:
         titles.setdefault(describe(network.settings), []).append(network.title)
     return titles
-
-
-def _format_mean(row: Record | None) -> str:
-    """Return a row's mean with its interval, such as `0.801 (0.761 to 0.831)`."""
-    return MISSING if row is None else format_interval(row["value"], row["low"], row["high"])

@@ -9,6 +9,7 @@ from quorum.core.settings import Settings
 from quorum.data.samples.shards import MM, PIXEL, LengthUnit
 from quorum.images.legend import ObjectKind
 from quorum.pages.formatting import format_count, plural
+from quorum.pages.scores import FULL_SCORE_NAMES
 from quorum.results.report.folders import REPORT_TEMPLATES
 
 
@@ -151,8 +152,8 @@ class Terms:
 
     def measure_label(self, measure: str) -> str:
         """Return the name of a measure as text, with its unit."""
-        if measure in LABELS.codes["measure"]:
-            return self.fill(LABELS.codes["measure"][measure])
+        if measure in FULL_SCORE_NAMES:
+            return FULL_SCORE_NAMES[measure]
         if measure in MEASURES:
             return MEASURES[measure].heading(self.length)
         if measure.startswith("alpha_"):

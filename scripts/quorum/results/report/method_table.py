@@ -4,9 +4,10 @@ from dataclasses import replace
 
 import pandas as pd
 
-from quorum.agreement.presence import PRESENCE_MEASURES, SPECIFICITY
+from quorum.agreement.presence import SPECIFICITY
 from quorum.core.many_structures import MAX_LISTED
 from quorum.pages.formatting import Record, format_count, python_rows
+from quorum.pages.scores import score_name
 from quorum.pages.tables import Heading, Table
 from quorum.results.evaluation.paired_tests import MODEL_TEST
 from quorum.results.report.inputs import ReportInputs
@@ -89,7 +90,7 @@ def _tested_heading(heading: Heading) -> Heading:
 
 
 def _specificity_heading(subset: str, inputs: ReportInputs) -> Heading:
-    label = PRESENCE_MEASURES[SPECIFICITY]
+    label = score_name(SPECIFICITY)
     if subset == _ALL_STRUCTURES:
         return Heading(SPECIFICITY, label, 2, best=max)
     label = f"{inputs.structure_label(subset)}: {label}"

@@ -11,9 +11,10 @@ from quorum.core.settings import Settings
 from quorum.core.table_schemas import load_schema, schema_paths
 from quorum.core.yaml_files import load_yaml
 from quorum.pages.formatting import Record
+from quorum.pages.scores import FULL_SCORE_NAMES
 from quorum.pages.tables import Heading, Table
 from quorum.results.report.folders import report_template_folders
-from quorum.results.report.labels import LABELS, LIDC_TERMS, Terms
+from quorum.results.report.labels import LIDC_TERMS, Terms
 
 _COLUMNS_OF_PATIENTS = ("patient_id", "num_patients")
 
@@ -92,5 +93,5 @@ def _table_labels() -> dict[str, TableLabels]:
 
 
 def _default_label(key: str, terms: Terms) -> str:
-    is_measure = key in MEASURES or key in LABELS.codes["measure"]
+    is_measure = key in MEASURES or key in FULL_SCORE_NAMES
     return terms.measure_label(key) if is_measure else terms.column_label(key)

@@ -10,12 +10,12 @@ import pandas as pd
 
 from quorum.core.data_kinds import label_of
 from quorum.core.terminal import printable
-from quorum.metrics.bootstrap import Estimate
 from quorum.metrics.intervals import why_no_interval
 from quorum.pages import charts
 from quorum.pages.figures import GREY, RenderedChart
-from quorum.pages.formatting import Record, capitalize, format_interval, python_value
+from quorum.pages.formatting import Record, capitalize, python_value
 from quorum.pages.result_table import result_lines
+from quorum.pages.scores import format_estimate
 from quorum.pages.tables import Heading, Table
 from quorum.results.report import RESULT_LINES, SECTIONS, SUMMARIES
 from quorum.results.report.latex import latex_table
@@ -89,7 +89,7 @@ class RenderedResult:
             scores.append((row.name, measure, row.estimate))
             scores += ((row.name, name, score) for name, score in further.items())
         table = pd.DataFrame(scores, columns=["", "measure", _VALUE])
-        table[_VALUE] = table[_VALUE].map(_format_estimate)
+        table[_VALUE] = table[_VALUE].map(format_estimate)
         counts = f" ({self.counts})" if self.counts else ""
         sentence = prefix + result.answer.replace("**", "") + counts
         note = why_no_interval(has_classes=result.has_classes) if _lacks_interval(result) else ""
@@ -190,7 +190,7 @@ class MainResults(Section):
             )
         figure = result.figure or _draw_intervals(name, title, rows)
         sentences = [
-            f"{capitalize(measure)}: {_format_estimate(score)}."
+            f"{capitalize(measure)}: {format_estimate(score)}."
             for measure, score in in_note.items()
         ]
         note = " ".join(filter(None, [result.by_structure, *sentences, result.note]))
@@ -233,10 +233,6 @@ class MainResults(Section):
 def _lacks_interval(result: MainResult) -> bool:
     scores = [result.rows[0].estimate, *result.other_measures.values()]
     return result.num_patients is not None and any(math.isnan(score.low) for score in scores)
-
-
-def _format_estimate(score: Estimate) -> str:
-    return format_interval(score.value, score.low, score.high)
 
 
 def _scaled(row: ResultRow, factor: int) -> ResultRow:

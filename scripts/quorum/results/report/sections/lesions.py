@@ -4,7 +4,6 @@ import functools
 
 from quorum.agreement.lesion_scores.display import describe_scores, draw_charts
 from quorum.agreement.lesion_scores.scoring import FALSE_POSITIVE, MISSED
-from quorum.agreement.lesion_scores.summary import LESION_MEASURES
 from quorum.core.arrays import Array
 from quorum.images.resampling import grid_weights, interpolate
 from quorum.inference.lesion_errors import (
@@ -16,6 +15,7 @@ from quorum.inference.lesion_errors import (
 )
 from quorum.inference.results import CloseUp
 from quorum.pages.formatting import Record, python_rows, python_value
+from quorum.pages.scores import score_name
 from quorum.results.evaluation.object_scores import ALL_CLASSES, instance_scorer
 from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section
@@ -67,7 +67,7 @@ class LesionResults(Section):
             | {
                 "scored_on": part,
                 "class": "all" if row["subset"] == ALL_CLASSES else label(row["subset"]),
-                "measure": LESION_MEASURES[row["measure"]],
+                "measure": score_name(row["measure"]),
             }
             for part, summary in summaries.items()
             for row in python_rows(summary)
@@ -78,7 +78,7 @@ class LesionResults(Section):
             {
                 "experiment": experiment,
                 "structure": self.inputs.structure_label(structure),
-                "measure": LESION_MEASURES[name],
+                "measure": score_name(name),
                 **{key: python_value(value) for key, value in estimate.as_row().items()},
             }
             for experiment in self.inputs.experiments

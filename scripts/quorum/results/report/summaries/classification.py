@@ -11,7 +11,7 @@ from quorum.metrics.bootstrap import Estimate
 from quorum.pages import charts
 from quorum.pages.figures import RenderedChart
 from quorum.pages.formatting import format_percent
-from quorum.pages.result_table import measure_name
+from quorum.pages.scores import score_name
 from quorum.results.report import SUMMARIES
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.summary import (
@@ -154,4 +154,4 @@ def _estimates(rows: pd.DataFrame, class_name: str) -> dict[str, Estimate]:
 
 
 def _select(estimates: dict[str, Estimate], *measures: str) -> dict[str, Estimate]:
-    return {measure_name(name): estimates[name] for name in measures if name in estimates}
+    return {score_name(name): estimates[name] for name in measures if name in estimates}

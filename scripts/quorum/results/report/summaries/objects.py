@@ -2,10 +2,11 @@
 
 import pandas as pd
 
-from quorum.agreement.lesion_scores.summary import LESION_MEASURES, MAIN_OBJECT_MEASURES
+from quorum.agreement.lesion_scores.summary import MAIN_OBJECT_MEASURES
 from quorum.metrics.bootstrap import Estimate
 from quorum.pages import charts
 from quorum.pages.figures import RenderedChart
+from quorum.pages.scores import score_name
 from quorum.results.evaluation.object_scores import ALL_CLASSES
 from quorum.results.report import SUMMARIES
 from quorum.results.report.summary import (
@@ -36,7 +37,7 @@ class ObjectSummary(Summary):
         first = model.iloc[0]
         is_comparable = results["measure"].eq(first["measure"]) & results["subset"].eq(ALL_CLASSES)
         others = other_experiments(results[is_comparable], experiment)
-        measure = LESION_MEASURES[first["measure"]]
+        measure = score_name(first["measure"])
         article, verb = ("an", "find") if kind == "boxes" else ("a", "find and outline")
         on_test_set = self.inputs.test_set_summary.merge(
             model.loc[model["subset"] == ALL_CLASSES, ["experiment", "subset", "measure"]]
@@ -61,7 +62,7 @@ class ObjectSummary(Summary):
         names_classes = len(self.inputs.structure_labels) <= _MAX_NAMED_CLASSES
         measures = {}
         for row in rows.dropna(subset="value").to_dict("records"):
-            name = LESION_MEASURES[row["measure"]]
+            name = score_name(row["measure"])
             if row["subset"] == ALL_CLASSES:
                 measures[prefix + name] = estimate_in(row)
             elif names_classes:

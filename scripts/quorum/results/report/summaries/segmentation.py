@@ -7,12 +7,13 @@ from dataclasses import replace
 import pandas as pd
 
 from quorum.agreement.consensus import single_reader
-from quorum.agreement.lesion_scores.summary import LESION_MEASURES, MAIN_LESION_MEASURES
+from quorum.agreement.lesion_scores.summary import MAIN_LESION_MEASURES
 from quorum.agreement.presence import PRESENCE_MEASURES, SPECIFICITY
 from quorum.core.many_structures import MAX_LISTED, list_scores
 from quorum.metrics.bootstrap import Estimate
 from quorum.pages import charts
 from quorum.pages.figures import RenderedChart
+from quorum.pages.scores import score_name
 from quorum.results.report import SUMMARIES
 from quorum.results.report.method_table import MAX_NAMED_STRUCTURES, method_table, shown_subsets
 from quorum.results.report.summary import (
@@ -91,7 +92,7 @@ class SegmentationSummary(Summary):
             prefix = f"{self.inputs.structure_label(structure)}: " if is_named else ""
             for name, estimate in scores.measures().items():
                 if name in MAIN_LESION_MEASURES and math.isfinite(estimate.value):
-                    measures[prefix + LESION_MEASURES[name]] = estimate
+                    measures[prefix + score_name(name)] = estimate
         return measures
 
     def _presence_measures(
@@ -106,7 +107,7 @@ class SegmentationSummary(Summary):
         for _, row in rows[rows["subset"].isin(shown_subsets(rows))].iterrows():
             is_named = row["subset"] != "whole"
             prefix = f"{self.inputs.structure_label(row['subset'])}: " if is_named else ""
-            measures[prefix + PRESENCE_MEASURES[row["measure"]]] = estimate_in(row)
+            measures[prefix + score_name(row["measure"])] = estimate_in(row)
         return measures
 
     def _beside_reader(self, results: pd.DataFrame) -> MainResult:
