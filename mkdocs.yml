@@ -67,6 +67,7 @@ nav:
           - guides/predict.md
           - guides/take-a-model-away.md
           - guides/describe-a-folder.md
+          - guides/dicom.md
           - guides/mask-formats.md
           - guides/public-data.md
           - guides/compare-settings.md

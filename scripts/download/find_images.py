@@ -58,7 +58,7 @@ def find_images(
         InputError: If no image is found, or the list of volumes has a fault.
     """
     root = root.resolve()
-    files, unused = _index_files(root, series, volumes, threads)
+    files, unused, _ = _index_files(root, series, volumes, threads)
     reasons = dict(Counter(file.reason for file in unused).most_common())
     num_files = len(files) + len(unused)
     log_counts("find_images: files", came_in=num_files, dropped=reasons, went_out=len(files))

@@ -30,7 +30,9 @@ def write(root, *paths):
 
 def model_of(*names, legend=None):
     legend = legend or Legend(tuple(Channel(name, "relative") for name in names))
-    return ModelDescription.model_construct(legend=legend, num_channels=len(legend.channels))
+    return ModelDescription.model_construct(
+        legend=legend, num_channels=len(legend.channels), crop_vox=(8, 8, 8)
+    )
 
 
 def files_by_case(root, model, patterns=()):

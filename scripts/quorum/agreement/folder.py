@@ -296,7 +296,14 @@ class ComparedFolder:
                 structure for structure in case.legend.structures if not structure.is_invented
             )
             legend = replace(case.legend, structures=structures)
-            writer = MaskWriter(case.name, legend, masks.geometry, masks.file_format, masks.scan)
+            writer = MaskWriter(
+                case.name,
+                legend,
+                masks.geometry,
+                masks.file_format,
+                masks.scan,
+                image_2d=case.dicom_2d,
+            )
             for name, combined in by_method.items():
                 new = [NewMask.of(each.structure, combined[each.structure.name]) for each in soft]
                 writer.write_masks(consensus / name, new, methods[name].title)
@@ -347,6 +354,7 @@ def _write_instances(
 ) -> None:
     """Write an instance map of the majority's objects for each class."""
     suffix = masks.file_format.removeprefix(".seg") if masks.scan is None else ".nii.gz"
+    suffix = ".png" if suffix in ("SEG", "RTSTRUCT") else suffix
     writer = MaskWriter(case.name, case.legend, masks.geometry, suffix)
     for structure in case.legend.structures:
         of_class = objects.majority(structure.name)

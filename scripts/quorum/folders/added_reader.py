@@ -7,7 +7,7 @@ to their structures.
 import contextlib
 import re
 import statistics
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
@@ -29,7 +29,9 @@ from quorum.folders.file_table import (
     warn_of_outside_files,
 )
 from quorum.folders.files import trials
-from quorum.folders.files.formats import annotations, dicom
+from quorum.folders.files.dicom_index import index_folder
+from quorum.folders.files.dicom_masks import segment_rows
+from quorum.folders.files.formats import annotations
 from quorum.folders.files.formats.annotated_images import AnnotatedImages
 from quorum.folders.files.grouping import mask_source
 from quorum.folders.files.pairing import case_aliases, find_case
@@ -48,7 +50,13 @@ from quorum.folders.settings import (
     StructureRule,
     read_settings,
 )
-from quorum.folders.voxels.reading import known_labels, open_scans, read_grid, read_masks
+from quorum.folders.voxels.reading import (
+    image_frames,
+    known_labels,
+    open_scans,
+    read_grid,
+    read_masks,
+)
 from quorum.folders.voxels.survey import MaskSurveyor, MaskValues
 from quorum.images.legend import Legend, Structure, label_name
 from quorum.images.mask import Mask
@@ -521,11 +529,8 @@ def _find_masks(description: FolderDescription, folder: Path) -> dict[str, list[
     """
     cases = description.cases
     masks_of: dict[str, list[MaskSource]] = {case.name: [] for case in cases}
-    if any(case.is_series for case in cases):
-        by_series = dicom.segments_by_series(dicom.index_folder(FolderQuery(folder)).masks, folder)
-        for case in cases:
-            rows = [row for uid in case.images for row in by_series.get(uid, ())]
-            masks_of[case.name] += [mask_source(row, folder) for row in rows]
+    if any(case.is_series or case.dicom_2d for case in cases):
+        masks_of |= _dicom_masks(cases, description.root, folder)
 
     query = FolderQuery(folder, read_settings(folder))
     warn_of_outside_files(folder, query.paths)
@@ -601,3 +606,20 @@ def _without_lookalikes(
 def _structure_rules(legend: Legend, settings: FolderSettings) -> dict[str, StructureRule]:
     names = (structure.name for structure in legend.structures if not structure.is_invented)
     return settings.structures or dict.fromkeys(names)
+
+
+def _dicom_masks(
+    cases: Sequence[FolderCase], root: Path, folder: Path
+) -> dict[str, list[MaskSource]]:
+    """Return the segments in a folder's SEG and RTSTRUCT files, by the case that they refer to."""
+    index = index_folder(FolderQuery(folder))
+    by_series = defaultdict(list)
+    for path in index.masks["path"]:
+        by_series[index.uid_of[path]].append(index.files[path])
+    masks_of = defaultdict(list)
+    for case in cases if by_series else ():
+        for series_uid, frames in image_frames(case, root):
+            for file in by_series[series_uid]:
+                rows = segment_rows(file, folder, frames)
+                masks_of[case.name] += [mask_source(row, folder) for row in rows]
+    return masks_of

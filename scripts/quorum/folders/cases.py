@@ -16,6 +16,7 @@ from quorum.folders.parsers.outlines import file_of
 from quorum.folders.parsers.soft_masks import SoftMaskThreshold
 from quorum.images.legend import Channel, Legend
 from quorum.images.points import Point
+from quorum.images.suffixes import IMAGE_SUFFIXES
 from quorum.images.tiff_files import side_files
 from quorum.images.volume_files import detached_data_files
 
@@ -106,7 +107,10 @@ class FolderCase:
     name: str
     patient: str
     images: tuple[str, ...] = ()
-    """One file with all channels, or one per channel. If `is_series`, one series' UID each."""
+    """One file with all channels, or one per channel; a frame of a loop has a `frame_path`.
+
+    If `is_series`, one series' UID each, with a `volume_name` if it holds several volumes.
+    """
     series_files: tuple[tuple[str, ...], ...] = ()
     """If the images are DICOM series: the files of each, relative to the root."""
     instance_uid: str = ""
@@ -143,6 +147,16 @@ class FolderCase:
     def is_series(self) -> bool:
         """Whether the images are DICOM series."""
         return bool(self.series_files)
+
+    @property
+    def dicom_2d(self) -> str:
+        """The path of its image if that is a 2D DICOM image or a loop; otherwise empty."""
+        is_file = self.images and not self.is_series
+        return (
+            self.images[0]
+            if is_file and not self.images[0].lower().endswith(IMAGE_SUFFIXES)
+            else ""
+        )
 
     @property
     def mask_files(self) -> list[str]:

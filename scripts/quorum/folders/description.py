@@ -44,6 +44,7 @@ def describe_folder(
     trusts_patient_ids: bool = False,
     skipped_folders: Sequence[Path] = (),
     model_channels: Sequence[str] = (),
+    model_volumes: Sequence[str] = (),
     threads: int = 2,
 ) -> FolderDescription:
     """Read all files of a folder, and return what they mean.
@@ -57,6 +58,7 @@ def describe_folder(
         skipped_folders: Folders inside it that are no part of it, such as a model's masks.
         model_channels: Those of a model that is to be scored on it. They choose among DICOM series,
             unless the settings name channels.
+        model_volumes: For each of these, the volume of a series that it was learned from.
         threads: Number of cases to read at a time.
 
     Raises:
@@ -71,6 +73,7 @@ def describe_folder(
         trusts_patient_ids,
         tuple(skipped_folders),
         () if settings.channels else tuple(model_channels),
+        () if settings.channels else tuple(model_volumes),
     )
     unreadable = query.unreadable
     try:

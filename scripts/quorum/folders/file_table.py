@@ -25,6 +25,7 @@ from quorum.folders.parsers.outlines import file_of
 from quorum.folders.parsers.patterns import WILDCARDS, Pattern, parse_pattern
 from quorum.folders.parsers.spreadsheets import Spreadsheet, StatedEncoding, find_spreadsheets
 from quorum.folders.settings import SETTINGS_FILE, FolderSettings, OpenQuestionError
+from quorum.images.dicom.images_2d import frame_path
 from quorum.images.local_files import FileIndex, read_index
 from quorum.images.suffixes import IMAGE_SUFFIXES
 
@@ -62,6 +63,12 @@ class FolderQuery:
     """Folders that are no part of it even if they are inside, such as a model's masks."""
     model_channels: tuple[str, ...] = ()
     """The channels of a model that is to be applied. They choose among DICOM series."""
+    model_volumes: tuple[str, ...] = ()
+    """For each of these, the volume of a series that it was learned from, such as `b1000`."""
+    is_for_prediction: bool = False
+    """Whether masks are left unused, and every volume is a case unless one is named."""
+    splits_loops: bool = False
+    """Whether each frame of a loop is a case, as for a model that segments 2D images."""
     read_index: Callable[[Path], FileIndex] = field(
         default_factory=lambda: functools.cache(read_index), compare=False, repr=False
     )
@@ -156,7 +163,7 @@ class FileRow:
     part: str = ""
     site: str = ""
     segment: str = ""
-    """The segment's name in the file; empty for the whole file."""
+    """The segment's name in the file, or that of a DICOM volume or frame; empty for all of it."""
     merge: bool = False
     """Whether it is merged with the other masks of its case, reader and structure."""
     reason: str = ""
@@ -171,6 +178,9 @@ class FileRow:
 
     # What the headers of DICOM files add.
     series: str = ""
+    """If it is part of a volume: its series' UID, with the `volume_name` if there are others."""
+    frame_index: int | None = None
+    """If its image is one frame of the file: which."""
     modality: str = ""
     laterality: str = ""
     """`left` or `right`. It is only read if a spreadsheet names sides."""
@@ -178,6 +188,13 @@ class FileRow:
     numbers: tuple[int, ...] | None = None
     """The numbers of the segments that have this name."""
     data_kind: DataKind = "scan"
+
+    def image_in(self, root: Path) -> str:
+        """Return what stands for its image among a case's `images`."""
+        path = str(root / self.path)
+        return self.series or (
+            path if self.frame_index is None else frame_path(path, self.frame_index)
+        )
 
     def set_unused(self, reason: str) -> None:
         """Take its role away."""
@@ -198,6 +215,8 @@ class FileTable:
     """Whether Quorum proposed the patterns."""
     has_dicom: bool = False
     """Whether some rows are still to be completed from DICOM headers."""
+    needs_names: bool = False
+    """Whether only the names of its files tell which are one image, as in a folder of new ones."""
     patient_origin: str = ""
     reader_origin: str = ""
     has_patient_column: bool = False

@@ -138,6 +138,7 @@ class FolderSettings(Settings):
 
     A list such as `[CT, PET]` gives only the names. In a folder of DICOM files, several names join
     each examination's series: each name must be one series' modality, folder or description.
+    A name may also be that of a volume within a series, such as `b800`, `echo 2` or `phase 2`.
     """
     series_are_registered: bool | None = None
     """Whether to overlay a case's DICOM series even if their frames of reference differ."""

@@ -130,8 +130,8 @@ def channel_offers(description: FolderDescription) -> list[Fact]:
     if not (line := description.files.offered_channels):
         return []
     text = (
-        "most patients have the same series, which could be channels of one image (like CT and "
-        "PET), but each DICOM series is now read as a separate image"
+        "most patients have the same series or volumes, which could be channels of one image (like "
+        "CT and PET), but they are now read separately"
     )
     advice = f"to learn from them together, add `{line}` to {SETTINGS_FILE} in the folder"
     return [Fact("warning", text, advice)]

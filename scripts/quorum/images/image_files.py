@@ -1,8 +1,8 @@
 """Read any image file as an array with geometry, with any number of channels.
 
 Raster images (PNG, JPEG, TIFF, ...) are read by Pillow, which detects truncated files; volumes
-(NIfTI, NRRD, MetaImage) by `volume_files`; single DICOM images, such as X-rays, under
-any name by `dicom.pixels`. For DICOM series, see `scans`.
+(NIfTI, NRRD, MetaImage) by `volume_files`; 2D DICOM images and loops, such as X-rays, under
+any name by `dicom.images_2d`. For DICOM series, see `scans`.
 """
 
 import contextlib
@@ -20,7 +20,7 @@ from PIL import ExifTags, Image, ImageFile, ImageMode, ImageOps, PngImagePlugin
 from quorum.core.arrays import Array, strips
 from quorum.core.errors import reading
 from quorum.images import tiff_files, volume_files
-from quorum.images.dicom.pixels import read_header_2d, read_image_2d
+from quorum.images.dicom.images_2d import read_header_2d, read_image_2d
 from quorum.images.geometry import Geometry
 from quorum.images.limits import FETCH_AGAIN, BadFile, check_size, unreadable
 from quorum.images.nifti_forms import FORM_FIELDS, RAS_TO_LPS
@@ -78,8 +78,8 @@ def read_header(path: str | Path) -> ImageHeader:
             with _open_raster_image(path) as (image, geometry):
                 mode = _CONVERTED_MODES.get(image.mode, image.mode)
                 return ImageHeader(Image.getmodebands(mode), geometry)
-        header, geometry = read_header_2d(path)
-        return ImageHeader(header.stored_pixels.num_channels, geometry)
+        frames, geometry = read_header_2d(path)
+        return ImageHeader(frames[0].stored_pixels.num_channels, geometry)
 
 
 def write_volume(

@@ -60,7 +60,10 @@ class Channel:
     has_fat: bool = True
     """For HU: whether all images have values as low as fat's. A CT of only the brain doesn't."""
     name_in_file: str = ""
-    """What the files call it, if they hold several channels, and that isn't its `name`."""
+    """What the files call it, if they hold several channels, and that isn't its `name`.
+
+    For a DICOM series of several volumes, it is the name of the volume, such as `b1000`.
+    """
     has_bright_spots: bool = False
     """For one of several relative channels: whether a few voxels far outshine the others.
 

@@ -54,7 +54,11 @@ _UID_FORM = re.compile(r"(0|[1-9]\d*)(\.(0|[1-9]\d*))+")
 _MAX_UID_LENGTH = 64
 _FILE_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,199}")
 
-_PIXEL_DATA_TAG = (0x7FE0, 0x0010)
+_PIXEL_KEYWORDS = {
+    (0x7FE0, 0x0010): "PixelData",
+    (0x7FE0, 0x0008): "FloatPixelData",
+    (0x7FE0, 0x0009): "DoubleFloatPixelData",
+}
 _ITEM_TAG = (0xFFFE, 0xE000)
 _SEQUENCE_END_TAG = (0xFFFE, 0xE0DD)
 
@@ -159,8 +163,8 @@ def check_bounds(header: Dataset) -> None:
         )
 
 
-def check_pixel_bytes(stream: BinaryIO, header: Dataset) -> None:
-    """Raise BadFile if a file ends before its pixels do.
+def check_pixel_bytes(stream: BinaryIO, header: Dataset) -> str:
+    """Return the keyword of a file's pixels; raise BadFile if it ends before they do.
 
     The stream must be at the PixelData element, and is left at the first byte of its value.
     """
@@ -170,41 +174,47 @@ def check_pixel_bytes(stream: BinaryIO, header: Dataset) -> None:
         if "PixelData" not in inflated:
             raise BadFile("no pixels", "no PixelData element")
         _check_uncompressed_length(header, len(inflated.PixelData))
-        return
+        return "PixelData"
 
     file_bytes = os.stat(stream.name).st_size
-    length = _read_pixel_data_length(stream, syntax)
+    keyword, length = _read_pixel_data_length(stream, syntax)
     is_compressed = length == UNDEFINED_LENGTH
     if is_compressed:
         start = stream.tell()
         _check_fragments(stream, file_bytes)
         stream.seek(start)
-        return
+        return keyword
     bytes_left = file_bytes - stream.tell()
     if bytes_left < length:
         raise BadFile("truncated", f"only {bytes_left} of {length} bytes of pixels exist")
     _check_uncompressed_length(header, length)
+    return keyword
 
 
-def _read_pixel_data_length(stream: BinaryIO, syntax: UID) -> int:
-    """Read the start of the PixelData element, and return the length that it states [bytes]."""
+def _read_pixel_data_length(stream: BinaryIO, syntax: UID) -> tuple[str, int]:
+    """Read the start of the pixels' element, and return its keyword and its length [bytes]."""
     byte_order = "<" if syntax.is_little_endian else ">"
     # The tag has four bytes. The length follows at once, or after four more with an explicit VR.
     start = stream.read(8)
-    if len(start) < 8 or struct.unpack(f"{byte_order}HH", start[:4]) != _PIXEL_DATA_TAG:
+    keyword = len(start) == 8 and _PIXEL_KEYWORDS.get(struct.unpack(f"{byte_order}HH", start[:4]))
+    if not keyword:
         raise BadFile("no pixels", "no PixelData element after the header")
     # Not by the transfer syntax: some files don't keep to it.
-    has_vr = start[4:] in (b"OB\0\0", b"OW\0\0", b"UN\0\0")
+    has_vr = start[4:] in (b"OB\0\0", b"OW\0\0", b"OF\0\0", b"OD\0\0", b"UN\0\0")
     length_bytes = stream.read(4) if has_vr else start[4:]
     if len(length_bytes) < 4:
         raise BadFile("truncated", "the file ends in the PixelData element's length")
-    return int(struct.unpack(f"{byte_order}L", length_bytes)[0])
+    return keyword, int(struct.unpack(f"{byte_order}L", length_bytes)[0])
 
 
 def _check_uncompressed_length(header: Dataset, length: int) -> None:
     """Raise BadFile if `length` bytes are too few for the pixels that a header describes."""
-    bits_per_pixel = int(header.BitsAllocated) * int(header.get("SamplesPerPixel") or 1)
-    expected = header.Rows * header.Columns * count_frames(header) * math.ceil(bits_per_pixel / 8)
+    num_samples = int(header.get("SamplesPerPixel") or 1)
+    # Two pixels share their two values of colour (PS3.3 C.7.6.3.1.2).
+    if str(header.get("PhotometricInterpretation")).endswith("_422"):
+        num_samples = 2
+    num_values = header.Rows * header.Columns * count_frames(header) * num_samples
+    expected = math.ceil(num_values * int(header.BitsAllocated) / 8)
     if length < expected:
         raise BadFile("truncated", f"only {length} of {expected} bytes of pixels exist")
 

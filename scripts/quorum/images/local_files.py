@@ -8,32 +8,27 @@ tree, idc-index's, or a flat folder. Volumes can't: their series comes from the 
 import json
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Set
+from collections.abc import Iterable, Mapping, Sequence, Set
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass
 from pathlib import Path
+from types import MappingProxyType
 from typing import Literal, NamedTuple
 
 import pandas as pd
-from pydicom.dataset import Dataset
-from pydicom.uid import MediaStorageDirectoryStorage
 
 from quorum.core.files import sha256_file, sha256_text
 from quorum.core.logs import progress
 from quorum.core.table_schemas import column_names
 from quorum.core.walking import UnusedFile, walk
-from quorum.images.dicom.files import (
-    MASK_MODALITIES,
-    STACK_MODALITIES,
-    data_kind_of,
-    read_dicom,
-    read_headers,
-    read_identity,
-    referenced_series_uid,
-    structure_names,
+from quorum.images.dicom.files import read_dicom
+from quorum.images.dicom.search import (
+    OTHER_MODALITY,
+    DicomFile,
+    digest_below,
+    find_series,
+    read_file,
 )
-from quorum.images.dicom.pixels import pixel_digest
-from quorum.images.dicom.series_info import SeriesInfo, identify_series, series_info
 from quorum.images.limits import BadFile, is_uid, unreadable
 from quorum.images.suffixes import VOLUME_SUFFIXES
 from quorum.images.volume_files import read_volume_header
@@ -66,8 +61,6 @@ class ImageFile:
     study_date: str | None = None
     description: str | None = None
     structures: str | None = None
-    info: SeriesInfo = field(default_factory=SeriesInfo)
-    """Not a column: it tells apart series that share their UID."""
 
     # Of volumes.
     slice0: int | None = None
@@ -85,6 +78,8 @@ class FileIndex(NamedTuple):
 
     files: pd.DataFrame
     unused: list[UnusedFile]
+    dicom_files: Mapping[str, DicomFile] = MappingProxyType({})
+    """The headers of the table's DICOM files, by their paths."""
 
     @classmethod
     def of(cls, files: Iterable[ImageFile], unused: list[UnusedFile]) -> "FileIndex":
@@ -108,21 +103,25 @@ def read_index(
     unused = [entry for entry in entries if isinstance(entry, UnusedFile)]
     names = _without_voxel_files(sorted(entry for entry in entries if isinstance(entry, str)))
 
-    files = []
+    dicom_files = {}
+    volumes = []
     with ThreadPoolExecutor(threads) as pool:
         results = pool.map(lambda name: _identify(root, name, annotated_uids), names)
         for result in progress(results, "files read", len(names)):
             if isinstance(result, UnusedFile):
                 unused.append(result)
+            elif isinstance(result, DicomFile):
+                dicom_files[result.path] = result
             else:
-                files.append(result)
+                volumes.append(result)
 
-    dicom_files = [file for file in files if file.kind != "volume"]
-    if annotated_uids is None:
-        dicom_files = _with_unique_series(dicom_files)
-    instances, duplicates = _choose_instances(root, dicom_files)
-    volumes, spare_volumes = _choose_volumes(files)
-    return FileIndex.of(instances + volumes, unused + duplicates + spare_volumes)
+    # Annotations name their series by its stored UID, so that is never numbered.
+    uid_of = _series_uids(list(dicom_files.values())) if annotated_uids is None else {}
+    rows = [_dicom_row(root, file, uid_of.get(path)) for path, file in dicom_files.items()]
+    instances, duplicates = _choose_instances(root, rows, dicom_files)
+    used_volumes, spare_volumes = _choose_volumes(rows + volumes)
+    index = FileIndex.of(instances + used_volumes, unused + duplicates + spare_volumes)
+    return index._replace(dicom_files={row.path: dicom_files[row.path] for row in instances})
 
 
 def volume_file(root: Path, name: str, series_uid: str) -> ImageFile:
@@ -154,17 +153,19 @@ def _without_voxel_files(names: list[str]) -> list[str]:
     return [name for name in names if name not in voxel_files]
 
 
-def _identify(root: Path, name: str, annotated_uids: Set[str] | None) -> ImageFile | UnusedFile:
-    """Return a file's row of the table `files`, or why it isn't used. See `read_index`."""
+def _identify(
+    root: Path, name: str, annotated_uids: Set[str] | None
+) -> DicomFile | ImageFile | UnusedFile:
+    """Return a DICOM file, a volume's row, or why a file isn't used. See `read_index`."""
     try:
         if annotated_uids is not None and name.endswith(VOLUME_SUFFIXES):
             return volume_file(root, name, _series_uid_in_name(name, annotated_uids))
-        header = read_identity(root / name)
-        if annotated_uids is None:
-            _require_image_or_mask(header)
-        else:
-            _require_annotated_ct(header, annotated_uids)
-        return _dicom_file(root, name, header)
+        file = read_file(root, name)
+        if annotated_uids is not None:
+            _require_annotated_ct(file, annotated_uids)
+        if not is_uid(file.sop_instance_uid):
+            raise BadFile("unreadable", "its SOPInstanceUID isn't a valid UID")
+        return file
     except BadFile as error:
         return UnusedFile(name, error.reason, error.detail)
 
@@ -178,91 +179,56 @@ def _series_uid_in_name(name: str, annotated_uids: Set[str]) -> str:
     return stem
 
 
-def _require_image_or_mask(header: Dataset) -> None:
-    """Raise a BadFile unless a DICOM file has pixels, or is a SEG or an RTSTRUCT."""
-    modality = str(header.get("Modality", "none"))
-    if header.get("Rows") or modality in MASK_MODALITIES:
-        return
-    if header.file_meta.get("MediaStorageSOPClassUID") == MediaStorageDirectoryStorage:
-        raise BadFile("other modality", "DICOMDIR, the index of a disc")
-    # A file of these modalities should have had pixels.
-    if modality in (*STACK_MODALITIES, "none"):
-        raise BadFile("unreadable", "it has no image: the file may have been cut off in its header")
-    raise BadFile("other modality", modality)
-
-
-def _require_annotated_ct(header: Dataset, annotated_uids: Set[str]) -> None:
+def _require_annotated_ct(file: DicomFile, annotated_uids: Set[str]) -> None:
     """Raise a BadFile unless a DICOM file is a real CT image of one of these series."""
-    if (data_kind := data_kind_of(header)) != "scan":
-        raise BadFile(data_kind, "it isn't an image of a patient")
-    modality = str(header.get("Modality", "none"))
-    if modality != "CT":
-        raise BadFile("other modality", modality)
-    series_uid = str(header.get("SeriesInstanceUID"))
-    if series_uid not in annotated_uids:
-        raise BadFile("other series", series_uid)
+    if file.data_kind != "scan":
+        raise BadFile(file.data_kind, "it isn't an image of a patient")
+    if file.info.modality != "CT":
+        raise BadFile(OTHER_MODALITY, file.info.modality or "none")
+    if file.info.series_uid not in annotated_uids:
+        raise BadFile("other series", file.info.series_uid)
 
 
-def _dicom_file(root: Path, name: str, header: Dataset) -> ImageFile:
-    """Return the row of a DICOM file. A mask's `series_uid` is that of the series it refers to.
-
-    Raises:
-        BadFile: If it has no valid SOPInstanceUID.
-    """
-    instance_uid = str(header.get("SOPInstanceUID"))
-    if not is_uid(instance_uid):
-        raise BadFile("unreadable", "its SOPInstanceUID isn't a valid UID")
-    series_uid = str(header.get("SeriesInstanceUID"))
-    file = ImageFile(
-        images_uid=series_uid,
-        series_uid=series_uid,
-        path=name,
-        kind="dicom",
-        num_bytes=(root / name).stat().st_size,
-        data_kind=data_kind_of(header),
-        sop_instance_uid=instance_uid,
-        modality=_text_or_none(header, "Modality"),
-        patient_id=_text_or_none(header, "PatientID"),
-        study_uid=_text_or_none(header, "StudyInstanceUID"),
-        study_date=_text_or_none(header, "StudyDate"),
-        description=_text_or_none(header, "SeriesDescription"),
-        info=series_info(header),
-    )
-    if file.modality not in MASK_MODALITIES:
-        return file
-    return replace(
-        file,
-        kind="mask",
-        series_uid=referenced_series_uid(header),
-        structures=json.dumps(structure_names(header)),
+def _dicom_row(root: Path, file: DicomFile, series_uid: str | None) -> ImageFile:
+    info = file.info
+    return ImageFile(
+        images_uid=info.series_uid,
+        series_uid=series_uid or info.series_uid,
+        path=file.path,
+        kind="mask" if file.is_mask else "dicom",
+        num_bytes=(root / file.path).stat().st_size,
+        data_kind=file.data_kind,
+        sop_instance_uid=file.sop_instance_uid,
+        modality=info.modality or None,
+        patient_id=info.patient_id or None,
+        study_uid=info.study_uid or None,
+        study_date=f"{info.study_date:%Y%m%d}" if info.study_date else None,
+        description=info.description or None,
+        structures=json.dumps(file.structures) if file.is_mask else None,
     )
 
 
-def _text_or_none(header: Dataset, keyword: str) -> str | None:
-    return str(header.get(keyword) or "") or None
+def _series_uids(files: Sequence[DicomFile]) -> dict[str, str]:
+    """Return by path each image's UID from `find_series`, and for each mask that of its images.
 
-
-def _with_unique_series(files: list[ImageFile]) -> list[ImageFile]:
-    """Return DICOM files with the `series_uid` of `identify_series`, and masks with their images'.
-
-    A mask whose patient and study don't say which of several series it means keeps its UID.
+    A mask whose patient and study don't say which of several series it means keeps the stored UID.
     """
-    images = [file for file in files if file.kind == "dicom"]
-    uids = identify_series([image.info for image in images])
-    uid_by_path = {image.path: uid for image, uid in zip(images, uids, strict=True)}
+    uid_of = {}
     uids_by_study = defaultdict(set)
-    for image, uid in zip(images, uids, strict=True):
-        uids_by_study[image.series_uid, image.patient_id, image.study_uid].add(uid)
-    for file in files:
-        candidates = uids_by_study[file.series_uid, file.patient_id, file.study_uid]
-        uid_by_path.setdefault(
-            file.path, min(candidates) if len(candidates) == 1 else file.series_uid
-        )
-    return [replace(file, series_uid=uid_by_path[file.path]) for file in files]
+    for uid, images in find_series(file for file in files if not file.is_mask).items():
+        for image in images:
+            uid_of[image.path] = uid
+            info = image.info
+            uids_by_study[info.series_uid, info.patient_id, info.study_uid].add(uid)
+    for mask in (file for file in files if file.is_mask):
+        stored = mask.segmented_series_uid
+        candidates = uids_by_study[stored, mask.info.patient_id, mask.info.study_uid]
+        uid_of[mask.path] = min(candidates) if len(candidates) == 1 else stored
+    return uid_of
 
 
 def _choose_instances(
-    root: Path, files: list[ImageFile]
+    root: Path, files: list[ImageFile], headers: Mapping[str, DicomFile]
 ) -> tuple[list[ImageFile], list[UnusedFile]]:
     """Return the files without duplicates, and those as unused files.
 
@@ -275,7 +241,9 @@ def _choose_instances(
     used = []
     unused = []
     for alike in files_by_instance.values():
-        contents = [_content_of(root, file) if len(alike) > 1 else None for file in alike]
+        contents = [
+            _content_of(root, headers[file.path]) if len(alike) > 1 else None for file in alike
+        ]
         first_whole = next(filter(None, contents), None)
         for file, content in zip(alike, contents, strict=True):
             original = alike[contents.index(content or first_whole)]
@@ -288,17 +256,19 @@ def _choose_instances(
     return used, unused
 
 
-def _content_of(root: Path, file: ImageFile) -> str | None:
+def _content_of(root: Path, file: DicomFile) -> str | None:
     """Return a text that only files with the same content share; None if the file is damaged."""
     path = root / file.path
     try:
-        if file.kind == "mask":
+        if file.is_mask:
             with unreadable():
                 return sha256_text(read_dicom(path).to_json(suppress_invalid_tags=True))
-        images = read_headers(path, file.path)
-        if images[0].stored_pixels.num_channels > 1:
+        if not file.frames:
+            return None
+        if file.frames[0].stored_pixels.num_channels > 1:
             return sha256_file(path)
-        return repr([(image.position_lps_mm, pixel_digest(image, path)) for image in images])
+        digest = digest_below(root)
+        return repr([(frame.position_lps_mm, digest(frame)) for frame in file.frames])
     except BadFile:
         return None
 

@@ -161,6 +161,15 @@ class Scan:
         return self.modality == "PT"
 
     @property
+    def frame_keys(self) -> set[tuple[str, int | None]]:
+        """What a SEG or RTSTRUCT may call its DICOM slices; see `frame_sets.FrameKey`."""
+        return {
+            (row.sop_instance_uid, index)
+            for row in self.rows.itertuples()
+            for index in (0 if pd.isna(row.frame_index) else int(row.frame_index), None)
+        }
+
+    @property
     def latent_path(self) -> str | None:
         """The file with a simulation's true surfaces, if there is one."""
         path = self.first_row["latent"]
@@ -191,7 +200,9 @@ class Scan:
         from quorum.images.dicom.pixels import local_path
         from quorum.images.dicom.suv import suv_factors
 
-        factors = suv_factors([local_path(self.root, path) for path in self.rows["path"]])
+        paths = [local_path(self.root, path) for path in self.rows["path"]]
+        frames = [0 if pd.isna(frame) else int(frame) for frame in self.rows["frame_index"]]
+        factors = suv_factors(paths, frames)
         rescale = {column: self.rows[column] * factors for column in ("slope", "intercept")}
         return replace(self, rows=self.rows.assign(**rescale))
 

@@ -58,6 +58,12 @@ class ModelDescription(Settings):
         """The shape of a network's output for one crop."""
         raise NotImplementedError
 
+    @property
+    def takes_single_frames(self) -> bool:
+        """Whether it is applied to a loop's frames one by one, as it learned from 2D images."""
+        extent_mm = self.domain.max_extent_mm[0] if self.domain else 0
+        return self.crop_vox[0] == 1 and extent_mm < 2 * self.spacing_zyx_mm[0]
+
     def with_scale(self, scale: Scale) -> Self:
         """Return a description that resizes 2D images, or keeps their scale, as the user asks.
 
@@ -265,6 +271,11 @@ class ClassifierDescription(ModelDescription):
     def output_shape(self) -> tuple[int, ...]:
         """(class,)."""
         return (len(self.classes),)
+
+    @property
+    def takes_single_frames(self) -> bool:
+        """False: a loop's frames are classified together."""
+        return False
 
     @model_validator(mode="after")
     def _require_a_threshold_per_output(self) -> Self:

@@ -1,10 +1,9 @@
-"""List new images by the table of files, and decide which file is which of a model's channels."""
+"""List new images as `inspect` does, and decide which file is which of a model's channels."""
 
 import contextlib
 import os
-import re
 from collections import defaultdict
-from collections.abc import Container, Iterator, Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -18,30 +17,29 @@ from quorum.folders.file_table import (
     FileRow,
     FileTable,
     FolderQuery,
-    match_patterns,
     may_be_dicom,
     warn_of_outside_files,
 )
-from quorum.folders.files.formats import dicom, files_csv, unlabelled
+from quorum.folders.files import new_images
 from quorum.folders.files.formats.nnunet import CHANNEL_NUMBER
 from quorum.folders.files.formats.unlabelled import UNNAMED_CHANNEL
-from quorum.folders.files.grouping import assign_cases, to_cases
-from quorum.folders.files.listing import NO_ROLE, find_roles
+from quorum.folders.files.grouping import to_cases
+from quorum.folders.files.listing import list_files
 from quorum.folders.files.series_channels import OTHER_CHANNELS, UNCLEAR_CHANNELS
 from quorum.folders.files.unreadable import exclude_unreadable
 from quorum.folders.names import (
-    SEPARATORS,
-    UNSUPPORTED_SUFFIXES,
     image_stem,
-    is_mask_name,
     natural_order,
 )
 from quorum.folders.parsers.declarations import read_declaration
-from quorum.folders.parsers.patterns import WITHHELD_REGEX, PatternEntry, reusable_patterns
+from quorum.folders.parsers.outlines import file_of
+from quorum.folders.parsers.patterns import WITHHELD_REGEX
 from quorum.folders.settings import SETTINGS_FILE, FolderSettings, read_settings
-from quorum.folders.voxels.label_files import looks_like_mask
 from quorum.folders.voxels.reading import segmented_series
-from quorum.images.dicom.files import STACK_MODALITIES, read_identity
+from quorum.images.dicom.image_kinds import is_cross_section
+from quorum.images.dicom.images_2d import frame_path
+from quorum.images.dicom.search import read_file
+from quorum.images.dicom.series_info import stored_uid, volume_name
 from quorum.images.legend import COLOURS
 from quorum.images.limits import BadFile
 from quorum.images.nifti_forms import IN_DOUBT, REPAIR_ADVICE
@@ -53,7 +51,6 @@ from quorum.inference.description import ModelDescription
 
 _EXPECTED = f"an image file ({', '.join(IMAGE_SUFFIXES)}), DICOM, or a folder of them"
 _FIX = "check the path that you gave for the images to predict"
-_MASK = "mask"
 # ASSUME: files that are numbered beyond this are a series of 2D images, not channels (choice).
 _MAX_NUMBERED_CHANNELS = 8
 _UNCHOSEN = (
@@ -61,21 +58,6 @@ _UNCHOSEN = (
     "doesn't store because it may name patients; if this folder has other kinds of images too, "
     "choose the right ones with a file pattern, as in --pattern '{case}_t1.nii.gz'"
 )
-_TRAINING_PATTERNS = "the training's patterns"
-_DETAIL_BY_REASON = {
-    _MASK: (
-        "this file is skipped, because its name and its values, or the folder's layout, say that "
-        "it is a mask"
-    ),
-    OTHER_CHANNELS: (
-        "the model doesn't use a channel of this name; to use this file all the same, choose it "
-        "with a file pattern after --pattern"
-    ),
-    NO_ROLE: (
-        "the file pattern of the images doesn't match this file; to predict it, pass another, as "
-        "in --pattern 'scans/{case}.nii.gz'"
-    ),
-}
 
 
 def root_of(location: Path) -> Path:
@@ -105,7 +87,13 @@ def list_images(
     root = root_of(location)
     settings = read_settings(root, FolderSettings.with_patterns(images=patterns or None))
     query = FolderQuery(
-        root, settings, trusts_patient_ids=True, model_channels=model_channels(model)
+        root,
+        settings,
+        trusts_patient_ids=True,
+        model_channels=model_channels(model),
+        model_volumes=model_volumes(model),
+        is_for_prediction=True,
+        splits_loops=model.takes_single_frames,
     )
     if location.is_dir():
         warn_of_unreadable(root, query.unreadable)
@@ -113,19 +101,8 @@ def list_images(
         _warn_of_outside_files(cases, root)
         if model.num_channels == 1:
             cases = _flag_possible_channels(cases)
-    elif image_stem(location) or not _is_slice(location):
-        name = image_stem(location) or location.name.removesuffix(".dcm")
-        case = FolderCase(name, name, images=(str(location),), spacing_mm=settings.spacing_mm)
-        declared = list(settings.channels or ())
-        is_as_trained = _folded(declared) == _folded(model_channels(model))
-        cases = [with_known_order(case, model.legend, declared if is_as_trained else ())]
     else:
-        warn_of_unreadable(root, query.unreadable)
-        rows = [FileRow(path, "image") for path in query.paths if may_be_dicom(path)]
-        table = unlabelled.list_files(query, rows)
-        cases = [
-            case for case in _to_cases(table, query, model) if location.name in case.all_files()
-        ]
+        cases = _list_file(location, query, model)
     if not cases:
         raise InputError(f"there are no images in {location}", _EXPECTED, _FIX)
     return cases if settings.trusts_sform else list(map(_without_doubtful_header, cases))
@@ -160,6 +137,12 @@ def model_channels(model: ModelDescription) -> tuple[str, ...]:
     return names or tuple(f"channel {number}" for number in range(model.num_channels))
 
 
+def model_volumes(model: ModelDescription) -> tuple[str, ...]:
+    """Return for each of `model_channels` the volume of a series that it was learned from."""
+    volumes = tuple(channel.name_in_file for channel in model.legend.channels)
+    return volumes if len(volumes) == len(model_channels(model)) else ()
+
+
 def channel_sources(case: FolderCase, root: Path, model: ModelDescription) -> str:
     """Return which file became which channel, such as `T1 = p1/t1.nii.gz, T2 = p1/t2.nii.gz`.
 
@@ -170,7 +153,10 @@ def channel_sources(case: FolderCase, root: Path, model: ModelDescription) -> st
         return ""
     files = [os.path.relpath(path, root) for path in case.images]
     if case.is_series:
-        files = [f"the series of {slices[0]}" for slices in case.series_files]
+        files = [
+            f"{volume_name(uid) or 'the series'} of {slices[0]}"
+            for uid, slices in zip(case.images, case.series_files, strict=True)
+        ]
     if len(files) != len(names):
         return (
             f"{', '.join(names)} = the channels of {files[0]}, by their names or else their order"
@@ -215,27 +201,49 @@ def _folded(names: Sequence[str]) -> list[str]:
     return [name.casefold() for name in names]
 
 
-def _is_slice(path: Path) -> bool:
-    with reading(path, _EXPECTED, _FIX, BadFile):
-        return read_identity(path).get("Modality") in STACK_MODALITIES
-
-
 def _list_folder(query: FolderQuery, model: ModelDescription) -> list[FolderCase]:
-    if table := _user_defined_table(query):
-        return _to_cases(_with_cases(table, query), query, model)
+    if table := new_images.as_described(query):
+        return _list_cases(table, query, model)
+    by_patterns = partial(new_images.by_training_patterns, patterns=model.legend.image_patterns)
     # What fits training's layout only in part, as two files for one image do, is read by its names.
-    for find_table in (partial(_table_by_training_patterns, model=model), _table_with_masks):
+    for find_table in (by_patterns, new_images.as_for_training):
         # So is a folder with an image that is too large to look into. Predicting it then says so.
         with contextlib.suppress(InputError, MemoryError):
             table = find_table(query)
-            cases = _to_cases(_with_cases(table, query), query, model) if table else []
+            cases = _list_cases(table, query, model) if table else []
             if any(not case.dropped for case in cases):
                 return cases
-    paths = [*query.image_paths, *filter(may_be_dicom, query.paths)]
-    # As in training, a label map beside DICOM series may have any name.
-    suspects = set(query.image_paths) if dicom.list_files(query) else set()
-    rows = _without_masks([FileRow(path, "image") for path in paths], query.root, suspects)
-    return _to_cases(unlabelled.list_files(query, rows), query, model)
+    return _list_cases(new_images.all_but_masks(query), query, model)
+
+
+def _list_file(path: Path, query: FolderQuery, model: ModelDescription) -> list[FolderCase]:
+    """Return the cases of one file. Only for a DICOM slice are the others in its folder read."""
+    with reading(path, _EXPECTED, _FIX, BadFile):
+        frames = () if image_stem(path) else read_file(query.root, path.name).frames
+    if frames and is_cross_section(frames[0]):
+        warn_of_unreadable(query.root, query.unreadable)
+        rows = [FileRow(name, "image") for name in filter(may_be_dicom, query.paths)]
+        table = list_files(query, FileTable(rows, "the files' names", needs_names=True))
+        names = {row.case for row in table.with_role("image") if row.path == path.name}
+        return [case for case in _image_cases(table, query, model) if case.name in names]
+
+    name = image_stem(path) or path.name.removesuffix(".dcm")
+    images = {name: str(path)}
+    if len(frames) > 1 and query.splits_loops:
+        images = {f"{name}_frame_{k + 1}": frame_path(str(path), k) for k in range(len(frames))}
+    declared = list(query.settings.channels or ())
+    order = declared if _folded(declared) == _folded(query.model_channels) else ()
+    cases = (
+        FolderCase(name, name, (image,), spacing_mm=query.settings.spacing_mm)
+        for name, image in images.items()
+    )
+    return [with_known_order(case, model.legend, order) for case in cases]
+
+
+def _list_cases(table: FileTable, query: FolderQuery, model: ModelDescription) -> list[FolderCase]:
+    """Return the cases of a table's images, and an excluded one for each other image file."""
+    table = list_files(query, table)
+    return [*_image_cases(table, query, model), *new_images.skipped_images(table, query)]
 
 
 def _without_doubtful_header(case: FolderCase) -> FolderCase:
@@ -254,7 +262,7 @@ def _without_doubtful_header(case: FolderCase) -> FolderCase:
 
 def _warn_of_outside_files(cases: Sequence[FolderCase], root: Path) -> None:
     # A case's files start with the root, but those of its series don't.
-    files = (path for case in cases if not case.is_series for path in case.images)
+    files = (file_of(path) for case in cases if not case.is_series for path in case.images)
     paths = [os.path.relpath(path, root) for path in files]
     paths += [path for case in cases for slices in case.series_files for path in slices]
     warn_of_outside_files(root, paths)
@@ -284,86 +292,6 @@ def _flag_possible_channels(cases: Sequence[FolderCase]) -> list[FolderCase]:
     return [flagged.get(case.name, case) for case in cases]
 
 
-def _user_defined_table(query: FolderQuery) -> FileTable | None:
-    """Return the files by the user's patterns or table. The masks that these name may be absent."""
-    settings = query.settings
-    if not settings.images:
-        return files_csv.list_files(query)
-    # This raises the error for a pattern of images that matches nothing.
-    match_patterns(query, FolderSettings.with_patterns(images=settings.images))
-    return FileTable(match_patterns(query, settings, strict=False), "your patterns", settings)
-
-
-def _table_by_training_patterns(query: FolderQuery, model: ModelDescription) -> FileTable | None:
-    # The model is untrusted, so its patterns are limited once more.
-    stored = FolderSettings.with_patterns(images=_entries(model.legend.image_patterns))
-    patterns = reusable_patterns(stored.images or ())
-    limited = FolderSettings.with_patterns(images=_entries(patterns))
-    rows = match_patterns(query, limited, strict=False)
-    if not rows:
-        return None
-    rows = _without_masks(rows, query.root, _named_after_others(rows))
-    return FileTable(rows, _TRAINING_PATTERNS)
-
-
-def _named_after_others(rows: Sequence[FileRow]) -> set[str]:
-    """Return the paths whose name adds words to another's, as `01_ann.png` does to `01.png`.
-
-    The patterns of the training's masks would tell, but they may name readers.
-    """
-    stem_of = {row.path: stem for row in rows if (stem := image_stem(Path(row.path)))}
-    stems = set(stem_of.values())
-    return {
-        path
-        for path, stem in stem_of.items()
-        for gap in re.finditer(f"[{SEPARATORS}]", stem)
-        if stem[: gap.start()] in stems or stem[gap.end() :] in stems
-    }
-
-
-def _entries(patterns: Mapping[str, str]) -> list[PatternEntry]:
-    return [{"pattern": pattern, "channel": channel} for pattern, channel in patterns.items()]
-
-
-def _table_with_masks(query: FolderQuery) -> FileTable | None:
-    """Return the files of a folder that could be trained on, if that explains all its images."""
-    if not query.image_paths:
-        return None
-    table = find_roles(query)
-    explains_all = {row.path for row in table.rows}.issuperset(query.image_paths)
-    return table if explains_all and table.with_role("mask") else None
-
-
-def _without_masks(rows: list[FileRow], root: Path, suspects: Container[str] = ()) -> list[FileRow]:
-    """Set aside the files that have a mask's values, and either its name or a suspect's path."""
-    for row in rows:
-        has_mask_name = not may_be_dicom(row.path) and is_mask_name(row.path)
-        if (has_mask_name or row.path in suspects) and looks_like_mask(root / row.path):
-            row.set_unused(_MASK)
-    return rows
-
-
-def _with_cases(table: FileTable, query: FolderQuery) -> FileTable:
-    """Return a table with only images, each with the name that its case would have in training."""
-    for row in table.rows:
-        if row.role in ("mask", "field_of_view"):
-            row.set_unused(_MASK)
-        elif row.role == "target":
-            row.set_unused("a target")
-    if any(may_be_dicom(row.path) for row in table.with_role("image")):
-        dicom.read_image_headers(table, query)
-    for name, rows in assign_cases(table).items():
-        for row in rows:
-            row.case = name
-    return table
-
-
-def _to_cases(table: FileTable, query: FolderQuery, model: ModelDescription) -> list[FolderCase]:
-    """Return the cases of a table's images, and an excluded one for each other image file."""
-    cases = _image_cases(table, query, model)
-    return [*cases, *_skipped_files(table, query), *_unmatched_dicom(table, query)]
-
-
 def _image_cases(table: FileTable, query: FolderQuery, model: ModelDescription) -> list[FolderCase]:
     names = model_channels(model)
     declared = list(query.settings.channels or read_declaration(query.root).channel_names)
@@ -372,11 +300,13 @@ def _image_cases(table: FileTable, query: FolderQuery, model: ModelDescription) 
         rows_by_case[row.case].append(row)
     by_position = [rows for rows in rows_by_case.values() if _match_channels(rows, names, declared)]
     numbered = {rows[0].case for rows in by_position}
-    if unused := {row.series for row in table.with_role("unused") if row.series}:
+    used = {stored_uid(row.series) for row in table.with_role("image")}
+    others = (row for row in table.with_role("unused") if row.reason == OTHER_CHANNELS)
+    if unused := {stored_uid(row.series) for row in others if row.series} - used:
         LOG.warning("skipped: %d DICOM series of channels that the model doesn't use", len(unused))
 
     in_order = query.settings.replace(channels=dict.fromkeys(names, ""))
-    is_unchosen = table.origin == _TRAINING_PATTERNS and any(
+    is_unchosen = table.origin == new_images.TRAINING_PATTERNS and any(
         WITHHELD_REGEX in pattern for pattern in model.legend.image_patterns
     )
     assumptions = (_UNCHOSEN,) if is_unchosen else ()
@@ -467,37 +397,3 @@ def _why_unclear(name: str, num_files: int, channels: Sequence[str], names: Sequ
 def _exclude(rows: Sequence[FileRow], detail: str) -> None:
     for row in rows:
         row.reason, row.detail = UNCLEAR_CHANNELS, detail
-
-
-def _skipped_files(table: FileTable, query: FolderQuery) -> Iterator[FolderCase]:
-    """Yield an excluded case for each image file that is in no case. DICOM has its own reasons."""
-    used = {row.path for row in table.with_role("image")}
-    reason_of = {row.path: row.reason for row in table.with_role("unused")}
-    for path in query.paths:
-        if path.lower().endswith(UNSUPPORTED_SUFFIXES):
-            dropped = DropReason(
-                "unsupported format",
-                "Quorum can't read this file's format; convert it to PNG or NIfTI",
-            )
-        elif path.lower().endswith(IMAGE_SUFFIXES) and path not in used:
-            reason = reason_of.get(path, NO_ROLE)
-            dropped = DropReason(reason, _DETAIL_BY_REASON.get(reason, table.origin))
-        else:
-            continue
-        yield FolderCase(path, path, images=(str(query.root / path),), dropped=dropped)
-
-
-def _unmatched_dicom(table: FileTable, query: FolderQuery) -> Iterator[FolderCase]:
-    """Yield an excluded case for each DICOM series or 2D image that a table doesn't list."""
-    listed = {row.path for row in table.rows if row.reason != NO_ROLE}
-    unmatched = set(filter(may_be_dicom, query.paths)) - listed
-    if not unmatched:
-        return
-    seen = {row.series for row in table.rows}
-    dropped = DropReason(NO_ROLE, _DETAIL_BY_REASON[NO_ROLE])
-    for header in dicom.index_folder(query).images.to_dict("records"):
-        path = header["path"]
-        image = header["series_uid"] if header["modality"] in STACK_MODALITIES else path
-        if path in unmatched and image not in seen:
-            seen.add(image)
-            yield FolderCase(path, path, images=(str(query.root / path),), dropped=dropped)

@@ -66,15 +66,24 @@ class MaskFiles(NamedTuple):
     suffix: str
     scan: Scan | None
     dicom_format: DicomFormat
+    dicom_2d: str = ""
+    """The path of its image, if that is a 2D DICOM image."""
 
     def write(self, folder: Path, legend: Legend, masks: Iterable[NewMask]) -> None:
-        """Write into `masks` in a folder and, for a series, into `dicom`."""
+        """Write into `masks` in a folder and, for a DICOM image, into `dicom`."""
         formats = {"masks": self.suffix}
-        if self.scan and self.dicom_format != "none" and (masks := list(masks)):
+        is_2d = bool(self.dicom_2d) and self.geometry.shape[0] == 1
+        if (self.scan or is_2d) and self.dicom_format != "none" and (masks := list(masks)):
             formats["dicom"] = self.dicom_format.upper()
         for subfolder, file_format in formats.items():
             writer = MaskWriter(
-                self.name, legend, self.geometry, file_format, self.scan, is_model=True
+                self.name,
+                legend,
+                self.geometry,
+                file_format,
+                self.scan,
+                image_2d=self.dicom_2d,
+                is_model=True,
             )
             writer.write_masks(folder / subfolder, masks, _METHOD)
 
@@ -197,7 +206,14 @@ class SegmentedImage(ImageResult):
             NewMask.of(structure, self.masks.mask(number))
             for number, structure in enumerate(self.legend.structures)
         )
-        files = MaskFiles(name, image.original.geometry, image.suffix, image.scan, dicom_format)
+        files = MaskFiles(
+            name,
+            image.original.geometry,
+            image.suffix,
+            image.scan,
+            dicom_format,
+            image.case.dicom_2d,
+        )
         files.write(folder, self.legend, new_masks)
 
         labels = [structure.label for structure in self.legend.structures]

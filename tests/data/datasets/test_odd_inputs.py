@@ -119,16 +119,16 @@ def list_sources_twice(paths):
     ("change", "repair"),
     [
         (add_duplicates, "2 duplicate slices dropped"),
-        (add_localizer, "1 images skipped"),
+        (add_localizer, None),
     ],
 )
-def test_surplus_images_of_a_series_are_left_out_with_a_note(tmp_path, change, repair):
+def test_surplus_images_of_a_series_are_left_out(tmp_path, change, repair):
     paths, _ = write_patient(tmp_path, "1.2.826.1")
     change(paths)
     (sample,) = read(tmp_path).values()
     assert has_whole_lesion(sample), sample
     assert sample.shape_vox == (len(Z_MM), ROWS, COLUMNS)
-    assert repair in sample.repairs
+    assert sample.repairs == repair
 
 
 @pytest.mark.parametrize("change", [drop_preambles, list_sources_twice])

@@ -308,7 +308,7 @@ def test_a_file_that_was_cut_off_in_its_header_is_listed_as_unreadable(tmp_path)
     whole = first.read_bytes()
     # Cut it off at the tag of Rows, (0028,0010), as after a broken download.
     first.write_bytes(whole[: whole.index(b"\x28\x00\x10\x00")])
-    files, unused = read_index(tmp_path)
+    files, unused, _ = read_index(tmp_path)
     assert len(files) == 1
     assert [file.reason for file in unused] == ["unreadable"]
 
@@ -317,6 +317,6 @@ def test_a_file_that_was_cut_off_in_its_header_is_listed_as_unreadable(tmp_path)
 def test_a_copy_that_was_cut_off_never_hides_the_whole_file(tmp_path, name):
     (whole,) = write_series(tmp_path, [0.0])
     (tmp_path / name).write_bytes(whole.read_bytes()[:-10])
-    files, unused = read_index(tmp_path)
+    files, unused, _ = read_index(tmp_path)
     assert files["path"].tolist() == [whole.name]
     assert unused == [(name, "same instance twice", f"as in {whole.name}")]

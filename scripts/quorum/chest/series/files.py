@@ -1,7 +1,5 @@
-"""The files of an export, also those inside archives, and their headers. Each is parsed once."""
+"""The files of an export, also those inside archives."""
 
-import functools
-import itertools
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
@@ -11,40 +9,20 @@ from quorum.core.archives import SUFFIXES as ARCHIVE_SUFFIXES
 from quorum.core.archives import LocatedFile, is_archive, locate, unpack
 from quorum.core.errors import InputError
 from quorum.core.walking import UnusedFile, walk
-from quorum.images.dicom.files import SliceHeader, read_headers
-from quorum.images.dicom.pixels import pixel_digest
+from quorum.images.dicom.files import SliceHeader
+from quorum.images.dicom.search import digest_below
 from quorum.images.dicom.slice_selection import SliceSelection, select_slices
-from quorum.images.limits import unreadable
 from quorum.images.suffixes import VOLUME_SUFFIXES
 
 # An export in an export in a download.
 _MAX_ARCHIVE_DEPTH = 3
 _UNSUPPORTED_ARCHIVES = r"\.(7z|rar|iso|zst)$"
 """They may hold scans, so they are reported."""
-# More than a patient's CD has; about 4 kB each.
-_NUM_KEPT_HEADERS = 20_000
-
-
-def images_in(source: Path, name: str) -> list[SliceHeader]:
-    """Return `read_headers` of a file below a folder. It is parsed again only if it has changed.
-
-    Raises:
-        BadFile: If it is damaged, or no DICOM image.
-    """
-    path = source / name
-    with unreadable():
-        # For a file in an archive, that is the archive.
-        status = next(
-            ancestor for ancestor in itertools.chain([path], path.parents) if ancestor.exists()
-        ).stat()
-    return _read_version(source.resolve(), name, status.st_size, status.st_ctime_ns)
 
 
 def select_ct_slices(source: Path, images: list[SliceHeader]) -> SliceSelection:
     """Return `select_slices` of a CT's images, whose paths are relative to a folder."""
-    return select_slices(
-        images, ["CT"], lambda image: pixel_digest(image, locate(source, image.path).path)
-    )
+    return select_slices(images, ["CT"], digest_below(source))
 
 
 def on_disk(source: Path, selection: SliceSelection) -> tuple[SliceSelection, list[LocatedFile]]:
@@ -100,8 +78,3 @@ def _entries_of_archive(source: Path, name: str) -> Iterator[str | UnusedFile]:
             yield entry._replace(path=f"{name}/{entry.path}")
         else:
             yield f"{name}/{entry}"
-
-
-@functools.lru_cache(maxsize=_NUM_KEPT_HEADERS)
-def _read_version(source: Path, name: str, *_version: int) -> list[SliceHeader]:
-    return read_headers(locate(source, name).path, name)

@@ -15,14 +15,16 @@ from quorum.chest.series.ct_series import (
     with_slices,
 )
 from quorum.chest.series.ct_volumes import SIZE_UNKNOWN, read_ct_header, read_ct_stack
-from quorum.chest.series.files import images_in, on_disk, select_ct_slices
+from quorum.chest.series.files import on_disk, select_ct_slices
 from quorum.chest.series.plausibility import check_hu, check_voxel_size, shows_body
 from quorum.chest.series.survey import Survey, SurveyedSeries, survey
 from quorum.core.archives import LocatedFile, locate
 from quorum.core.errors import InputError
 from quorum.core.walking import warn_of_unreadable
 from quorum.images.dicom.files import count_expected_images
-from quorum.images.dicom.series_info import SeriesInfo, count_patients
+from quorum.images.dicom.frame_sets import frames_of_volume
+from quorum.images.dicom.search import digest_below, read_frames
+from quorum.images.dicom.series_info import VOLUME_MARK, SeriesInfo, count_patients
 from quorum.images.geometry import Geometry
 from quorum.images.limits import FETCH_AGAIN, BadFile
 from quorum.images.local_files import DAMAGE_REASONS
@@ -116,14 +118,15 @@ def open_files(source: Path, paths: Sequence[str], series_uid: str) -> Scan:
 
 def _open_dicom(source: Path, paths: Sequence[str], series_uid: str) -> Scan:
     """Read one series' DICOM files into memory, as a scan on a regular grid with its repairs."""
-    images = [image for path in paths for image in images_in(source, path)]
+    images = [image for path in paths for image in read_frames(source, path)]
+    images = frames_of_volume(series_uid, images, digest_below(source))
     selection, files = on_disk(source, select_ct_slices(source, images))
     volume = regular_volume(read_dicom_stack(selection))
     _check_plausible(volume)
 
     repairs = list(volume.repairs)
     num_expected = count_expected_images(images)
-    if len(images) < num_expected:
+    if len(images) < num_expected and VOLUME_MARK not in series_uid:
         repairs.insert(0, f"only {len(images)} of its {num_expected} slices found")
 
     chest = RoughChest(volume.hu, volume.geometry)

@@ -6,13 +6,13 @@ from collections import defaultdict
 from pathlib import Path
 
 from quorum.chest.series.ct_volumes import read_ct_header
-from quorum.chest.series.files import images_in, through_archives
+from quorum.chest.series.files import through_archives
 from quorum.chest.series.survey import Survey
 from quorum.core.archives import SUFFIXES as ARCHIVE_SUFFIXES
 from quorum.core.archives import locate
 from quorum.core.walking import UnusedFile, walk_files
-from quorum.images.dicom.files import read_identity
-from quorum.images.dicom.series_info import SeriesInfo, count_patients, patient_labels, series_info
+from quorum.images.dicom.search import read_file
+from quorum.images.dicom.series_info import SeriesInfo, count_patients, patient_labels
 from quorum.images.limits import BadFile
 from quorum.images.local_files import DAMAGE_REASONS
 from quorum.images.volume_files import is_volume
@@ -87,8 +87,6 @@ def _may_be_ct(volume: Path) -> bool:
 def _info_of(folder: Path, name: str) -> SeriesInfo | None:
     """Return the patient and series of a DICOM image, even without its pixels; else None."""
     with contextlib.suppress(BadFile):
-        return images_in(folder, name)[0].info
-    with contextlib.suppress(BadFile):
-        header = read_identity(locate(folder, name).path)
-        return series_info(header) if "Rows" in header else None
+        file = read_file(folder, name)
+        return None if file.is_mask else file.info
     return None

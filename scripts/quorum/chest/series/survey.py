@@ -13,15 +13,13 @@ from typing import TypeAlias
 from quorum.chest.series.choice import UsableSeries, estimate_lung_ml, rank_series
 from quorum.chest.series.ct_series import with_slices
 from quorum.chest.series.ct_volumes import read_ct_header
-from quorum.chest.series.files import images_in, on_disk, select_ct_slices, through_archives
+from quorum.chest.series.files import on_disk, select_ct_slices, through_archives
 from quorum.core.archives import is_archive, locate, unpack
 from quorum.core.errors import InputError
 from quorum.core.walking import UnusedFile, walk
-from quorum.images.dicom.files import SliceHeader
+from quorum.images.dicom.search import DicomFile, find_series, read_file
 from quorum.images.dicom.series_info import (
     SeriesInfo,
-    identify_series,
-    join_across_midnight,
     patient_labels,
     stored_uid,
 )
@@ -95,7 +93,7 @@ def _survey_entries(source: Path, entries: Iterable[str | UnusedFile]) -> Survey
     """Return the series among files that are relative to `source`, as `walk` yields them."""
     unused = []
     volumes = []
-    images: list[SliceHeader] = []
+    images = []
     for entry in through_archives(source, entries):
         if isinstance(entry, UnusedFile):
             unused.append(entry)
@@ -103,18 +101,18 @@ def _survey_entries(source: Path, entries: Iterable[str | UnusedFile]) -> Survey
             volumes.append(_survey_volume(source, entry))
         else:
             try:
-                images += images_in(source, entry)
+                file = read_file(source, entry)
+                if file.fault:
+                    raise file.fault
+                images += [] if file.is_mask else [file]
             except BadFile as error:
                 unused.append(UnusedFile(entry, error.reason, error.detail))
 
-    images.sort(key=lambda image: image.path)
-    infos = join_across_midnight([image.info for image in images])
-    images = [replace(image, info=info) for image, info in zip(images, infos, strict=True)]
-    series_by_patient: dict[str, dict[str, list[SliceHeader]]] = defaultdict(dict)
-    for image, patient, uid in zip(
-        images, patient_labels(infos), identify_series(infos), strict=True
-    ):
-        series_by_patient[patient].setdefault(uid, []).append(image)
+    all_series = find_series(images)
+    patients = patient_labels([files[0].info for files in all_series.values()])
+    series_by_patient: dict[str, dict[str, list[DicomFile]]] = defaultdict(dict)
+    for patient, (uid, files) in zip(patients, all_series.items(), strict=True):
+        series_by_patient[patient][uid] = files
     surveyed = []
     for series in series_by_patient.values():
         surveyed += _choose_for_patient(source, series)
@@ -134,25 +132,26 @@ def _survey_volume(source: Path, name: str) -> SurveyedSeries:
     )
 
 
-def _describe_images(source: Path, series_uid: str, images: list[SliceHeader]) -> SurveyedSeries:
+def _describe_images(source: Path, series_uid: str, files: list[DicomFile]) -> SurveyedSeries:
     """Return a DICOM series as it is before its slices are selected."""
-    thickness_mm = images[0].slice_thickness_mm
+    thickness_mm = files[0].frames[0].slice_thickness_mm
     info = replace(
-        images[0].info,
+        files[0].info,
         series_uid=series_uid,
-        num_slices=len(images),
+        num_slices=sum(len(file.frames) for file in files),
         slice_thickness_mm=thickness_mm if thickness_mm > 0 else None,
     )
-    return SurveyedSeries(info, source, paths=tuple(dict.fromkeys(image.path for image in images)))
+    return SurveyedSeries(info, source, paths=tuple(file.path for file in files))
 
 
 def _choose_for_patient(
-    source: Path, images_by_uid: Mapping[str, list[SliceHeader]]
+    source: Path, files_by_uid: Mapping[str, list[DicomFile]]
 ) -> list[SurveyedSeries]:
     """Return a patient's series, with the best of each study marked as chosen."""
-    series = {uid: _describe_images(source, uid, images) for uid, images in images_by_uid.items()}
+    series = {uid: _describe_images(source, uid, files) for uid, files in files_by_uid.items()}
     selections = {}
-    for uid, images in images_by_uid.items():
+    for uid, files in files_by_uid.items():
+        images = [frame for file in files for frame in file.frames]
         try:
             selections[uid] = select_ct_slices(source, images)
         except BadFile as error:

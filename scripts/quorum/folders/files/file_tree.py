@@ -135,4 +135,5 @@ def _split_extension(name: str) -> tuple[str, str]:
         if name.endswith(extension):
             return name.removesuffix(extension), extension
     stem, dot, extension = name.rpartition(".")
-    return stem, dot + extension
+    # A DICOM file may have no extension, or be named after its UID.
+    return (stem, dot + extension) if stem and not extension.isdigit() else (name, "")

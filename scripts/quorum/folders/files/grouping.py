@@ -194,7 +194,7 @@ def mask_source(row: FileRow, root: Path) -> MaskSource:
 
 
 def _images(channels: Mapping[str, Sequence[FileRow]], root: Path) -> tuple[str, ...]:
-    return tuple(first.series or str(root / first.path) for first, *_ in channels.values())
+    return tuple(first.image_in(root) for first, *_ in channels.values())
 
 
 def _series_files(channels: Mapping[str, Sequence[FileRow]]) -> tuple[tuple[str, ...], ...]:

@@ -12,6 +12,7 @@ from quorum.folders.file_table import (
     FileTable,
     FolderQuery,
     match_patterns,
+    may_be_dicom,
     unsupported_format_error,
 )
 from quorum.folders.files import grouping, layouts, patients
@@ -21,10 +22,12 @@ from quorum.folders.files.formats import (
     case_table,
     datalist,
     dicom,
+    dicom_pairs,
     files_csv,
     nnunet,
     object_files,
     patient_table,
+    unlabelled,
 )
 from quorum.folders.files.formats.annotated_images import AnnotatedImages
 from quorum.folders.files.target_names import with_image_patterns
@@ -41,6 +44,7 @@ FORMATS: tuple[Callable[[FolderQuery], FileTable | None], ...] = (
     annotated_images.list_files,
     layouts.list_pairs,
     object_files.list_files,
+    dicom_pairs.list_files,
     dicom.list_files,
     patient_table.list_files,
     layouts.list_masks_or_classes,
@@ -49,6 +53,7 @@ FORMATS: tuple[Callable[[FolderQuery], FileTable | None], ...] = (
 
 NO_ROLE = "outside the layout"
 NOT_AN_IMAGE = "not an image"
+UNSUPPORTED = "unsupported format"
 
 
 def find_roles(query: FolderQuery) -> FileTable:
@@ -84,15 +89,41 @@ def find_roles(query: FolderQuery) -> FileTable:
     return _list_boxes_or_other_labels(annotated, query)
 
 
-def list_files(query: FolderQuery) -> FileTable:
+def list_files(query: FolderQuery, table: FileTable | None = None) -> FileTable:
     """Return a row for every readable file. Each row with a role has a case and a patient.
+
+    Args:
+        query: The folder. If it `is_for_prediction`, only images keep their role, and a case needs
+            neither a label nor a patient.
+        table: The files' roles; by default, those of `find_roles`.
 
     Raises:
         InputError: As `find_roles` does, or if the files don't add up to cases.
     """
-    table = find_roles(query)
+    table = table or find_roles(query)
+    if query.is_for_prediction:
+        for row in table.rows:
+            if row.role not in ("image", "unused"):
+                row.set_unused("a target" if row.role == "target" else dicom.MASK)
+        table.has_dicom = any(may_be_dicom(row.path) for row in table.with_role("image"))
     if table.has_dicom:
         dicom.read_headers(table, query)
+    if query.is_for_prediction:
+        _group_new_images(table, query)
+    else:
+        _group_labelled_images(table, query)
+
+    listed = {file_of(row.path) for row in table.rows}
+    listed.update(entry.path for entry in query.unreadable)
+    table.rows += [
+        FileRow(path, "unused", reason=_why_unused(path))
+        for path in query.paths
+        if path not in listed
+    ]
+    return table
+
+
+def _group_labelled_images(table: FileTable, query: FolderQuery) -> None:
     if (query.needs_images or table.has_boxes) and not table.with_role("image"):
         raise InputError(
             f"{query.root} has masks, but no images ({table.origin})",
@@ -109,14 +140,15 @@ def list_files(query: FolderQuery) -> FileTable:
     grouping.mark_incomplete(rows_by_case, table, query)
     patients.separate_parts(rows_by_case, table, query.settings)
 
-    listed = {file_of(row.path) for row in table.rows}
-    listed.update(entry.path for entry in query.unreadable)
-    table.rows += [
-        FileRow(path, "unused", reason=_why_unused(path))
-        for path in query.paths
-        if path not in listed
-    ]
-    return table
+
+def _group_new_images(table: FileTable, query: FolderQuery) -> None:
+    """Give each image the name that its case would have in training, or else that of its files."""
+    if table.needs_names:
+        unlabelled.name_cases(table, query)
+        return
+    for name, rows in grouping.assign_cases(table).items():
+        for row in rows:
+            row.case = name
 
 
 def _contradicted_path(table: FileTable, query: FolderQuery) -> str | None:
@@ -189,7 +221,7 @@ def _add_fields_of_view(table: FileTable, query: FolderQuery) -> None:
 def _why_unused(path: str) -> str:
     if path.lower().endswith((*IMAGE_SUFFIXES, ".dcm")):
         return NO_ROLE
-    return "unsupported format" if path.lower().endswith(UNSUPPORTED_SUFFIXES) else NOT_AN_IMAGE
+    return UNSUPPORTED if path.lower().endswith(UNSUPPORTED_SUFFIXES) else NOT_AN_IMAGE
 
 
 def _no_layout_error(query: FolderQuery) -> InputError:

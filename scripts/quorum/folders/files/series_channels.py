@@ -1,18 +1,20 @@
-"""Decide which DICOM series of an examination are the channels of one image."""
+"""Decide which DICOM series of an examination, or volumes of one, are the channels of one image."""
 
 from collections import Counter, defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import zip_longest
 from pathlib import Path, PurePosixPath
 from typing import NamedTuple
-
-import pandas as pd
 
 from quorum.core.errors import DropReason
 from quorum.folders.facts import joined
 from quorum.folders.file_table import FileRow, FolderQuery
+from quorum.folders.files.dicom_images import DicomImage, group_images
+from quorum.folders.files.series_volumes import is_volume_called, pick_volume, why_missing
 from quorum.folders.names import natural_order
 from quorum.folders.settings import SETTINGS_FILE
 from quorum.images.dicom.files import read_identity
+from quorum.images.dicom.frame_sets import is_in_cycle
 from quorum.images.limits import BadFile
 
 OTHER_CHANNELS = "other channels"
@@ -21,6 +23,9 @@ UNCLEAR_CHANNELS = "unclear channels"
 """Why a case is excluded: its files don't give exactly one image for each channel."""
 
 _COMMON_NAMES = {"PT": "PET"}
+# ASSUME: more volumes than this are a time series or a diffusion tensor's directions, which nobody
+# would list as channels (choice).
+_MAX_OFFERED_VOLUMES = 8
 
 
 class _SeriesNames(NamedTuple):
@@ -31,63 +36,52 @@ class _SeriesNames(NamedTuple):
     description: str
 
 
-class _Series(NamedTuple):
-    rows: list[FileRow]
-    names: _SeriesNames
+def join_series(
+    images: Sequence[DicomImage], channels: Sequence[str], volumes: Sequence[str] = ()
+) -> None:
+    """Make each examination one case, with a volume for each of some channels.
 
-    def is_called(self, channel: str) -> bool:
-        """Only whole names count: `T1 post` and `T2 FLAIR` are neither T1 nor T2."""
-        return channel.casefold() in map(str.casefold, (*self.names, self.rows[0].modality))
-
-
-def join_series(rows: Sequence[FileRow], headers: pd.DataFrame, channels: Sequence[str]) -> None:
-    """Make each examination one case, with a series for each of some channels.
-
-    A channel is the series whose modality, folder or description is that channel's name. Other
-    series become unused. If a channel has no series, or several, the case's rows get a reason.
+    A channel is the series whose modality, folder or description is that channel's name. Or it is a
+    volume of a series, such as `b1000` or `DCE phase 2`. Other volumes become unused. If a channel
+    has no volume, or several, the case's rows get a reason.
 
     Args:
-        rows: The slices' rows, with their series and patients. They are changed in place. Where a
-            pattern has given them a case, that takes the place of the examination.
-        headers: Their rows of the table `files`.
+        images: Volumes, whose rows are changed in place. Where a pattern has given them a case,
+            that takes the place of the examination.
         channels: The channels' names.
+        volumes: For a model's channels, the name of the volume that each was learned from, if any.
     """
-    for (_, case), examination in _examinations(rows, headers).items():
-        fault = _why_unclear(examination, channels)
-        names = [_channel_of(series, channels) for series in examination]
-        for series, name in zip(examination, names, strict=True):
-            # A table of files must tell a case's series apart, even if they are no channels.
-            channel = name if name and names.count(name) == 1 else series.rows[0].series
-            for row in series.rows:
-                row.case, row.channel = case, channel
-                if fault:
-                    row.reason, row.detail = UNCLEAR_CHANNELS, fault
-                elif not name:
-                    row.set_unused(OTHER_CHANNELS)
+    for examination in group_images(images, lambda image: image.examination):
+        _, case = examination[0].examination
+        channel_of, fault = _find_channels(examination, channels, volumes)
+        for image in examination:
+            for row in image.rows:
+                # A table of files must tell a case's series apart, even if they are no channels.
+                row.case, row.channel = case, channel_of.get(image, row.series)
+            if fault:
+                image.exclude(UNCLEAR_CHANNELS, fault)
+            elif image not in channel_of:
+                image.set_unused(OTHER_CHANNELS)
 
 
-def propose_channels(rows: Sequence[FileRow], headers: pd.DataFrame) -> tuple[str, ...]:
-    """Return the most names with which `join_series` gives most patients an image; or none.
-
-    The arguments are those of `join_series`, but the rows don't change.
-    """
-    examinations = _examinations(rows, headers)
-    num_patients = len({patient for patient, _ in examinations})
+def propose_channels(images: Sequence[DicomImage]) -> tuple[str, ...]:
+    """Return the most names with which `join_series` gives most patients an image; or none."""
+    examinations = list(group_images(images, lambda image: image.examination))
+    num_patients = len({image.first.patient for image in images})
     proposals = []
     for kind in _SeriesNames._fields:
         patients_by_name = defaultdict(set)
-        for (patient, _), examination in examinations.items():
-            counts = Counter(getattr(series.names, kind) for series in examination)
-            for name, count in counts.items():
+        for examination in examinations:
+            for name, count in Counter(_possible_names(examination, kind)).items():
                 if name and count == 1:
-                    patients_by_name[name].add(patient)
+                    patients_by_name[name].add(examination[0].first.patient)
         names = [name for name, some in patients_by_name.items() if 2 * len(some) > num_patients]
         complete = {
-            patient
-            for (patient, _), examination in examinations.items()
-            if not _why_unclear(examination, names)
+            examination[0].first.patient
+            for examination in examinations
+            if len(names) > 1 and not _find_channels(examination, names)[1]
         }
-        if len(names) > 1 and 2 * len(complete) > num_patients:
+        if 2 * len(complete) > num_patients:
             proposals.append(tuple(sorted(names, key=natural_order)))
     return max(proposals, key=len, default=())
 
@@ -122,45 +116,79 @@ def why_not_overlaid(channels: Mapping[str, FileRow], query: FolderQuery) -> Dro
     return None
 
 
-def _examinations(
-    rows: Sequence[FileRow], headers: pd.DataFrame
-) -> dict[tuple[str, str], list[_Series]]:
-    """Return the series by their patient and case. Without a case, their study's UID is one."""
-    first_headers = headers.drop_duplicates("series_uid").set_index("series_uid")
-    study_of = first_headers["study_uid"].fillna("").to_dict()
-    description_of = first_headers["description"].fillna("").to_dict()
-    rows_by_series = defaultdict(list)
-    for row in rows:
-        rows_by_series[row.series].append(row)
-    examinations = defaultdict(list)
-    for uid, slices in rows_by_series.items():
-        first = slices[0]
-        names = _SeriesNames(
-            modality=_COMMON_NAMES.get(first.modality, first.modality),
-            folder=PurePosixPath(first.path).parent.name.strip(),
-            description=description_of[uid].strip(),
-        )
-        case = first.case or study_of[uid] or first.patient
-        examinations[first.patient, case].append(_Series(slices, names))
-    return examinations
+def _names_of(image: DicomImage) -> _SeriesNames:
+    row = image.first
+    return _SeriesNames(
+        modality=_COMMON_NAMES.get(row.modality, row.modality),
+        folder=PurePosixPath(row.path).parent.name.strip(),
+        description=image.frame_set.frames[0].info.description,
+    )
 
 
-def _channel_of(series: _Series, channels: Sequence[str]) -> str:
-    """Return the one channel that a series is named after; empty if there are none or several."""
-    matches = [channel for channel in channels if series.is_called(channel)]
-    return matches[0] if len(matches) == 1 else ""
+def _possible_names(examination: Sequence[DicomImage], kind: str) -> Iterator[str]:
+    """Yield a name for each series by one of the `_SeriesNames`, or for each of its few volumes."""
+    counts = Counter(image.frame_set.name for image in examination)
+    for siblings in group_images(examination, lambda image: image.series):
+        series_name = getattr(_names_of(siblings[0]), kind)
+        names = [image.frame_set.name for image in siblings]
+        if not 1 < len(names) <= _MAX_OFFERED_VOLUMES or any(map(is_in_cycle, names)):
+            yield series_name
+            continue
+        for name in names:
+            yield name if counts[name] == 1 else f"{series_name} {name}"
 
 
-def _why_unclear(examination: Sequence[_Series], channels: Sequence[str]) -> str:
-    counts = Counter(_channel_of(series, channels) for series in examination)
-    for channel in channels:
-        if counts[channel] != 1:
-            return (
-                f"{counts[channel]} of its {len(examination)} series have {channel} as their "
-                "modality, folder or description, but exactly one must; rename the series' "
-                "folders, or write a file pattern with {channel}"
-            )
-    return ""
+def _find_channels(
+    examination: Sequence[DicomImage], channels: Sequence[str], volumes: Sequence[str] = ()
+) -> tuple[dict[DicomImage, str], str]:
+    """Return the channel of each volume that is one, and why the case is unclear, if it is."""
+    channel_of: dict[DicomImage, str] = {}
+    faults = []
+    for channel, volume in zip_longest(channels, volumes, fillvalue=""):
+        matches = _volumes_called(examination, channel)
+        if not matches:
+            called = [image for image in examination if _is_series_called(image, channel)]
+            for siblings in group_images(called, lambda image: image.series):
+                if picked := pick_volume(siblings, volume):
+                    matches.append(picked)
+                else:
+                    faults.append(why_missing(siblings, volume))
+        if len(matches) == 1 and matches[0] not in channel_of:
+            channel_of[matches[0]] = channel
+        else:
+            faults.append(_why_unclear(examination, channel, len(matches)))
+    return channel_of, "" if len(channel_of) == len(channels) else faults[0]
+
+
+def _volumes_called(examination: Sequence[DicomImage], channel: str) -> list[DicomImage]:
+    """Return the volumes that a name means, with or without that of their series before it."""
+
+    def is_called(image: DicomImage) -> bool:
+        prefixes = ("", *(f"{name} ".casefold() for name in _names_of(image)))
+        names = (channel.casefold().removeprefix(prefix) for prefix in prefixes)
+        return any(map(image.frame_set.is_called, names))
+
+    if named := list(filter(is_called, examination)):
+        return named
+    if any(_is_series_called(image, channel) for image in examination):
+        return []
+    return [image for image in examination if is_volume_called(image, channel)]
+
+
+def _is_series_called(image: DicomImage, channel: str) -> bool:
+    """Only whole names count: `T1 post` and `T2 FLAIR` are neither T1 nor T2."""
+    return channel.casefold() in map(str.casefold, (*_names_of(image), image.first.modality))
+
+
+def _why_unclear(examination: Sequence[DicomImage], channel: str, count: int) -> str:
+    num_series = len({image.series for image in examination})
+    names = [image.frame_set.name for image in examination if image.frame_set.name]
+    volumes = f", or name a volume, such as {joined(names[:_MAX_OFFERED_VOLUMES])}" if names else ""
+    return (
+        f"{count} of its {num_series} series have {channel} as their modality, folder or "
+        "description, but exactly one must, and for no other channel; rename the series' folders, "
+        f"or write a file pattern with {{channel}}{volumes}"
+    )
 
 
 def _frame_of_reference(path: Path) -> str:

@@ -15,6 +15,8 @@ from quorum.folders.masks.label_names import match_names
 from quorum.folders.settings import SETTINGS_FILE, OpenQuestionError
 from quorum.folders.voxels.survey import FAT_HU, CaseSurvey, ChannelValues
 from quorum.images.channel_names import are_same_names, common_names
+from quorum.images.dicom.frame_sets import is_in_cycle
+from quorum.images.dicom.series_info import volume_name
 from quorum.images.dicom.suv import NO_SUV
 from quorum.images.identical_channels import group_identical
 from quorum.images.legend import (
@@ -91,6 +93,9 @@ def describe_channels(
             channel = _ignore_bright_spots(channel, list(values.values()))
         if stated and not are_same_names(stated, names):
             channel = replace(channel, name_in_file=stated[index])
+        if volume := _learned_volume(cases, index, name):
+            channel = replace(channel, name_in_file=volume)
+            origin += f"; the volume {volume} of each series"
         channels[channel] = origin
     return channels
 
@@ -234,6 +239,7 @@ def _are_2d_images(cases: Sequence[FolderCase], surveys: Mapping[str, CaseSurvey
         len(case.images) == 1
         and (
             surveys[case.name].shape_vox[0] == 1
+            or case.dicom_2d
             or Path(case.images[0]).suffix.lower() in RASTER_SUFFIXES
         )
         for case in cases
@@ -253,6 +259,20 @@ def _channel_names(
     if len(names) != num_channels or not all(names):
         names = list(stated) or ["image"] * num_channels
     return [f"{name} {k}" if names.count(name) > 1 else name for k, name in enumerate(names)]
+
+
+def _learned_volume(cases: Sequence[FolderCase], index: int, channel: str) -> str:
+    """Return the name of the volume that prediction must take from a series for a channel.
+
+    It is empty if a model of one channel has seen several volumes, or a phase of a cycle that its
+    channel isn't named after. Such a model is applied to every volume.
+    """
+    names = Counter(volume_name(case.images[index]) for case in cases if case.is_series)
+    usual = max(names, key=names.__getitem__, default="")
+    if len(cases[0].images) > 1:
+        return usual
+    is_any_phase = is_in_cycle(usual) and not usual.endswith(channel.casefold())
+    return "" if is_any_phase or len(names.keys() - {""}) > 1 else usual
 
 
 def _series_unit(values: Mapping[str, ChannelValues]) -> tuple[str, str]:

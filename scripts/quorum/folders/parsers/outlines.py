@@ -25,6 +25,7 @@ from quorum.core.errors import Dropped, InputError
 from quorum.core.files import read_text
 from quorum.core.yaml_files import Block
 from quorum.folders.parsers.declarations import MALFORMED, read_json_object
+from quorum.images.dicom.images_2d import split_frame_path
 from quorum.images.limits import BadFile, check_size
 
 IGNORED = -1
@@ -100,9 +101,9 @@ def is_yolo(path: str) -> bool:
 
 
 def file_of(path: str) -> str:
-    """Return a mask's path without the id of a COCO image, or the line of a spreadsheet."""
+    """Return a path without the id of a COCO image, a spreadsheet's line, or a frame."""
     match = _PATH.fullmatch(path)
-    return match["file"] if match else path
+    return match["file"] if match else split_frame_path(path)[0]
 
 
 def is_crowd(annotation: Block) -> bool:

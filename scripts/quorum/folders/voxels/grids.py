@@ -1,6 +1,7 @@
 """Put a case's files on one grid: masks by their world coordinates, channels by interpolation."""
 
 import itertools
+import os
 from collections.abc import Mapping
 from typing import Literal, NamedTuple, TypeAlias
 
@@ -17,7 +18,7 @@ from quorum.images.limits import MAX_VALUES
 from quorum.images.nifti_forms import are_alike
 from quorum.images.resampling import average_to_voxel_size
 from quorum.images.scans import Scan
-from quorum.images.suffixes import RASTER_SUFFIXES
+from quorum.images.suffixes import IMAGE_SUFFIXES, RASTER_SUFFIXES
 from quorum.images.usable_files import require_same_grid
 from quorum.images.whole_series import acquired_geometry, axial_array, axial_geometry, series_slices
 
@@ -65,8 +66,11 @@ class CaseGrid(NamedTuple):
 
 def has_spacing(path: str, geometry: Geometry) -> bool:
     """Return whether a file says how large its pixels are. In a 2D image, 1 stands for unknown."""
-    is_2d = _has_no_position(path) or geometry.shape[0] == 1
-    return not (is_2d and set(geometry.spacing_mm) == {1.0})
+    if set(geometry.spacing_mm) != {1.0}:
+        return True
+    # A series has a UID in place of a path.
+    is_loop = not path.lower().endswith(IMAGE_SUFFIXES) and os.path.isfile(path)
+    return not (_has_no_position(path) or geometry.shape[0] == 1 or is_loop)
 
 
 def to_canonical(array: Array, geometry: Geometry) -> Array:

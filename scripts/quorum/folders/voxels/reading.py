@@ -5,7 +5,7 @@ import functools
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from itertools import islice, zip_longest
+from itertools import chain, islice, zip_longest
 from pathlib import Path
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
@@ -30,9 +30,12 @@ from quorum.folders.voxels.grids import (
 )
 from quorum.folders.voxels.label_files import LabelFile, read_labels
 from quorum.images.channel_names import in_order_of
-from quorum.images.dicom.files import read_identity, referenced_series_uid
-from quorum.images.dicom.series_info import stored_uid
-from quorum.images.dicom_masks.reading import read_segments
+from quorum.images.dicom.files import SliceHeader, read_identity, referenced_series_uid
+from quorum.images.dicom.frame_sets import FrameKey, frame_keys
+from quorum.images.dicom.images_2d import read_header_2d
+from quorum.images.dicom.series_info import VOLUME_MARK, stored_uid
+from quorum.images.dicom_masks.reading import read_segments, read_segments_2d
+from quorum.images.dicom_masks.references import read_references
 from quorum.images.geometry import Geometry
 from quorum.images.instances import Instance
 from quorum.images.legend import COLOURS, HU, Legend, format_label
@@ -217,7 +220,7 @@ def grid_file(case: FolderCase, scans: Sequence[Scan], known: Headers = _NO_HEAD
                 return path
     by_readers = [mask for mask in case.masks if not mask.is_model] or case.masks
     if dicom_paths := [mask.path for mask in by_readers if mask.is_dicom]:
-        return segmented_series(case, min(dicom_paths))
+        return segmented_series(case, min(dicom_paths), scans)
     for _, mask_geometry in islice(read_mask_headers(case, known), 1):
         for path, scan in zip_longest(case.images, scans):
             geometry = scan.geometry if scan else known.get(path) or read_usable_geometry(path)
@@ -231,18 +234,43 @@ def grid_scan(case: FolderCase, scans: Sequence[Scan]) -> Scan | None:
     return scans[case.images.index(grid_file(case, scans))] if scans else None
 
 
-def segmented_series(case: FolderCase, path: str) -> str:
-    """Return the UID of the series among a case's images that a SEG or RTSTRUCT file belongs to.
+def image_frames(case: FolderCase, root: Path) -> Iterator[tuple[str, set[FrameKey] | None]]:
+    """Yield the series of each of a case's DICOM images, with its frames unless it has all."""
+    with contextlib.suppress(Dropped):
+        if case.dicom_2d:
+            for frame in map(_frame_2d, case.images):
+                yield frame.info.series_uid, frame_keys([frame])
+        elif any(VOLUME_MARK in uid for uid in case.images) and case.is_series:
+            for uid, scan in zip(case.images, open_scans(case, root), strict=True):
+                yield stored_uid(uid), scan.frame_keys if VOLUME_MARK in uid else None
+        elif case.is_series:
+            yield from ((uid, None) for uid in case.images)
+
+
+def segmented_series(case: FolderCase, path: str, scans: Sequence[Scan] = ()) -> str:
+    """Return the one of a case's `images` that a SEG or RTSTRUCT file belongs to.
 
     That is the first one, unless the file refers to another. An anonymised file may refer to none.
+    Only with the case's `open_scans` are the volumes of one series told apart.
     """
-    if len(case.images) > 1:
-        # A file that has become unreadable fails again with its masks, which gives the reason.
-        with contextlib.suppress(BadFile):
-            referenced = referenced_series_uid(read_identity(path))
-            for uid in case.images:
-                if stored_uid(uid) == referenced:
-                    return uid
+    if len(case.images) == 1:
+        return case.images[0]
+    if not case.is_series:
+        frames_of = {image: frame_keys([_frame_2d(image)]) for image in case.images}
+    elif any(VOLUME_MARK in uid for uid in case.images):
+        frames_of = {uid: scan.frame_keys for uid, scan in zip(case.images, scans, strict=False)}
+    else:
+        frames_of = {}
+    planes = chain.from_iterable(read_references(Path(path)).values()) if frames_of else ()
+    drawn = set().union(*planes)
+    if own := [image for image, frames in frames_of.items() if frames & drawn]:
+        return own[0]
+    # A file that has become unreadable fails again with its masks, which gives the reason.
+    with contextlib.suppress(BadFile):
+        referenced = referenced_series_uid(read_identity(path))
+        for uid in case.images:
+            if stored_uid(uid) == referenced:
+                return uid
     return case.images[0]
 
 
@@ -332,8 +360,10 @@ def read_masks(
     for path in dict.fromkeys(source.path for source in case.masks):
         sources = [source for source in case.masks if source.path == path]
         try:
-            if sources[0].is_dicom:
-                scan = scans[case.images.index(segmented_series(case, path))]
+            if sources[0].is_dicom and not scans:
+                masks = _read_dicom_file_2d(sources, segmented_series(case, path))
+            elif sources[0].is_dicom:
+                scan = scans[case.images.index(segmented_series(case, path, scans))]
                 masks = _read_dicom_file(sources, scan, grid)
             elif sources[0].coding == "boxes":
                 masks = [_box_masks(source, shape) for source in sources]
@@ -460,6 +490,20 @@ def _read_dicom_file(sources: Sequence[MaskSource], scan: Scan, grid: CaseGrid) 
             resampled = resample_labels(layers, geometry, grid.geometry, 0, path, grid)
             segments[number] = Mask.of(resampled[0] > 0)
     return [[segments[number] for number in source.values or ()] for source in sources]
+
+
+def _read_dicom_file_2d(sources: Sequence[MaskSource], image: str) -> list[list[Mask]]:
+    numbers = {number for source in sources for number in source.values or ()}
+    segments = read_segments_2d(Path(sources[0].path), _frame_2d(image), numbers)
+    return [[segments[number] for number in source.values or ()] for source in sources]
+
+
+def _frame_2d(image: str) -> SliceHeader:
+    try:
+        frames, _ = read_header_2d(Path(image))
+    except BadFile as error:
+        raise Dropped(error.reason, f"{image}: {error.detail}") from error
+    return frames[0]
 
 
 def _box_masks(source: MaskSource, shape: tuple[int, ...]) -> list[Mask]:

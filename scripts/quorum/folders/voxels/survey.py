@@ -18,8 +18,7 @@ from quorum.core.arrays import Array, FloatArray, distinct_values
 from quorum.core.errors import Dropped, DropReason, InputError
 from quorum.core.logs import progress
 from quorum.folders.cases import ONLY_READER, FolderCase, MaskSource
-from quorum.folders.file_table import may_be_dicom
-from quorum.folders.parsers.outlines import NamedLabel
+from quorum.folders.parsers.outlines import NamedLabel, file_of
 from quorum.folders.parsers.soft_masks import (
     WHITE,
     Scale,
@@ -513,8 +512,8 @@ def _dicom_identity(case: FolderCase, root: Path) -> Dataset:
     with contextlib.suppress(BadFile):
         if case.is_series:
             return read_identity(root / case.series_files[0][0])
-        if case.images and may_be_dicom(case.images[0]):
-            return read_identity(case.images[0])
+        if case.dicom_2d:
+            return read_identity(file_of(case.dicom_2d))
     return Dataset()
 
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Sequence
 from pathlib import Path
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
 import numpy as np
 from pydicom.dataset import Dataset
@@ -13,7 +13,7 @@ from quorum.core.files import safe_file_name
 from quorum.core.logs import LOG
 from quorum.folders.parsers.soft_masks import WHITE
 from quorum.folders.voxels.label_files import write_labels
-from quorum.images.dicom_masks.sources import scan_headers
+from quorum.images.dicom_masks.sources import image_header, scan_headers
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_volume
 from quorum.images.legend import Legend, Structure
@@ -48,6 +48,7 @@ class MaskWriter:
         geometry: The case's grid.
         file_format: `SEG`, `RTSTRUCT`, or a suffix such as `.nii.gz`. JPEG becomes PNG.
         scan: For DICOM, the case's series.
+        image_2d: Instead of `scan`, the path of the case's 2D DICOM image.
         headers: Instead of `scan`, the `series_headers` of a series whose files are deleted.
         is_model: Whether a model made the masks alone, which DICOM records.
     """
@@ -60,6 +61,7 @@ class MaskWriter:
         file_format: str,
         scan: Scan | None = None,
         *,
+        image_2d: str = "",
         headers: Sequence[Dataset] = (),
         is_model: bool = False,
     ) -> None:
@@ -70,10 +72,14 @@ class MaskWriter:
         self._geometry = geometry
         self._format = ".png" if file_format in LOSSY_SUFFIXES else file_format or ".nii.gz"
         self._headers = headers
-        if scan and file_format in _DICOM_FORMATS:
+        self._is_2d = bool(image_2d)
+        if (scan or image_2d) and file_format in _DICOM_FORMATS:
             try:
                 _require_highdicom()
-                self._headers = scan_headers(scan)
+                self._headers = scan_headers(scan) if scan else [image_header(image_2d)]
+                if "ImagePositionPatient" not in self._headers[0]:
+                    # Contours need a position in the patient.
+                    self._format = "SEG"
             except InputError as error:
                 LOG.warning(
                     "warning: the mask of %s is written as NIfTI instead of DICOM, because %s",
@@ -169,15 +175,16 @@ class MaskWriter:
         # highdicom is slow to import, and other formats don't need it.
         from quorum.images.dicom_masks.structures import NamedMask, write_rtstruct, write_seg
 
-        named = [
-            NamedMask(
-                new.structure.name,
-                new.probability if is_soft else new.mask,
-                self._geometry.continued(new.start, new.mask.shape),
-                "AUTOMATIC" if self._is_model else "SEMIAUTOMATIC",
+        named = []
+        for new in masks:
+            values = new.probability if is_soft else new.mask
+            box = None if self._is_2d else self._geometry.continued(new.start, new.mask.shape)
+            if box is None:
+                values = paste(values, new.start, self._geometry.shape)
+            algorithm_type: Literal["AUTOMATIC", "SEMIAUTOMATIC"] = (
+                "AUTOMATIC" if self._is_model else "SEMIAUTOMATIC"
             )
-            for new in masks
-        ]
+            named.append(NamedMask(new.structure.name, values, box, algorithm_type))
         write = write_seg if is_soft or self._format == "SEG" else write_rtstruct
         write(path, named, self._headers, method)
 

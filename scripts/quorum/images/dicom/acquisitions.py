@@ -64,6 +64,17 @@ def one_acquisition(stack: Sequence[SliceHeader], digest: PixelDigest) -> Acquis
     return Acquisition(slices, num_duplicates, len(stack) - len(slices) - num_duplicates)
 
 
+def by_position(slices: Sequence[SliceHeader]) -> list[_Slices]:
+    """Return the slices at each position, ascending. Each group is in storage order."""
+    positions_mm = positions_along_normal(slices)
+    order = np.argsort(positions_mm, kind="stable")
+    starts = np.flatnonzero(np.diff(positions_mm[order]) >= SAME_POSITION_MM) + 1
+    return [
+        sorted((slices[index] for index in indices), key=_storage_order)
+        for indices in np.split(order, starts)
+    ]
+
+
 def _group(slices: _Slices, labels: Iterable[Hashable]) -> list[_Slices]:
     groups = defaultdict(list)
     for header, label in zip(slices, labels, strict=True):
@@ -77,17 +88,6 @@ def _number(header: SliceHeader) -> int:
 
 def _storage_order(header: SliceHeader) -> tuple[int, tuple[str, ...], str]:
     return _number(header), header.acquisition, header.path
-
-
-def _by_position(slices: Sequence[SliceHeader]) -> list[_Slices]:
-    """Return the slices at each position, ascending. Each group is in storage order."""
-    positions_mm = positions_along_normal(slices)
-    order = np.argsort(positions_mm, kind="stable")
-    starts = np.flatnonzero(np.diff(positions_mm[order]) >= SAME_POSITION_MM) + 1
-    return [
-        sorted((slices[index] for index in indices), key=_storage_order)
-        for indices in np.split(order, starts)
-    ]
 
 
 def _distinct(slices: _Slices, digest: PixelDigest) -> _Slices:
@@ -158,7 +158,7 @@ def _divided_if_repeated(slices: _Slices, divide: Callable[[_Slices], list[_Slic
 
     So it is only tried if the positions show a repetition, and must leave a whole acquisition.
     """
-    num_repetitions = max(map(len, _by_position(slices)))
+    num_repetitions = max(map(len, by_position(slices)))
     if num_repetitions == 1 and not _are_staggered(slices):
         return slices
     kept = _without_repeats(divide(slices))
@@ -192,7 +192,7 @@ def _by_sweep(slices: _Slices) -> list[_Slices]:
 
 def _are_staggered(slices: _Slices) -> bool:
     """Return whether slices seem to alternate between scans, by their steps and their numbers."""
-    ascending = [group[0] for group in _by_position(slices)]
+    ascending = [group[0] for group in by_position(slices)]
     number_steps = np.diff([_number(header) for header in ascending])
     if (number_steps > 0).all() or (number_steps < 0).all():
         return False
@@ -203,7 +203,7 @@ def _are_staggered(slices: _Slices) -> bool:
 
 def _one_per_position(slices: _Slices, digest: PixelDigest) -> _Slices:
     """Return one slice per position, ascending; raise BadFile if that would mix acquisitions."""
-    groups = _by_position(slices)
+    groups = by_position(slices)
     if len(groups) == 1:
         return groups[0][:1]
     groups = [_distinct(group, digest) for group in groups]

@@ -7,10 +7,11 @@ memory is allocated for it.
 import contextlib
 import functools
 import math
-from collections.abc import Iterable, Iterator, Sequence
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, BinaryIO
+from typing import BinaryIO
 
 import pydicom
 from pydicom import uid
@@ -20,8 +21,16 @@ from pydicom.dataset import Dataset, FileDataset
 from pydicom.filereader import read_dataset
 
 from quorum.core.data_kinds import DataKind, label_of
+from quorum.images.dicom.elements import GROUP_KEYWORDS, FrameElements, as_number, value_of
+from quorum.images.dicom.frame_geometry import (
+    GEOMETRY_KEYWORDS,
+    FramePlane,
+    frame_planes,
+    is_mosaic,
+)
 from quorum.images.dicom.jpeg_decoder import register_jpeg_decoder
 from quorum.images.dicom.series_info import INFO_KEYWORDS, SeriesInfo, series_info
+from quorum.images.dicom.vendors import VENDOR_ELEMENTS, b_value
 from quorum.images.limits import (
     PARSE_ERRORS,
     BadFile,
@@ -35,8 +44,6 @@ from quorum.images.limits import (
 # Here, because whatever decodes pixels has opened the file with this module.
 register_jpeg_decoder()
 
-STACK_MODALITIES = ("CT", "MR", "PT")
-"""The modalities whose series are stacks of slices."""
 MASK_MODALITIES = ("SEG", "RTSTRUCT")
 
 # An enhanced series of 2,000 slices in one file takes 1 GB.
@@ -50,28 +57,43 @@ _MAX_FIRST_ELEMENT_BYTES = 256
 _PREAMBLE_BYTES = 128
 _PREFIX = b"DICM"
 
-ACQUISITION_ELEMENTS = {
-    "FrameOfReferenceUID": "",
-    "SeriesNumber": "",
-    "SeriesDescription": "",
-    "ImageType": "",
-    "NominalPercentageOfRespiratoryPhase": "RespiratorySynchronizationSequence",
-    "NominalPercentageOfCardiacPhase": "CardiacSynchronizationSequence",
-    "TemporalPositionIndex": "FrameContentSequence",
-    "TemporalPositionIdentifier": "",
-    "ImageComments": "",
-    "TriggerTime": "",
-    "EchoTime": "",
-    "EffectiveEchoTime": "MREchoSequence",
-    "DiffusionBValue": "MRDiffusionSequence",
-    "ConvolutionKernel": "CTReconstructionSequence",
-    "SliceThickness": "PixelMeasuresSequence",
-    "KVP": "",
-    "AcquisitionNumber": "",
-    "AcquisitionDate": "",
-    "AcquisitionTime": "",
-}
-"""What may tell acquisitions apart, the most reliable first, with its functional group if any."""
+ACQUISITION_ELEMENTS = (
+    "FrameOfReferenceUID",
+    "SeriesNumber",
+    "SeriesDescription",
+    "ImageType",
+    "NominalPercentageOfRespiratoryPhase",
+    "NominalPercentageOfCardiacPhase",
+    "TemporalPositionIndex",
+    "TemporalPositionIdentifier",
+    "ImageComments",
+    "TriggerTime",
+    "EchoTime",
+    "EffectiveEchoTime",
+    "DiffusionBValue",
+    "ConvolutionKernel",
+    "SliceThickness",
+    "KVP",
+    "AcquisitionNumber",
+    "AcquisitionDate",
+    "AcquisitionTime",
+)
+"""What may tell acquisitions apart, the most reliable first."""
+_DIMENSION_KEYWORDS = (
+    "EchoNumbers",
+    "EchoTime",
+    "EffectiveEchoTime",
+    "TemporalPositionIndex",
+    "TemporalPositionIdentifier",
+    "NominalPercentageOfCardiacPhase",
+    "NominalPercentageOfRespiratoryPhase",
+    "NominalCardiacTriggerDelayTime",
+    "TriggerTime",
+    "AcquisitionNumber",
+    "FrameAcquisitionNumber",
+    "FrameReferenceTime",
+    "InstanceNumber",
+)
 
 _IDENTITY_KEYWORDS = (
     *INFO_KEYWORDS,
@@ -96,24 +118,22 @@ _PIXEL_KEYWORDS = (
     "BitsAllocated",
     "BitsStored",
     "PixelRepresentation",
+    "ImageType",
 )
 _SLICE_KEYWORDS = (
     *_IDENTITY_KEYWORDS,
     *_PIXEL_KEYWORDS,
     *ACQUISITION_ELEMENTS,
-    "InstanceNumber",
-    "ImagePositionPatient",
-    "ImageOrientationPatient",
-    "PixelSpacing",
-    "ImagerPixelSpacing",
+    *_DIMENSION_KEYWORDS,
+    *GEOMETRY_KEYWORDS,
+    *GROUP_KEYWORDS,
+    *VENDOR_ELEMENTS,
     "RescaleSlope",
     "RescaleIntercept",
     "RescaleType",
     "LossyImageCompression",
     "PixelPaddingValue",
     "PixelPaddingRangeLimit",
-    "SharedFunctionalGroupsSequence",
-    "PerFrameFunctionalGroupsSequence",
 )
 
 
@@ -130,6 +150,9 @@ class StoredPixels:
     bits_allocated: int
     bits_stored: int
     is_signed: bool
+    keyword: str
+    """That of their element: PixelData, unless they are floating-point numbers."""
+    is_mosaic: bool
 
     @property
     def has_palette(self) -> bool:
@@ -148,26 +171,30 @@ class SliceHeader:
 
     Attributes:
         path: The file, as the table `files` names it.
-        frame_index: The frame of an enhanced multi-frame file; None for a file with one slice.
+        frame_index: The frame of a multi-frame file, or the tile of a mosaic; otherwise None.
         info: Its patient, study and series.
         image_type: The values of ImageType, or of an enhanced file's FrameType.
         acquisition: The text of each of the `ACQUISITION_ELEMENTS`.
+        dimensions: The numbers that may place it among the volumes of its series, by keyword, such
+            as TriggerTime or DiffusionBValue. Missing ones are left out.
         rescale_type: The unit of its rescaled values, if it is named.
         position_lps_mm: ImagePositionPatient: the centre of the first pixel.
         orientation: The direction of increasing column index, then that of row index.
-        pixel_spacing_mm: Between rows, then between columns; of an X-ray, on its detector.
+        pixel_spacing_mm: Between rows, then between columns.
         padding_value: Signed like the pixels, however the header stored it.
     """
 
     path: str
     frame_index: int | None
     info: SeriesInfo
+    sop_class_uid: str
     sop_instance_uid: str
     modality: str
     data_kind: DataKind
     image_type: tuple[str, ...]
     instance_number: int | None
     acquisition: tuple[str, ...]
+    dimensions: Mapping[str, float]
     position_lps_mm: tuple[float, ...]
     orientation: tuple[float, ...]
     pixel_spacing_mm: tuple[float, ...]
@@ -211,7 +238,7 @@ def read_identity(path: str | Path) -> Dataset:
 
 
 def read_headers(path: str | Path, name: str) -> list[SliceHeader]:
-    """Return the header of each slice in a file: one, except for enhanced multi-frame files.
+    """Return the header of each frame of a file, or of each slice of a mosaic.
 
     Args:
         path: The file.
@@ -226,21 +253,21 @@ def read_headers(path: str | Path, name: str) -> list[SliceHeader]:
             raise BadFile("segmentation", "the file holds masks, not the slices of a scan")
         pixels = _stored_pixels(stream, header)
         info = series_info(header)
-        num_frames = pixels.num_frames
-        if "PerFrameFunctionalGroupsSequence" not in header:
-            if num_frames > 1:
-                raise BadFile(
-                    "film",
-                    f"the file has {num_frames} frames without positions in the patient, so they "
-                    "can't be stacked into a volume",
-                )
-            return [_slice_header(header, name, None, info, pixels)]
-        num_described = len(header.PerFrameFunctionalGroupsSequence)
-        if num_described != num_frames:
+        is_enhanced = bool(header.get("PerFrameFunctionalGroupsSequence"))
+        if is_enhanced and len(header.PerFrameFunctionalGroupsSequence) != pixels.num_frames:
             raise ValueError(
-                f"its header describes {num_described} frames, but says that it has {num_frames}"
+                f"its header describes {len(header.PerFrameFunctionalGroupsSequence)} frames, but "
+                f"says that it has {pixels.num_frames}"
             )
-        return [_slice_header(header, name, frame, info, pixels) for frame in range(num_frames)]
+        frames = [FrameElements(header, frame) for frame in range(pixels.num_frames)]
+        planes = frame_planes(frames, pixels.shape)
+        if not is_enhanced and len(planes) == 1:
+            return [_slice_header(frames[0], planes[0], name, None, info, pixels)]
+        # A mosaic's slices all have the elements of its only frame.
+        return [
+            _slice_header(frames[index % len(frames)], plane, name, index, info, pixels)
+            for index, plane in enumerate(planes)
+        ]
 
 
 def locate_pixels(path: str | Path) -> StoredPixels:
@@ -358,30 +385,9 @@ def count_expected_images(images: Sequence[SliceHeader]) -> int:
     return max(numbers) - first_number + 1
 
 
-def frame_value(header: Dataset, frame: int | None, group: str, keyword: str) -> Any:
-    """Return the value of a DICOM element for one frame; None if it is missing or invalid.
-
-    In an enhanced multi-frame file, the frame's own functional groups are searched first, then
-    those that all frames share, then the top level of the data set.
-
-    Args:
-        header: A file's data set.
-        frame: The frame of an enhanced file; None for other files.
-        group: The functional group in which an enhanced file has it, for this frame or for all.
-        keyword: The element.
-    """
-    if frame is None or not group:
-        return _valid_value(header, keyword)
-    per_frame = header.PerFrameFunctionalGroupsSequence[frame]
-    for groups in (per_frame, *header.get("SharedFunctionalGroupsSequence", [])):
-        if groups.get(group):
-            return _valid_value(groups[group][0], keyword)
-    return _valid_value(header, keyword)
-
-
 def whole_number(header: Dataset, keyword: str) -> int | None:
     """Return an element's integer; None if the element is missing or isn't an integer."""
-    number = _float(_valid_value(header, keyword), default=math.nan)
+    number = as_number(value_of(header, keyword))
     return int(number) if math.isfinite(number) else None
 
 
@@ -447,46 +453,63 @@ def _parse_element(element: RawDataElement, encodings: tuple[str, ...]) -> DataE
 
 
 def _slice_header(
-    header: Dataset, name: str, frame: int | None, info: SeriesInfo, pixels: StoredPixels
+    elements: FrameElements,
+    plane: FramePlane,
+    name: str,
+    frame: int | None,
+    info: SeriesInfo,
+    pixels: StoredPixels,
 ) -> SliceHeader:
-    """Return one slice's header; `frame` selects a frame of an enhanced file (PS3.3 A.38)."""
-    value = functools.partial(frame_value, header, frame)
+    header = elements.header
     # Only CT needs a rescale, to give HU; MR rarely has one.
-    is_ct = header.get("Modality") == "CT"
-    slope = value("PixelValueTransformationSequence", "RescaleSlope")
-    intercept = value("PixelValueTransformationSequence", "RescaleIntercept")
-    spacing = value("PixelMeasuresSequence", "PixelSpacing") or header.get("ImagerPixelSpacing")
-    kernel = value("CTReconstructionSequence", "ConvolutionKernel")
-    image_type = value("CTImageFrameTypeSequence", "FrameType") or header.get("ImageType")
-    rescale_type = value("PixelValueTransformationSequence", "RescaleType")
-    acquisition = [value(group, keyword) for keyword, group in ACQUISITION_ELEMENTS.items()]
+    if info.modality == "CT":
+        slope, intercept = elements.number("RescaleSlope"), elements.number("RescaleIntercept")
+    else:
+        slope = elements.number("RescaleSlope", 1.0) or 1.0
+        intercept = elements.number("RescaleIntercept", 0.0)
+    image_type = elements.texts("FrameType") or elements.texts("ImageType")
     return SliceHeader(
         path=name,
         frame_index=frame,
         info=info,
+        sop_class_uid=str(header.get("SOPClassUID", "")),
         sop_instance_uid=str(header.get("SOPInstanceUID", "")),
         modality=str(header.get("Modality", "")),
         data_kind=data_kind_of(header),
-        image_type=_texts(image_type),
+        image_type=image_type,
         instance_number=whole_number(header, "InstanceNumber") if frame is None else frame + 1,
-        acquisition=tuple(map(str, acquisition)),
-        position_lps_mm=_floats(value("PlanePositionSequence", "ImagePositionPatient"), 3),
-        orientation=_floats(value("PlaneOrientationSequence", "ImageOrientationPatient"), 6),
-        pixel_spacing_mm=_floats(spacing, 2),
-        slice_thickness_mm=_float(value("PixelMeasuresSequence", "SliceThickness"), math.nan),
-        num_rows=pixels.shape[0],
-        num_columns=pixels.shape[1],
-        slope=_float(slope, default=math.nan if is_ct else 1.0),
-        intercept=_float(intercept, default=math.nan if is_ct else 0.0),
-        rescale_type=str(rescale_type or "").upper(),
-        padding_value=_padding(header, "PixelPaddingValue"),
-        padding_limit=_padding(header, "PixelPaddingRangeLimit"),
+        acquisition=tuple(str(elements.get(keyword)) for keyword in ACQUISITION_ELEMENTS),
+        dimensions=_dimensions(elements, info.modality),
+        position_lps_mm=plane.position_lps_mm,
+        orientation=plane.orientation,
+        pixel_spacing_mm=plane.pixel_spacing_mm,
+        slice_thickness_mm=elements.number("SliceThickness"),
+        num_rows=plane.shape[0],
+        num_columns=plane.shape[1],
+        slope=slope,
+        intercept=intercept,
+        rescale_type=str(elements.get("RescaleType") or "").upper(),
+        padding_value=_padding(elements.get("PixelPaddingValue"), pixels),
+        padding_limit=_padding(elements.get("PixelPaddingRangeLimit"), pixels),
         transfer_syntax=pixels.transfer_syntax,
         is_lossy=header.get("LossyImageCompression") == "01",
         manufacturer=str(header.get("Manufacturer", "")),
-        kernel=" ".join(_texts(kernel)),
+        kernel=" ".join(elements.texts("ConvolutionKernel")),
         stored_pixels=pixels,
     )
+
+
+def _dimensions(elements: FrameElements, modality: str) -> dict[str, float]:
+    numbers = {keyword: elements.number(keyword) for keyword in _DIMENSION_KEYWORDS}
+    if modality == "MR":
+        numbers["DiffusionBValue"] = b_value(elements)
+    # As a number, YYYYMMDDHHMMSS.FFF is in the order of time. A time zone may follow it.
+    if stated := elements.get("FrameAcquisitionDateTime"):
+        numbers["AcquisitionDateTime"] = as_number(re.split("[+-]", str(stated))[0])
+    else:
+        day = elements.number("AcquisitionDate", 0)
+        numbers["AcquisitionDateTime"] = day * 1e6 + elements.number("AcquisitionTime")
+    return {keyword: number for keyword, number in numbers.items() if math.isfinite(number)}
 
 
 def _twos_complement(value: int, bits: int) -> int:
@@ -518,23 +541,20 @@ def _read_file_meta(stream: BinaryIO) -> Dataset:
     )
 
 
-def _padding(header: Dataset, keyword: str) -> int | None:
-    """Return PixelPaddingValue or its limit, with the pixels' signedness."""
-    value = header.get(keyword)
-    if value is None:
-        return None
+def _padding(value: object, pixels: StoredPixels) -> int | None:
+    """Return the value of PixelPaddingValue or of its limit, with the pixels' signedness."""
     # pydicom leaves it undecoded if it can't tell its type.
     if isinstance(value, bytes):
         value = int.from_bytes(value[:2], "little")
-    bits_allocated = int(header.BitsAllocated)
-    bits_stored = int(header.get("BitsStored") or bits_allocated)
-    return as_pixel(int(value), bits_allocated, bits_stored, bool(header.PixelRepresentation))
+    if not isinstance(value, int):
+        return None
+    return as_pixel(value, pixels.bits_allocated, pixels.bits_stored, pixels.is_signed)
 
 
 def _stored_pixels(stream: BinaryIO, header: Dataset) -> StoredPixels:
     """Check and describe the pixels of a file, given what `open_header` yields for it."""
     check_bounds(header)
-    check_pixel_bytes(stream, header)
+    keyword = check_pixel_bytes(stream, header)
     return StoredPixels(
         transfer_syntax=str(header.file_meta.TransferSyntaxUID),
         offset=stream.tell(),
@@ -545,33 +565,6 @@ def _stored_pixels(stream: BinaryIO, header: Dataset) -> StoredPixels:
         bits_allocated=int(header.BitsAllocated),
         bits_stored=int(header.get("BitsStored") or header.BitsAllocated),
         is_signed=bool(header.get("PixelRepresentation")),
+        keyword=keyword,
+        is_mosaic=is_mosaic(header),
     )
-
-
-def _valid_value(header: Dataset, keyword: str) -> Any:
-    """Return an element's value; None if it is missing, or text where a number belongs."""
-    try:
-        return header.get(keyword)
-    except ValueError:
-        return None
-
-
-def _texts(value: Any) -> tuple[str, ...]:
-    """Return an element's values, of which it may have none, one or several."""
-    if not value:
-        return ()
-    return (value,) if isinstance(value, str) else tuple(map(str, value))
-
-
-def _float(value: Any, default: float) -> float:
-    try:
-        return float(value)
-    except (TypeError, ValueError):
-        return default
-
-
-def _floats(value: Any, count: int) -> tuple[float, ...]:
-    """Return an element's values; all nan if it is missing or has another count."""
-    if not isinstance(value, Sequence) or isinstance(value, str) or len(value) != count:
-        return (math.nan,) * count
-    return tuple(_float(number, default=math.nan) for number in value)

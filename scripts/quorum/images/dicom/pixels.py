@@ -14,10 +14,8 @@ import numpy as np
 import pandas as pd
 import scipy  # Loads its parts on first use.
 from numpy.typing import NDArray
-from pydicom.dataset import Dataset
 from pydicom.pixels.decoders.base import get_decoder
-from pydicom.pixels.processing import apply_color_lut
-from pydicom.pixels.utils import iter_pixels, pixel_array
+from pydicom.pixels.utils import iter_pixels
 from pydicom.uid import DeflatedExplicitVRLittleEndian, ExplicitVRBigEndian
 
 from quorum.core.arrays import Array, BoolArray
@@ -27,9 +25,8 @@ from quorum.images.dicom.files import (
     StoredPixels,
     locate_pixels,
     read_dicom,
-    read_headers,
 )
-from quorum.images.geometry import Geometry, Range
+from quorum.images.geometry import Range
 from quorum.images.limits import FETCH_AGAIN, BadFile, unreadable
 from quorum.images.padding import OUTSIDE_HU, PADDING_BELOW_HU, whole_hu
 
@@ -186,52 +183,6 @@ def pixel_digest(header: SliceHeader, path: Path) -> bytes:
     return hashlib.sha256(values.tobytes()).digest()
 
 
-def read_image_2d(path: Path) -> tuple[Array, Geometry]:
-    """Return the pixels (channel, 1, y, x) and geometry of a 2D DICOM image, such as an X-ray.
-
-    Higher values are always brighter: MONOCHROME1 is inverted. Padding is nan. A palette gives RGB.
-
-    Raises:
-        BadFile: If it is damaged, or has several frames.
-    """
-    header, geometry = read_header_2d(path)
-    with unreadable():
-        dataset = read_dicom(path)
-        stored = pixel_array(dataset, raw=header.stored_pixels.samples_per_pixel == 1)
-        if header.stored_pixels.has_palette:
-            stored = _palette_colours(stored, dataset)
-    has_colours = stored.ndim == 3
-    if has_colours:
-        return np.moveaxis(stored, -1, 0)[:, None], geometry
-
-    is_padding = _find_padding(stored, header.padding_value, header.padding_limit)
-    values = _drop_unused_bits(stored, header.stored_pixels.bits_stored)
-    if (header.slope, header.intercept) != (1, 0):
-        values = (values * header.slope + header.intercept).astype(np.float32)
-    if header.stored_pixels.photometric == "MONOCHROME1":
-        # NumPy needs `initial` for the case that all pixels are padding.
-        highest_measured = values.max(where=~is_padding, initial=values.min())
-        values = highest_measured - values
-    if is_padding.any():
-        values = np.where(is_padding, np.nan, values).astype(np.float32)
-    return values[None, None], geometry
-
-
-def read_header_2d(path: Path) -> tuple[SliceHeader, Geometry]:
-    """Return the header and geometry of a 2D DICOM image, without decoding its pixels.
-
-    The spacing is 1 if the header has none. Raises BadFile if the file has several frames.
-    """
-    headers = read_headers(path, path.name)
-    if len(headers) > 1:
-        raise BadFile(
-            "several frames", f"the file has {len(headers)} frames, but a 2D image should have one"
-        )
-    header = headers[0]
-    spacing_mm = np.nan_to_num(header.pixel_spacing_mm, nan=1.0)
-    return header, Geometry.regular((1, *header.shape), (1.0, *spacing_mm))
-
-
 def missing_decoder(transfer_syntax: str) -> str | None:
     """Return why a transfer syntax can't be decoded and how to fix it; None if it can."""
     try:
@@ -259,12 +210,23 @@ def local_path(root: str | Path, path: str) -> Path:
     return Path(root, path)
 
 
-def _palette_colours(indices: Array, dataset: Dataset) -> NDArray[np.uint8]:
-    """Return the colours (y, x, RGB) of a palette's indices, in 8 bits like other colour images."""
-    colours = apply_color_lut(indices, dataset)[..., :3]
-    # Some scanners store 8-bit colours in the low bytes of a 16-bit palette.
-    has_high_bytes = colours.max() > np.iinfo(np.uint8).max
-    return (colours >> 8 if has_high_bytes else colours).astype(np.uint8)
+def find_padding(stored: Array, value: int | None, range_limit: int | None) -> BoolArray:
+    """Return where stored values are the declared padding value, or in the declared range."""
+    if value is None or pd.isna(value):
+        return np.zeros(stored.shape, bool)
+    if range_limit is None or pd.isna(range_limit):
+        range_limit = value
+    low, high = sorted((int(value), int(range_limit)))
+    return (stored >= low) & (stored <= high)
+
+
+def drop_unused_bits(stored: Array, bits_stored: int) -> Array:
+    """Return only the BitsStored bits; old scanners keep overlays in the bits above."""
+    num_unused = stored.dtype.itemsize * 8 - bits_stored
+    if num_unused <= 0:
+        return stored
+    # Unlike a bit mask, shifting up and back keeps the sign of signed values.
+    return (stored << num_unused) >> num_unused
 
 
 def _shifts_within_int16(stored: Array, slope: float, intercept: float) -> bool:
@@ -300,16 +262,33 @@ def _read_file(
     path: Path, pixels: StoredPixels, rows: list[_Slice]
 ) -> Iterator[tuple[_Slice, Array, BoolArray]]:
     """Yield slices of a file: the row, its stored values, and which are padding; raises BadFile."""
-    if pixels.shape != (rows[0].num_rows, rows[0].num_columns):
+    shape = (rows[0].num_rows, rows[0].num_columns)
+    tiles_per_side = pixels.shape[0] // shape[0] if pixels.is_mosaic else 1
+    if pixels.shape != (tiles_per_side * shape[0], tiles_per_side * shape[1]):
         raise BadFile("changed", f"now {pixels.shape[0]} x {pixels.shape[1]} pixels")
     if pd.isna(rows[0].frame_index) and pixels.num_frames > 1:
         raise BadFile("changed", f"now {pixels.num_frames} frames")
     frame_indices: list[Any] = [row.frame_index for row in rows]
     indices = [0 if pd.isna(index) else int(index) for index in frame_indices]
     with unreadable():
-        for row, frame in zip(rows, _decode(path, pixels, indices), strict=True):
-            stored = _drop_unused_bits(frame.reshape(pixels.shape), pixels.bits_stored)
-            yield row, stored, _find_padding(stored, row.padding_value, row.padding_limit)
+        if pixels.is_mosaic:
+            frames = _decode_tiles(path, pixels, shape, indices)
+        else:
+            frames = _decode(path, pixels, indices)
+        for row, frame in zip(rows, frames, strict=True):
+            stored = drop_unused_bits(frame.reshape(shape), pixels.bits_stored)
+            yield row, stored, find_padding(stored, row.padding_value, row.padding_limit)
+
+
+def _decode_tiles(
+    path: Path, pixels: StoredPixels, shape: tuple[int, int], indices: list[int]
+) -> Iterator[Array]:
+    """Yield some slices of a mosaic, in which they lie side by side, row after row."""
+    (mosaic,) = _decode(path, pixels, [0])
+    per_side = pixels.shape[0] // shape[0]
+    tiles = mosaic.reshape(per_side, shape[0], per_side, shape[1])
+    for index in indices:
+        yield tiles[index // per_side, :, index % per_side]
 
 
 def _decode(path: Path, pixels: StoredPixels, indices: list[int]) -> Iterator[Array]:
@@ -334,26 +313,7 @@ def _decode(path: Path, pixels: StoredPixels, indices: list[int]) -> Iterator[Ar
             bits_allocated=pixels.bits_allocated,
             bits_stored=pixels.bits_stored,
             pixel_representation=int(pixels.is_signed),
-            pixel_keyword="PixelData",
+            pixel_keyword=pixels.keyword,
         )
         for frame, _ in frames:
             yield frame
-
-
-def _find_padding(stored: Array, value: int | None, range_limit: int | None) -> BoolArray:
-    """Return where stored values are the declared padding value, or in the declared range."""
-    if value is None or pd.isna(value):
-        return np.zeros(stored.shape, bool)
-    if range_limit is None or pd.isna(range_limit):
-        range_limit = value
-    low, high = sorted((int(value), int(range_limit)))
-    return (stored >= low) & (stored <= high)
-
-
-def _drop_unused_bits(stored: Array, bits_stored: int) -> Array:
-    """Return only the BitsStored bits; old scanners keep overlays in the bits above."""
-    num_unused = stored.dtype.itemsize * 8 - bits_stored
-    if num_unused <= 0:
-        return stored
-    # Unlike a bit mask, shifting up and back keeps the sign of signed values.
-    return (stored << num_unused) >> num_unused

@@ -17,12 +17,12 @@ from quorum.core.arrays import FloatArray
 from quorum.core.data_kinds import label_of
 from quorum.core.tables import Row
 from quorum.images.dicom.files import (
-    STACK_MODALITIES,
     SliceHeader,
     count_expected_images,
-    read_headers,
 )
+from quorum.images.dicom.frame_sets import frames_of_volume
 from quorum.images.dicom.pixels import local_path, pixel_digest
+from quorum.images.dicom.search import digest_below, read_frames
 from quorum.images.dicom.series_geometry import (
     MAX_OFF_AXIS_DEG,
     OrderedSlices,
@@ -31,7 +31,7 @@ from quorum.images.dicom.series_geometry import (
     perpendicular_directions,
     why_not_axial,
 )
-from quorum.images.dicom.series_info import stored_uid
+from quorum.images.dicom.series_info import VOLUME_MARK, stored_uid
 from quorum.images.dicom.slice_selection import SliceSelection, select_slices
 from quorum.images.even_slices import describe_steps, even_slices
 from quorum.images.geometry import MAX_SLICE_OFFSET
@@ -79,7 +79,8 @@ def check_dicom(
     images = []
     for path in files.path:
         try:
-            images += read_headers(local_path(root, path), path)
+            local_path(root, path)  # It refuses a path that leads outside.
+            images += read_frames(Path(root), path)
         except BadFile as error:
             reason = f"{error.reason}: {path} ({error.detail}); download that file again"
             return excluded(reason, measurements)
@@ -87,11 +88,12 @@ def check_dicom(
     if issue := _why_other_images(images, first_file.images_uid, first_file.data_kind):
         return excluded(issue, measurements)
     try:
-        selection = select_slices(
-            images,
-            modalities=STACK_MODALITIES if nodules is None else ["CT"],
-            digest=lambda header: pixel_digest(header, local_path(root, header.path)),
-        )
+        digest = digest_below(Path(root))
+        if VOLUME_MARK in first_file.images_uid:
+            # The numbers of its files also count the series' other volumes.
+            num_expected = 0
+            images = frames_of_volume(first_file.images_uid, images, digest)
+        selection = select_slices(images, [] if nodules is None else ["CT"], digest)
     except BadFile as error:
         return excluded(str(error), measurements)
 
@@ -125,7 +127,7 @@ def check_dicom(
 def _why_other_images(images: list[SliceHeader], images_uid: str, data_kind: str) -> str | None:
     """Return which image is of another series or kind of data than the table `files` says."""
     for image in images:
-        if image.info.series_uid != stored_uid(images_uid):
+        if VOLUME_MARK not in images_uid and image.info.series_uid != stored_uid(images_uid):
             return f"another series: {image.path} belongs to {image.info.series_uid[:70]}"
         if image.data_kind != data_kind:
             return f"{image.data_kind}: its files are not marked as {data_kind}"

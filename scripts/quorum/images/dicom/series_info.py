@@ -13,6 +13,8 @@ if TYPE_CHECKING:
 
 NO_AGENT_TEXTS = r"^(|0|-|N/?A|NO|NONE|NO CONTRAST|NATIVE?|WITHOUT)$"
 """What ContrastBolusAgent holds if no agent was given, in capitals."""
+VOLUME_MARK = "#"
+"""It stands between a series' UID and the name of one of its volumes."""
 INFO_KEYWORDS = (
     "SeriesInstanceUID",
     "StudyInstanceUID",
@@ -168,8 +170,13 @@ def numbered_uids(uids: Sequence[str], owners: Sequence[Hashable]) -> list[str]:
 
 
 def stored_uid(uid: str) -> str:
-    """Return a UID as the files have it, without the number of `numbered_uids`."""
-    return re.sub(r"\+\d+$", "", uid)
+    """Return a UID as the files have it, without a volume's name, or that of `numbered_uids`."""
+    return re.sub(r"(\+\d+)+$", "", uid.partition(VOLUME_MARK)[0])
+
+
+def volume_name(uid: str) -> str:
+    """Return `b1000` for `1.2.3#b1000`, and nothing for the UID of a whole series."""
+    return uid.partition(VOLUME_MARK)[2]
 
 
 def join_across_midnight(images: Sequence[SeriesInfo]) -> list[SeriesInfo]:
@@ -194,8 +201,10 @@ def join_across_midnight(images: Sequence[SeriesInfo]) -> list[SeriesInfo]:
 
 
 def identify_series(images: Sequence[SeriesInfo]) -> list[str]:
-    """Return each image's SeriesInstanceUID, numbered if several patients or visits share it."""
-    images = join_across_midnight(images)
+    """Return each image's SeriesInstanceUID, numbered if several patients or visits share it.
+
+    The images are those of `join_across_midnight`.
+    """
     series = list(zip([info.series_uid for info in images], patient_labels(images), strict=True))
     visits = [(info.study_uid, info.study_date, info.frame_of_reference_uid) for info in images]
     # Single images are no visits: some anonymisers give each file new UIDs.

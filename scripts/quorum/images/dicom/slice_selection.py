@@ -77,7 +77,7 @@ def select_slices(
 
     Args:
         images: All images of the series.
-        modalities: Those that are wanted, such as `["CT"]`.
+        modalities: Those that are wanted, such as `["CT"]`; none for any.
         digest: Reads a slice's values. It is called only for slices that share a position.
 
     Raises:
@@ -91,7 +91,7 @@ def select_slices(
     if not slices:
         raise BadFile(*mode(reasons))
 
-    stack = max(_group_by_layout(slices), key=_preference_of_stack)
+    stack = max(group_by_layout(slices), key=preference_of_stack)
     selected, num_duplicates, num_different = one_acquisition(stack, functools.cache(digest))
     if len(selected) < 2:
         raise BadFile("no volume", _why_single_position(len(stack)))
@@ -114,6 +114,24 @@ def select_slices(
     return selection
 
 
+def group_by_layout(slices: Sequence[SliceHeader]) -> list[list[SliceHeader]]:
+    """Return groups of slices that have the same size, pixel spacing and orientation."""
+    groups: list[list[SliceHeader]] = []
+    for header in slices:
+        for group in groups:
+            if _have_same_layout(header, group[0]):
+                group.append(header)
+                break
+        else:
+            groups.append([header])
+    return groups
+
+
+def preference_of_stack(stack: Sequence[SliceHeader]) -> tuple[bool, int]:
+    """Return a key that is highest for the longest axial stack; one axial image is no stack."""
+    return _is_axial(stack[0]) and len(stack) > 1, len(stack)
+
+
 def _issues_of_images(
     images: Sequence[SliceHeader], modalities: Sequence[str]
 ) -> list[BadFile | None]:
@@ -134,30 +152,12 @@ def _why_single_position(num_images: int) -> str:
     return f"all of its {num_images} slices have the same position"
 
 
-def _group_by_layout(slices: Sequence[SliceHeader]) -> list[list[SliceHeader]]:
-    """Return groups of slices that have the same size, pixel spacing and orientation."""
-    groups: list[list[SliceHeader]] = []
-    for header in slices:
-        for group in groups:
-            if _have_same_layout(header, group[0]):
-                group.append(header)
-                break
-        else:
-            groups.append([header])
-    return groups
-
-
 def _have_same_layout(first: SliceHeader, second: SliceHeader) -> bool:
     distance = math.dist(
         (*first.orientation, *first.pixel_spacing_mm),
         (*second.orientation, *second.pixel_spacing_mm),
     )
     return first.shape == second.shape and distance <= LAYOUT_TOLERANCE
-
-
-def _preference_of_stack(stack: Sequence[SliceHeader]) -> tuple[bool, int]:
-    """Return a key that is highest for the longest axial stack; one axial image is no stack."""
-    return _is_axial(stack[0]) and len(stack) > 1, len(stack)
 
 
 def _is_axial(header: SliceHeader) -> bool:

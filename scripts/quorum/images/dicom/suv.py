@@ -11,12 +11,15 @@ from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
+from pydicom import config
+from pydicom.dataelem import DataElement
 from pydicom.dataset import Dataset
 from pydicom.tag import Tag
 from pydicom.valuerep import DA, DT, TM
 
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import Dropped
+from quorum.images.dicom.elements import GROUP_KEYWORDS, FrameElements, value_of
 from quorum.images.dicom.files import open_header
 from quorum.images.limits import PARSE_ERRORS, BadFile
 
@@ -66,17 +69,31 @@ _ELEMENTS: tuple[str | int, ...] = (
     "SUVType",
     "TimezoneOffsetFromUTC",
     "Units",
+    "AttenuationCorrected",
+    "DecayCorrected",
+    "DecayCorrectionDateTime",
     _PHILIPS_SUV_FACTOR.tag,
     _PHILIPS_ACTIVITY_FACTOR.tag,
     *(private.tag for private in _DECAY_DATETIMES),
 )
+# An enhanced PET's unit (PS3.16 CID 84 and 85), as a classic one's Units and SUVType.
+_CLASSIC_UNITS = {
+    "BQ/ML": ("BQML", ""),
+    "G/ML{SUVBW}": ("GML", "BW"),
+    "{SUVBW}G/ML": ("GML", "BW"),
+    "G/ML{SUVLBM}": ("GML", "LBM"),
+    "G/ML{SUVLBM(JAMES128)}": ("GML", "LBMJAMES128"),
+    "G/ML{SUVLBM(JANMA)}": ("GML", "LBMJANMA"),
+    "G/ML{SUVIBW}": ("GML", "IBW"),
+}
 
 
-def suv_factors(paths: Sequence[Path]) -> FloatArray:
+def suv_factors(paths: Sequence[Path], frames: Sequence[int] = ()) -> FloatArray:
     """Return what each slice's rescaled values must be multiplied by to give SUV [g/ml].
 
     Args:
         paths: The file of each slice of one PET series.
+        frames: Each slice's frame in its file, from 0; none for files with one slice.
 
     Returns:
         (slices,). The factors differ only if the slices weren't corrected for decay.
@@ -93,10 +110,13 @@ def suv_factors(paths: Sequence[Path]) -> FloatArray:
             "the PET values can't be converted to SUV, because a DICOM header can't be read "
             f"({error.detail})",
         ) from error
-    headers = [header_of[path] for path in paths]
+    pairs = zip(paths, frames or [0] * len(paths), strict=True)
+    slices = [FrameElements(header_of[path], frame) for path, frame in pairs]
+    headers = list(map(_classic_header, slices))
     starts_at_series_time = _starts_at_series_time(headers)
     try:
-        return np.array([_suv_factor(header, starts_at_series_time) for header in headers])
+        factors = np.array([_suv_factor(header, starts_at_series_time) for header in headers])
+        return factors * list(map(_to_mapped_unit, slices))
     except ArithmeticError as error:
         raise Dropped(
             NO_SUV,
@@ -106,8 +126,54 @@ def suv_factors(paths: Sequence[Path]) -> FloatArray:
 
 
 def _read_header(path: Path) -> Dataset:
-    with open_header(path, _ELEMENTS) as (_, header):
+    with open_header(path, (*_ELEMENTS, *GROUP_KEYWORDS)) as (_, header):
+        # Parses them now, so that a damaged one fails here.
+        FrameElements(header)
         return header
+
+
+def _classic_header(frame: FrameElements) -> Dataset:
+    """Return a slice's elements as a classic PET file has them, whatever its own file is."""
+    if "PerFrameFunctionalGroupsSequence" not in frame.header:
+        return frame.header
+    header = Dataset()
+    for tag in map(Tag, _ELEMENTS):
+        dataset = frame.dataset_with(tag)
+        if value_of(dataset, tag) is not None:
+            header[tag] = dataset[tag]
+    for keyword, value in _in_classic_terms(frame).items():
+        if value and not _text(header, keyword):
+            header[keyword] = DataElement(keyword, "LO", value, validation_mode=config.IGNORE)
+    return header
+
+
+def _in_classic_terms(frame: FrameElements) -> dict[str, str]:
+    """Return the classic elements that an enhanced PET's own stand for (PS3.3 C.8.22)."""
+    units, suv_type = _CLASSIC_UNITS.get(_mapped_unit(frame), (_mapped_unit(frame), ""))
+    acquired = _as_datetime(str(frame.get("FrameAcquisitionDateTime")))
+    return {
+        "Units": units,
+        "SUVType": suv_type,
+        "DecayCorrection": {"YES": "START", "NO": "NONE"}.get(str(frame.get("DecayCorrected")), ""),
+        "CorrectedImage": "NONE" if frame.get("AttenuationCorrected") == "NO" else "",
+        "AcquisitionDate": f"{acquired:%Y%m%d}" if acquired else "",
+        "AcquisitionTime": f"{acquired:%H%M%S.%f}" if acquired else "",
+        "ActualFrameDuration": str(frame.get("FrameAcquisitionDuration") or ""),
+    }
+
+
+def _mapped_unit(frame: FrameElements) -> str:
+    """Return the code of the unit of a frame's real world values, in capitals; or nothing."""
+    codes = frame.get("MeasurementUnitsCodeSequence")
+    return _text(codes[0], "CodeValue") if codes else ""
+
+
+def _to_mapped_unit(frame: FrameElements) -> float:
+    """Return the factor from a slice's rescaled values to those in the unit of its header."""
+    if frame.get("Units") or not _mapped_unit(frame):
+        return 1.0
+    rescale_slope = frame.number("RescaleSlope", 1.0) or 1.0
+    return frame.number("RealWorldValueSlope", rescale_slope) / rescale_slope
 
 
 def _suv_factor(header: Dataset, starts_at_series_time: bool) -> float:
@@ -233,8 +299,9 @@ def _injection_datetime(header: Dataset) -> datetime:
 def _start_to_frame_s(header: Dataset, half_life_s: float, starts_at_series_time: bool) -> float:
     """Return the time from the start of the scan, to which decay was corrected, to a frame's."""
     acquired = _time(header, "AcquisitionTime")
-    for private in _DECAY_DATETIMES:
-        if start := _as_datetime(_private_text(header, private)):
+    stated = [_private_text(header, private) for private in _DECAY_DATETIMES]
+    for text in (_text(header, "DecayCorrectionDateTime"), *stated):
+        if start := _as_datetime(text):
             return _seconds_between(start.time(), acquired)
     if starts_at_series_time:
         return _seconds_between(_time(header, "SeriesTime"), acquired)

@@ -1,6 +1,7 @@
 """Read the masks in DICOM SEG and RTSTRUCT files, on the grid of their series."""
 
 import contextlib
+import itertools
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Set
 from pathlib import Path
@@ -14,7 +15,13 @@ from pydicom.pixels.utils import iter_pixels
 
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
 from quorum.core.errors import Dropped
-from quorum.images.dicom.files import frame_value, open_header, read_dicom
+from quorum.images.dicom.elements import FrameElements
+from quorum.images.dicom.files import SliceHeader, open_header, read_dicom
+from quorum.images.dicom.frame_sets import FrameKey, frame_keys
+from quorum.images.dicom.image_kinds import is_cross_section
+from quorum.images.dicom.series_geometry import perpendicular_directions
+from quorum.images.dicom.series_info import VOLUME_MARK
+from quorum.images.dicom_masks.references import are_on_frames, closed_contours, references_of
 from quorum.images.geometry import MAX_SLICE_OFFSET, Geometry
 from quorum.images.limits import BadFile, check_bounds, count_frames
 from quorum.images.mask import Mask
@@ -57,7 +64,7 @@ def list_segments(path: Path) -> list[DicomSegment]:
                 if item.SegmentNumber  # 0 is a label map's background.
             ]
         contoured = {
-            roi.ReferencedROINumber for roi in file.ROIContourSequence if _closed_contours(roi)
+            roi.ReferencedROINumber for roi in file.ROIContourSequence if closed_contours(roi)
         }
         rois = [roi for roi in file.StructureSetROISequence if roi.ROINumber in contoured]
         return [DicomSegment(int(roi.ROINumber), str(roi.ROIName)) for roi in rois]
@@ -72,6 +79,8 @@ def read_author(path: Path) -> tuple[str, ...]:
 def read_segments(path: Path, scan: Scan, numbers: Set[int]) -> dict[int, Mask]:
     """Return some segments of a SEG or RTSTRUCT file by number, on the grid of `read_series`.
 
+    If the scan is one of several volumes, what was drawn on the others is left out.
+
     Raises:
         Dropped: If the file is unusable, or a mask is where the series has no image.
     """
@@ -82,7 +91,8 @@ def read_segments(path: Path, scan: Scan, numbers: Set[int]) -> dict[int, Mask]:
     lost: Counter[int] = Counter()
     with _open_masks(path) as file:
         read_planes = _segment_planes if file.get("Modality") == "SEG" else _contour_planes
-        for plane in read_planes(file, scan.geometry, numbers):
+        frames = scan.frame_keys if VOLUME_MARK in scan.series_uid else None
+        for plane in read_planes(file, scan.geometry, numbers, frames):
             num_planes += 1
             if plane.slice_index is None:
                 lost[plane.number] += 1
@@ -102,6 +112,31 @@ def read_segments(path: Path, scan: Scan, numbers: Set[int]) -> dict[int, Mask]:
         )
         raise Dropped("contours without image", detail)
     return {number: Mask.merge(shape, masks) for number, masks in parts.items()}
+
+
+def read_segments_2d(path: Path, image: SliceHeader, numbers: Set[int]) -> dict[int, Mask]:
+    """Return some segments of a SEG or RTSTRUCT file by number, on a 2D image or a loop's frame.
+
+    Raises:
+        Dropped: If the file is unusable, or doesn't fit the image.
+    """
+    frames = frame_keys([image])
+    masks = {number: np.zeros(image.shape, bool) for number in numbers}
+    with _open_masks(path) as file:
+        is_seg = file.get("Modality") == "SEG"
+        if is_cross_section(image) and not (is_seg and "FrameOfReferenceUID" not in file):
+            read_planes = _segment_planes if is_seg else _contour_planes
+            for plane in read_planes(file, _slice_geometry(image), numbers, frames):
+                masks[plane.number] |= plane.mask & (plane.slice_index is not None)
+        elif not is_seg:
+            raise BadFile("mask on other planes", "it has contours, but its image has no position")
+        elif (file.Rows, file.Columns) != image.shape:
+            sizes = f"{file.Columns} x {file.Rows} pixels, but its image has {image.num_columns}"
+            raise BadFile("other size", f"it has {sizes} x {image.num_rows}")
+        else:
+            for number, mask, _ in _segment_frames(file, numbers, frames):
+                masks[number] |= mask
+    return {number: Mask.of(mask[None]) for number, mask in masks.items()}
 
 
 def read_manual_segments(path: Path, geometry: Geometry) -> dict[int, IntArray]:
@@ -163,31 +198,58 @@ def _open_masks(path: Path) -> Iterator[Dataset]:
         raise Dropped(error.reason, f"the mask {path}: {error.detail}") from error
 
 
-def _segment_planes(seg: Dataset, geometry: Geometry, wanted: Set[int]) -> Iterator[_Plane]:
-    """Yield the non-empty planes of those segments whose SegmentNumber is `wanted`.
+def _slice_geometry(image: SliceHeader) -> Geometry:
+    right, down = perpendicular_directions(*np.reshape(image.orientation, (2, 3)))
+    thickness_mm = image.slice_thickness_mm if image.slice_thickness_mm > 0 else 1.0
+    return Geometry.regular(
+        (1, *image.shape),
+        (thickness_mm, *image.pixel_spacing_mm),
+        np.array(image.position_lps_mm),
+        np.column_stack([right, down, np.cross(right, down)]),
+    )
+
+
+def _counted_planes(file: Dataset, frames: Set[FrameKey] | None) -> dict[int, Iterator[bool]]:
+    """Return for each segment whether its planes count, in their order; without frames, all."""
+    counted: dict[int, Iterator[bool]] = defaultdict(lambda: itertools.repeat(True))
+    if frames is not None:
+        for number, planes in references_of(file).items():
+            counted[number] = iter(are_on_frames(planes, frames))
+    return counted
+
+
+def _segment_planes(
+    seg: Dataset, geometry: Geometry, wanted: Set[int], frames: Set[FrameKey] | None = None
+) -> Iterator[_Plane]:
+    """Yield the `_segment_frames` on a series' grid."""
+    for number, mask, elements in _segment_frames(seg, wanted, frames):
+        yield _move_to_grid(number, mask, _frame_points(elements), geometry)
+
+
+def _segment_frames(
+    seg: Dataset, wanted: Set[int], frames: Set[FrameKey] | None
+) -> Iterator[tuple[int, BoolArray, FrameElements]]:
+    """Yield the non-empty planes of the segments whose number is `wanted`, on an image's frames.
 
     A frame of a label map holds all segments, by number. Any other frame belongs to one segment.
     """
     described_numbers = [int(segment.SegmentNumber) for segment in seg.SegmentSequence]
     is_label_map = seg.SegmentationType == "LABELMAP"
     threshold = _MIN_INSIDE_SHARE * float(seg.get("MaximumFractionalValue") or 1)
+    counted = _counted_planes(seg, frames)
     for frame in range(count_frames(seg)):
-        if is_label_map:
-            numbers = sorted(wanted)
-        else:
-            numbers = [
-                frame_value(seg, frame, "SegmentIdentificationSequence", "ReferencedSegmentNumber")
-            ]
+        elements = FrameElements(seg, frame)
+        numbers = sorted(wanted) if is_label_map else [elements.get("ReferencedSegmentNumber")]
         if not set(numbers) <= set(described_numbers):
             raise BadFile("unreadable", f"its frame {frame + 1} belongs to no segment")
-        wanted_numbers = [number for number in numbers if number in wanted]
+        wanted_numbers = [each for each in numbers if each in wanted and next(counted[each])]
         if not wanted_numbers:
             continue
         stored = _read_frame(seg, frame)
         for number in wanted_numbers:
             mask = stored == number if is_label_map else stored >= threshold
             if mask.any():
-                yield _move_to_grid(number, mask, _frame_points(seg, frame), geometry)
+                yield number, mask, elements
 
 
 def _read_frame(seg: Dataset, frame: int) -> Array:
@@ -206,11 +268,11 @@ def _read_frame(seg: Dataset, frame: int) -> Array:
     return bits.reshape(seg.Rows, seg.Columns)
 
 
-def _frame_points(seg: Dataset, frame: int) -> FloatArray:
+def _frame_points(frame: FrameElements) -> FloatArray:
     """Return the LPS points of a frame's pixels (0, 0), (1, 0) and (0, 1)."""
-    corner = frame_value(seg, frame, "PlanePositionSequence", "ImagePositionPatient")
-    orientation = frame_value(seg, frame, "PlaneOrientationSequence", "ImageOrientationPatient")
-    spacing_mm = frame_value(seg, frame, "PixelMeasuresSequence", "PixelSpacing")
+    corner = frame.get("ImagePositionPatient")
+    orientation = frame.get("ImageOrientationPatient")
+    spacing_mm = frame.get("PixelSpacing")
     right, down = np.reshape(orientation, (2, 3))
     return np.array([corner, corner + down * spacing_mm[0], corner + right * spacing_mm[1]], float)
 
@@ -253,14 +315,17 @@ def _move_to_grid(
     return _Plane(number, slice_index, share >= _MIN_INSIDE_SHARE)
 
 
-def _contour_planes(rtstruct: Dataset, geometry: Geometry, wanted: Set[int]) -> Iterator[_Plane]:
+def _contour_planes(
+    rtstruct: Dataset, geometry: Geometry, wanted: Set[int], frames: Set[FrameKey] | None
+) -> Iterator[_Plane]:
     """Yield the filled contours of an RTSTRUCT's ROIs with these numbers, slice by slice."""
+    counted = _counted_planes(rtstruct, frames)
     for roi in rtstruct.ROIContourSequence:
         number = int(roi.ReferencedROINumber)
         if number not in wanted:
             continue
         masks: dict[int | None, BoolArray] = {}
-        for contour in _closed_contours(roi):
+        for contour in itertools.compress(closed_contours(roi), counted[number]):
             points = _to_grid(np.reshape(contour.ContourData, (-1, 3)), geometry)
             if np.ptp(points[:, 0]) > MAX_SLICE_OFFSET * geometry.spacing_mm[0]:
                 raise BadFile("mask on other planes", "its contours aren't parallel to the slices")
@@ -269,14 +334,6 @@ def _contour_planes(rtstruct: Dataset, geometry: Geometry, wanted: Set[int]) -> 
             _toggle_polygon(mask, points[:, 1:])
         for slice_index, mask in masks.items():
             yield _Plane(number, slice_index, mask)
-
-
-def _closed_contours(roi: Dataset) -> list[Dataset]:
-    return [
-        contour
-        for contour in roi.get("ContourSequence") or ()
-        if str(contour.get("ContourGeometricType") or "CLOSED").startswith("CLOSED")
-    ]
 
 
 def _toggle_polygon(mask: BoolArray, corners_px: FloatArray) -> None:

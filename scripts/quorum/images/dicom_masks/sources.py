@@ -18,12 +18,20 @@ import scipy  # Loads its parts on first use.
 from pydicom import config
 from pydicom.datadict import dictionary_VR
 from pydicom.dataset import Dataset, FileMetaDataset
-from pydicom.uid import CTImageStorage, ExplicitVRLittleEndian, generate_uid
+from pydicom.uid import (
+    CTImageStorage,
+    ExplicitVRLittleEndian,
+    SecondaryCaptureImageStorage,
+    generate_uid,
+)
 from pydicom.valuerep import format_number_as_ds, validate_value
 
 from quorum.core.arrays import Array, BoolArray
 from quorum.core.errors import InputError, reading
 from quorum.images.dicom.files import open_header
+from quorum.images.dicom.frame_geometry import is_mosaic
+from quorum.images.dicom.image_kinds import is_cross_section
+from quorum.images.dicom.images_2d import read_header_2d, split_frame_path
 from quorum.images.dicom.series_geometry import perpendicular_directions
 from quorum.images.even_slices import HALF_WAY_TOLERANCE
 from quorum.images.geometry import Geometry, tight_box
@@ -121,12 +129,8 @@ def scan_headers(scan: Scan) -> list[Dataset]:
         InputError: If the files lack a UID that ties them to their study.
     """
     first_row = scan.first_row
-    keywords = (*_UID_KEYWORDS, *_TYPE_2_KEYWORDS, *_OPTIONAL_KEYWORDS, "PatientSex")
-    with (
-        reading(first_row["path"], "a complete DICOM file", FETCH_AGAIN, BadFile),
-        open_header(Path(scan.root, first_row["path"]), keywords) as (_, stored),
-    ):
-        common = _valid_identity(stored)
+    stored = _read_identity(Path(scan.root, first_row["path"]))
+    common = _valid_identity(stored)
     # A series in a folder has the columns of the table `series_slices`, and no `info`.
     pixel_spacing_mm = first_row.get("pixel_spacing_mm")
     if pixel_spacing_mm is None:
@@ -142,10 +146,44 @@ def scan_headers(scan: Scan) -> list[Dataset]:
     headers = []
     for row in scan.rows.itertuples():
         header = _slice_header(common, row.sop_instance_uid, row.position_lps_mm)
-        if pd.notna(row.frame_index):
+        if is_mosaic(stored):
+            _make_single_slice(header, frame_number=None)
+        elif pd.notna(row.frame_index):
             _make_single_slice(header, frame_number=int(row.frame_index) + 1)
         headers.append(header)
     return headers
+
+
+def image_header(path: str) -> Dataset:
+    """Return the header of a 2D DICOM image or a `frame_path`, like one of `scan_headers`.
+
+    Only that of a lone slice has a position and a frame of reference.
+
+    Raises:
+        InputError: If the file lacks a UID that ties it to its study.
+    """
+    file, _ = split_frame_path(path)
+    stored = _read_identity(Path(file))
+    with reading(path, "a complete DICOM file", FETCH_AGAIN, BadFile):
+        (image, *_), _ = read_header_2d(Path(path))
+    if is_cross_section(image):
+        common = _valid_identity(stored)
+        _set_layout(
+            common,
+            shape=image.shape,
+            orientation=image.orientation,
+            pixel_spacing_mm=image.pixel_spacing_mm,
+            thickness_mm=image.slice_thickness_mm if image.slice_thickness_mm > 0 else 1.0,
+        )
+        header = _slice_header(common, image.sop_instance_uid, image.position_lps_mm)
+    else:
+        header = _copy_of(_valid_identity(stored, has_position=False))
+        header.Rows, header.Columns = image.shape
+        if all(side_mm > 0 for side_mm in image.pixel_spacing_mm):
+            header.PixelSpacing = _decimal_strings(image.pixel_spacing_mm)
+    has_frames = "NumberOfFrames" in stored
+    _make_single_slice(header, frame_number=(image.frame_index or 0) + 1 if has_frames else None)
+    return header
 
 
 def state_slice_step(seg: Dataset, sources: Sequence[Dataset], headers: Sequence[Dataset]) -> None:
@@ -296,7 +334,19 @@ def _half_way_plane(mask: Array, axis: int, below: int) -> BoolArray:
     return np.expand_dims(in_both, axis)
 
 
-def _valid_identity(stored: Dataset) -> Dataset:
+def _read_identity(path: Path) -> Dataset:
+    keywords = (*_UID_KEYWORDS, *_TYPE_2_KEYWORDS, *_OPTIONAL_KEYWORDS)
+    with (
+        reading(path, "a complete DICOM file", FETCH_AGAIN, BadFile),
+        open_header(path, (*keywords, "PatientSex", "ImageType", "NumberOfFrames")) as (_, stored),
+    ):
+        # Parses each element now, so that a damaged one fails here.
+        for keyword in keywords:
+            stored.get(keyword)
+        return stored
+
+
+def _valid_identity(stored: Dataset, *, has_position: bool = True) -> Dataset:
     """Return a new header with the valid attributes of patient, study and series in `stored`.
 
     An invalid value is left empty if DICOM requires the attribute, and is otherwise left out. A
@@ -305,7 +355,8 @@ def _valid_identity(stored: Dataset) -> Dataset:
     header = Dataset()
     header.SpecificCharacterSet = _UTF_8
     for keyword in _UID_KEYWORDS:
-        setattr(header, keyword, _checked_uid(stored.get(keyword), keyword))
+        if has_position or keyword != "FrameOfReferenceUID":
+            setattr(header, keyword, _checked_uid(stored.get(keyword), keyword))
     for keyword in _TYPE_2_KEYWORDS:
         setattr(header, keyword, _valid_text(stored, keyword))
     for keyword in _OPTIONAL_KEYWORDS:
@@ -371,15 +422,17 @@ def _copy_of(header: Dataset) -> Dataset:
     return duplicate
 
 
-def _make_single_slice(header: Dataset, frame_number: int) -> None:
+def _make_single_slice(header: Dataset, frame_number: int | None) -> None:
     """Turn a multi-frame file's header, in place, into that of a made-up single slice.
 
-    Its `SourceImageSequence` names the real file and the frame.
+    Its `SourceImageSequence` names the real file, and the frame if that has a number.
     """
     frame = _reference_to(header)
-    frame.ReferencedFrameNumber = frame_number
+    if frame_number:
+        frame.ReferencedFrameNumber = frame_number
     header.SourceImageSequence = [frame]
-    header.SOPClassUID = CTImageStorage
+    has_position = "ImagePositionPatient" in header
+    header.SOPClassUID = CTImageStorage if has_position else SecondaryCaptureImageStorage
     header.SOPInstanceUID = generate_uid(prefix=None)
 
 

@@ -30,16 +30,22 @@ _ROI_COLORS = ((47, 155, 255), (245, 184, 0), (34, 197, 94), (232, 95, 216), (25
 
 
 class NamedMask(NamedTuple):
-    """A structure's mask (z, y, x) in any box of its series, with the geometry of that box."""
+    """A structure's mask (z, y, x) in any box of its series, with the geometry of that box.
+
+    The mask of a 2D image has no geometry: it covers the image pixel for pixel.
+    """
 
     name: str
     values: Array
-    geometry: Geometry
+    geometry: Geometry | None
     algorithm_type: Literal["AUTOMATIC", "SEMIAUTOMATIC"] = "SEMIAUTOMATIC"
 
     def on_slice(self, header: Dataset) -> Array:
         """Return the values on a stored slice: (rows, columns)."""
-        plane: Array = on_stored_slice(self.values[None], self.geometry, header)[0]
+        values = self.values
+        if self.geometry is not None:
+            values = on_stored_slice(values[None], self.geometry, header)
+        plane: Array = values[0]
         return plane
 
 
@@ -51,7 +57,7 @@ def write_seg(
     Args:
         path: The file.
         masks: Boolean; or floats from 0 to 1, which make a fractional SEG with 256 levels.
-        headers: The series' `scan_headers`.
+        headers: The series' `scan_headers`, or one `image_header`.
         method: How the masks were computed, in a few words.
     """
     touched = [header for header in headers if any(mask.on_slice(header).any() for mask in masks)]
@@ -91,7 +97,8 @@ def write_seg(
         omit_empty_frames=bool(touched),
     )
     seg.SpecificCharacterSet = headers[0].SpecificCharacterSet
-    state_slice_step(seg, sources, headers)
+    if "ImagePositionPatient" in headers[0]:
+        state_slice_step(seg, sources, headers)
     refer_to_frames(seg, sources)
     seg.save_as(path)
 

@@ -61,7 +61,14 @@ def export_cases(
             Dropped,
         ):
             masks = read_masks(case, source.root_folder or Path())
-        writer = MaskWriter(case.name, case.legend, masks.geometry, masks.file_format, masks.scan)
+        writer = MaskWriter(
+            case.name,
+            case.legend,
+            masks.geometry,
+            masks.file_format,
+            masks.scan,
+            image_2d=case.dicom_2d,
+        )
         label_map = run.predictions.label_map(sample_id)
         predicted = _resampled(run, sample_id, case.legend.structures, label_map, masks.geometry)
         writer.write_masks(folder / "prediction", predicted, run.subjects[1].label)

@@ -32,7 +32,7 @@ from quorum.inference.heat_map_scores import reference_structures
 from quorum.inference.image_result import Outputs
 from quorum.inference.inferers import Options
 from quorum.inference.inferers.point_segmenter import PointInferer
-from quorum.inference.listing import fit_to_model, model_channels
+from quorum.inference.listing import fit_to_model, model_channels, model_volumes
 from quorum.inference.page import NO_DETECTION
 from quorum.inference.predictor import Predictor
 from quorum.inference.records import current_recipe
@@ -112,8 +112,14 @@ def describe_for(
         InputError: If its files leave something open, or it has no usable case.
     """
     if models.at_points is None:
-        channels = model_channels(models.predictor.models[0])
-        describe = partial(describe_folder, root, model_channels=channels, threads=threads)
+        model = models.predictor.models[0]
+        describe = partial(
+            describe_folder,
+            root,
+            model_channels=model_channels(model),
+            model_volumes=model_volumes(model),
+            threads=threads,
+        )
         segmenter = models.predictor.segmenter
         has_instances = segmenter and segmenter.model.legend.object_kind == "instances"
         if has_instances and read_settings(root, settings).instances is None:

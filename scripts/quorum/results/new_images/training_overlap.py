@@ -30,6 +30,7 @@ from quorum.folders.settings import SETTINGS_FILE
 from quorum.folders.spellings import person_key
 from quorum.folders.voxels.duplicates import PerceptualHash, find_duplicates, image_hash
 from quorum.folders.voxels.survey import ImageSurveyor
+from quorum.images.dicom.series_info import VOLUME_MARK
 from quorum.inference.description import ModelDescription
 from quorum.inference.preparation import read_new_image
 from quorum.results.prediction.ensembles import Ensemble
@@ -241,13 +242,19 @@ def _training_cases(
 def _with_same_uid(
     cases: Sequence[FolderCase], training: Iterable[FolderCase]
 ) -> dict[str, DropReason]:
-    known = {uid for case in training for uid in (*case.images, case.instance_uid) if uid}
+    known = {
+        _series_of(uid) for case in training for uid in (*case.images, case.instance_uid) if uid
+    }
     return {
         case.name: DropReason(_REASON, f"a training image has the same DICOM UID, {uid}")
         for case in cases
         for uid in (case.images if case.is_series else [case.instance_uid])
-        if uid in known
+        if _series_of(uid) in known
     }
+
+
+def _series_of(uid: str) -> str:
+    return uid.partition(VOLUME_MARK)[0]
 
 
 def _with_same_patient_id(

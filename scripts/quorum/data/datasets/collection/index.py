@@ -7,7 +7,9 @@ import pandas as pd
 
 from quorum.core.tables import read_table
 from quorum.data.samples.sample import ListedSample
-from quorum.images.dicom.files import STACK_MODALITIES
+
+# The index has no headers, so only the modality tells which series are volumes.
+_SCAN_MODALITIES = ("CT", "MR", "PT")
 
 
 def list_index(
@@ -21,7 +23,7 @@ def list_index(
             series, it returns a sample id for each. Series whose id is missing aren't used.
     """
     series = read_table(index, "dataset_series")
-    is_image = series["modality"].isin(STACK_MODALITIES)
+    is_image = series["modality"].isin(_SCAN_MODALITIES)
     masks_by_study = series[~is_image].groupby("study_uid")["series_uid"].agg(list).to_dict()
     images = series[is_image]
     sample_ids = images["series_uid"] if name_samples is None else name_samples(images)

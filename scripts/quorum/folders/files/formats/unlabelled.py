@@ -3,17 +3,17 @@
 import contextlib
 import os
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from pathlib import Path, PurePosixPath
 from typing import NamedTuple
 
 from quorum.core.errors import InputError
-from quorum.folders.file_table import FileRow, FileTable, FolderQuery, may_be_dicom
-from quorum.folders.files.formats import dicom
+from quorum.folders.file_table import FileRow, FileTable, FolderQuery
 from quorum.folders.files.formats.nnunet import CHANNEL_NUMBER
-from quorum.folders.files.series_channels import OTHER_CHANNELS, UNCLEAR_CHANNELS
+from quorum.folders.files.series_channels import OTHER_CHANNELS
 from quorum.folders.names import SEPARATORS, image_stem, shared_folders, unique_plain_names
+from quorum.images.dicom.series_info import VOLUME_MARK
 from quorum.images.image_files import read_header
 
 UNNAMED_CHANNEL = "image"
@@ -33,28 +33,21 @@ class _Image(NamedTuple):
     rows: list[FileRow]
 
 
-def list_files(query: FolderQuery, rows: Sequence[FileRow]) -> FileTable:
-    """Return a table in which each image has a case, named after its folders and its file.
+def name_cases(table: FileTable, query: FolderQuery) -> None:
+    """Give each image in a table a case, named after its folders and its file.
 
     Files are one image if their paths differ only in nnU-Net's number, such as `_0000`, or in a
     channel's name as a whole word. The DICOM series of an examination are one image, and their
     folder, description or modality is the channel. If only one channel is needed, and files are
     named after it, those that have another name in its place are set aside.
-
-    Args:
-        query: The folder, with the `model_channels`.
-        rows: Its files that may be images.
     """
     channels = query.model_channels
-    table = FileTable(list(rows), "the files' names")
-    if any(may_be_dicom(row.path) for row in rows):
-        dicom.read_image_headers(table, query)
     if len(channels) == 1 and channels[0] != UNNAMED_CHANNEL:
         _set_other_channels_aside(table.with_role("image"), channels[0])
     files = [row for row in table.with_role("image") if not (row.series or row.reason)]
     images = _join_files(files, query.root, channels)
     slices = [row for row in table.with_role("image") if row.series]
-    images += _series_images([row for row in slices if row.reason in ("", UNCLEAR_CHANNELS)])
+    images += _series_images(slices)
 
     names = [image.name or query.root.resolve().name for image in images]
     if len(set(names)) < len(names):
@@ -62,7 +55,6 @@ def list_files(query: FolderQuery, rows: Sequence[FileRow]) -> FileTable:
     for name, image in zip(names, images, strict=True):
         for row in image.rows:
             row.case = name
-    return table
 
 
 def _set_other_channels_aside(rows: Sequence[FileRow], channel: str) -> None:
@@ -181,7 +173,8 @@ def _single_files(rows: Sequence[FileRow]) -> list[_Image]:
     images = []
     for stem, row in zip(stems, rows, strict=True):
         suffix = "" if os.path.dirname(stem) in serial_folders else _FIRST_CHANNEL
-        images.append(_Image(stem.removesuffix(suffix).replace("/", "_"), [row]))
+        name = stem.removesuffix(suffix).replace("/", "_")
+        images.append(_Image(_with_volume(name, row), [row]))
     return images
 
 
@@ -190,10 +183,22 @@ def _series_images(rows: Sequence[FileRow]) -> list[_Image]:
     groups = defaultdict(list)
     for row in rows:
         groups[row.patient, row.case].append(row)
-    return [
-        _Image("_".join(shared_folders(row.path for row in members)), members)
-        for members in groups.values()
-    ]
+    num_cases = Counter(_series_of(members[0]) for members in groups.values())
+    images = []
+    for members in groups.values():
+        name = "_".join(shared_folders(row.path for row in members))
+        has_siblings = num_cases[_series_of(members[0])] > 1
+        images.append(_Image(_with_volume(name, members[0]) if has_siblings else name, members))
+    return images
+
+
+def _series_of(row: FileRow) -> str:
+    return row.series.partition(VOLUME_MARK)[0]
+
+
+def _with_volume(name: str, row: FileRow) -> str:
+    """Return a name with that of the row's volume or frame, if it has one: `p1_phase_2`."""
+    return "_".join(filter(None, [name, *row.segment.split()]))
 
 
 def _without_suffix(path: str) -> str:

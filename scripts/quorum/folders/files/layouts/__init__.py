@@ -6,7 +6,7 @@ that matches nearly all files is used. Any other layout is left to the user, for
 offers.py suggests patterns.
 """
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from typing import TypeAlias
 
 from quorum.folders.file_table import FileTable, FolderQuery, match_patterns
@@ -26,22 +26,24 @@ _MAX_UNMATCHED_SHARE = 0.1
 _Layout: TypeAlias = Callable[[FileTree], FolderSettings | None]
 
 
-def list_pairs(query: FolderQuery) -> FileTable | None:
-    """Return the files of an ordinary layout with both images and masks."""
+def list_pairs(query: FolderQuery, more_paths: Sequence[str] = ()) -> FileTable | None:
+    """Return the files of an ordinary layout with images and masks, also among `more_paths`."""
     layouts = [mask_folders.propose, mask_suffixes.propose, case_files.propose]
-    return _first_that_fits(layouts, query)
+    return _first_that_fits(layouts, query, sorted([*query.image_paths, *more_paths]))
 
 
 def list_masks_or_classes(query: FolderQuery) -> FileTable | None:
     """Return the files of an ordinary layout with only masks, or only images."""
     if query.needs_images:
-        return _first_that_fits([class_folders.propose], query)
-    return _first_that_fits([masks_only.propose, class_folders.propose], query)
+        return _first_that_fits([class_folders.propose], query, query.image_paths)
+    return _first_that_fits([masks_only.propose, class_folders.propose], query, query.image_paths)
 
 
-def _first_that_fits(layouts: Iterable[_Layout], query: FolderQuery) -> FileTable | None:
+def _first_that_fits(
+    layouts: Iterable[_Layout], query: FolderQuery, paths: Sequence[str]
+) -> FileTable | None:
     """Return the files as the first layout reads them whose patterns match nearly all."""
-    tree = FileTree.of(query.root, query.image_paths) if query.image_paths else None
+    tree = FileTree.of(query.root, paths) if paths else None
     if tree is None:
         return None
     for propose in layouts:
@@ -49,7 +51,7 @@ def _first_that_fits(layouts: Iterable[_Layout], query: FolderQuery) -> FileTabl
         if patterns is None:
             continue
         rows = match_patterns(query, patterns, strict=False)
-        num_unmatched = len(query.image_paths) - len(rows)
+        num_unmatched = len(paths) - len(rows)
         if num_unmatched <= max(1, _MAX_UNMATCHED_SHARE * len(rows)):
             return FileTable(rows, "proposed patterns", patterns, is_guessed=True)
     return None

@@ -12,7 +12,8 @@ import pandas as pd
 from quorum.core.errors import DropReason, InputError
 from quorum.folders.cases import ONLY_READER, FolderCase, MaskSource
 from quorum.folders.file_table import FolderQuery
-from quorum.folders.files.formats.dicom import DicomIndex, index_folder, segments_by_series
+from quorum.folders.files.dicom_index import DicomIndex, index_folder
+from quorum.folders.files.dicom_masks import segment_rows
 from quorum.folders.files.grouping import mask_source
 from quorum.folders.masks.segments import fill_absent, match_segment
 from quorum.folders.names import plain_name
@@ -172,7 +173,8 @@ def _best_segments(index: DicomIndex, series_uid: str, root: Path) -> list[MaskS
     ranked = masks.assign(is_by_network=is_by_network).sort_values(["is_by_network", "path"])
     return [
         replace(match, reader=ONLY_READER)
-        for row in segments_by_series(ranked.head(1), root).get(series_uid, [])
+        for path in ranked["path"].head(1)
+        for row in segment_rows(index.files[path], root)
         for match in match_segment(mask_source(row, root), _SEGMENT_PATTERNS)
     ]
 
