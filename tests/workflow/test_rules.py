@@ -184,3 +184,10 @@ def test_only_steps_that_need_them_import_the_slow_packages():
     argv = [sys.executable, "-c", code, *modules]
     result = subprocess.run(argv, cwd=ROOT, capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stderr
+
+
+@pytest.mark.slow
+def test_reading_a_folder_imports_simpleitk_only_for_a_volume():
+    code = "import sys, scripts.filter.list_samples, quorum.data.datasets.folder.samples\n"
+    code += "assert 'SimpleITK' not in sys.modules"
+    subprocess.run([sys.executable, "-c", code], cwd=ROOT, check=True)

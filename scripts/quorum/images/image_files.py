@@ -11,10 +11,9 @@ import io
 import struct
 from collections.abc import Iterator, Mapping
 from pathlib import Path
-from typing import BinaryIO
+from typing import TYPE_CHECKING, BinaryIO
 
 import numpy as np
-import SimpleITK as sitk
 from PIL import ExifTags, Image, ImageFile, ImageMode, ImageOps, PngImagePlugin
 
 from quorum.core.arrays import Array, strips
@@ -22,10 +21,14 @@ from quorum.core.errors import reading
 from quorum.images import tiff_files, volume_files
 from quorum.images.dicom.images_2d import read_header_2d, read_image_2d
 from quorum.images.geometry import Geometry
+from quorum.images.itk import import_itk
 from quorum.images.limits import FETCH_AGAIN, BadFile, check_size, unreadable
 from quorum.images.nifti_forms import FORM_FIELDS, RAS_TO_LPS
 from quorum.images.suffixes import IMAGE_SUFFIXES, RASTER_SUFFIXES, VOLUME_SUFFIXES
 from quorum.images.volume_files import ImageHeader
+
+if TYPE_CHECKING:
+    import SimpleITK
 
 _EXPECTED = f"a complete image file ({', '.join(IMAGE_SUFFIXES)}, or DICOM)"
 _RASTER_FORMATS = ("PNG", "JPEG", "TIFF", "GIF", "BMP", "PPM")
@@ -121,9 +124,9 @@ def write_raster_image(path: Path, image: Image.Image, *more_pages: Image.Image)
     path.write_bytes(content.getvalue())
 
 
-def as_itk(array: Array, geometry: Geometry) -> sitk.Image:
+def as_itk(array: Array, geometry: Geometry) -> "SimpleITK.Image":
     """Return an array (z, y, x) as an image of SimpleITK."""
-    image = sitk.GetImageFromArray(array.astype(np.uint8) if array.dtype == bool else array)
+    image = import_itk().GetImageFromArray(array.astype(np.uint8) if array.dtype == bool else array)
     image.SetSpacing(geometry.spacing_mm[::-1])
     image.SetOrigin(geometry.index_to_lps((0, 0, 0)))
     image.SetDirection(geometry.direction.ravel())
@@ -157,6 +160,7 @@ def _write_with_itk(
     path: Path, array: Array, geometry: Geometry, fields: Mapping[str, str]
 ) -> None:
     """Write a volume and read it back, because ITK doesn't report every failed write."""
+    sitk = import_itk()
     image = as_itk(array, geometry)
     for key, value in fields.items():
         image.SetMetaData(key, value)

@@ -17,21 +17,22 @@ from typing import TYPE_CHECKING, BinaryIO, NamedTuple, cast
 
 import numpy as np
 import pandas as pd
-import SimpleITK as sitk
 from numpy.typing import NDArray
 
 from quorum.core.arrays import Array, BoolArray
 from quorum.core.errors import reading
 from quorum.core.files import scratch_file
-from quorum.core.logs import LIBRARY_LOG, LOG
+from quorum.core.logs import LOG
 from quorum.images.dicom.pixels import local_path
 from quorum.images.geometry import Box, Geometry
+from quorum.images.itk import import_itk
 from quorum.images.limits import FETCH_AGAIN, PARSE_ERRORS, BadFile, check_size, unreadable
 from quorum.images.nifti_forms import SHEARED, NiftiForms, direction_of
 from quorum.images.padding import PADDING_BELOW_HU
 from quorum.images.suffixes import NIFTI_SUFFIXES, TEXT_HEADER_SUFFIXES, VOLUME_SUFFIXES
 
 if TYPE_CHECKING:
+    import SimpleITK as sitk
     from nibabel import Nifti1Header
 
 
@@ -49,26 +50,7 @@ _DATA_FILE_LINE = re.compile(
 _DATA_FILE_KEY = re.compile("ElementDataFile|data ?file", re.IGNORECASE)
 
 # The types that can hold HU. Volumes of 8 bits are masks.
-_BYTES_PER_HU = {
-    sitk.sitkInt16: 2,
-    sitk.sitkUInt16: 2,
-    sitk.sitkInt32: 4,
-    sitk.sitkFloat32: 4,
-    sitk.sitkInt64: 8,
-    sitk.sitkFloat64: 8,
-}
-
-
-class _ItkLog(sitk.LoggerBase):  # type: ignore[misc]
-    """Sends ITK's messages to Python's logging. ITK itself would print them between our results."""
-
-    def DisplayText(self, text: str) -> None:
-        LIBRARY_LOG.debug("ITK: %s", " ".join(text.split()))
-
-
-# ITK doesn't keep its logger alive.
-_ITK_LOG = _ItkLog()
-_ITK_LOG.SetAsGlobalITKLogger()
+_BYTES_PER_HU = {"Int16": 2, "UInt16": 2, "Int32": 4, "Float32": 4, "Int64": 8, "Float64": 8}
 
 
 class ImageHeader(NamedTuple):
@@ -95,10 +77,12 @@ def read_volume_header(path: str | Path) -> Geometry:
     num_channels, geometry = _describe(reader, Path(path))
     if reader.GetDimension() != 3 or num_channels != 1:
         raise BadFile("no volume", f"{reader.GetDimension()} axes, {num_channels} channels")
-    if reader.GetPixelID() not in _BYTES_PER_HU:
-        pixel_type = sitk.GetPixelIDValueAsString(reader.GetPixelID())
+    itk = import_itk()
+    bytes_by_type = {getattr(itk, f"sitk{name}"): size for name, size in _BYTES_PER_HU.items()}
+    if reader.GetPixelID() not in bytes_by_type:
+        pixel_type = itk.GetPixelIDValueAsString(reader.GetPixelID())
         raise BadFile("no HU", f"its voxels are {pixel_type}, as in a mask")
-    if math.prod(geometry.shape) * _BYTES_PER_HU[reader.GetPixelID()] > _MAX_VOLUME_BYTES:
+    if math.prod(geometry.shape) * bytes_by_type[reader.GetPixelID()] > _MAX_VOLUME_BYTES:
         raise BadFile("size beyond bounds", f"its header claims {geometry.shape} voxels")
     warn_of_conflict(path, geometry)
     return geometry
@@ -144,7 +128,7 @@ def read_voxels(path: Path, box: Box | None = None) -> tuple[Array, Geometry]:
                 # SimpleITK counts (x, y, z).
                 reader.SetExtractIndex([int(start) for start, _ in box[::-1]])
                 reader.SetExtractSize(shape[::-1])
-            array = sitk.GetArrayFromImage(reader.Execute())
+            array = import_itk().GetArrayFromImage(reader.Execute())
     except errors as error:
         raise BadFile("truncated", _itk_message(error)) from error
     if has_components:
@@ -188,7 +172,7 @@ def is_volume(name: str) -> bool:
 
 def has_one_byte_per_voxel(path: Path) -> bool:
     """Return whether a volume's values have 8 bits, too few for HU; raises BadFile."""
-    return "8-bit" in sitk.GetPixelIDValueAsString(_open_volume(path).GetPixelID())
+    return "8-bit" in import_itk().GetPixelIDValueAsString(_open_volume(path).GetPixelID())
 
 
 def is_nifti(path: Path) -> bool:
@@ -263,11 +247,11 @@ def _parse_nifti_header(start: bytes) -> "Nifti1Header":
     raise BadFile("unreadable", "it is not a NIfTI file")
 
 
-def _open_volume(path: Path) -> sitk.ImageFileReader:
+def _open_volume(path: Path) -> "sitk.ImageFileReader":
     """Return a reader that has read a volume's header."""
     if not is_nifti(path):
         _check_data_file(path)
-    reader = sitk.ImageFileReader()
+    reader = import_itk().ImageFileReader()
     if path.name.lower().endswith(".nrrd") and _has_layers_without_kind(path):
         cleanup = contextlib.ExitStack()
         weakref.finalize(reader, cleanup.close)
@@ -303,7 +287,7 @@ def _copy_with_kinds(path: Path, destination: Path) -> None:
         shutil.copyfileobj(source, copy)
 
 
-def _describe(reader: sitk.ImageFileReader, path: Path) -> ImageHeader:
+def _describe(reader: "sitk.ImageFileReader", path: Path) -> ImageHeader:
     for axis, length in enumerate(reader.GetSize()[:3]):
         key = f"NRRD_kinds[{axis}]"
         if length > 1 and reader.HasMetaDataKey(key) and reader.GetMetaData(key) == "time":
@@ -315,7 +299,7 @@ def _describe(reader: sitk.ImageFileReader, path: Path) -> ImageHeader:
     return ImageHeader(num_channels, geometry)
 
 
-def describe_itk(image: sitk.Image | sitk.ImageFileReader, num_components: int) -> ImageHeader:
+def describe_itk(image: "sitk.Image | sitk.ImageFileReader", num_components: int) -> ImageHeader:
     """Return the channels and the 3D geometry of an image with two to four axes; raises BadFile."""
     size = image.GetSize()
     num_axes = len(size)

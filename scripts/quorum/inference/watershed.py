@@ -11,10 +11,10 @@ from collections.abc import Iterator
 
 import numpy as np
 import scipy  # loads its parts on first use
-import SimpleITK as sitk
 
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
 from quorum.images.instances import PredictedObject
+from quorum.images.itk import import_itk
 from quorum.images.lesions import split_components
 from quorum.images.mask import Mask
 from quorum.inference.description import CoreRule, SegmenterDescription
@@ -104,6 +104,7 @@ class Foreground:
         heights = -values["core"].round(_FLOOD_DECIMALS)
         heights[_is_between_classes(values["structure"], inside)] = _RIDGE_HEIGHT
         heights[~inside] = _BACKGROUND_HEIGHT
+        sitk = import_itk()
         basins = sitk.MorphologicalWatershedFromMarkers(
             sitk.GetImageFromArray(heights),
             sitk.GetImageFromArray((is_marker.cumsum(dtype=np.uint32) * is_marker)[cores]),

@@ -6,7 +6,6 @@ from collections.abc import Mapping
 from typing import Literal, NamedTuple, TypeAlias
 
 import numpy as np
-import SimpleITK as sitk
 
 from quorum.core.arrays import Array, FloatArray, IntArray, paste
 from quorum.core.errors import Dropped
@@ -14,6 +13,7 @@ from quorum.folders.parsers.outlines import has_outlines
 from quorum.folders.voxels.label_files import LabelFile
 from quorum.images.geometry import Geometry, flip_array
 from quorum.images.image_files import as_itk
+from quorum.images.itk import import_itk
 from quorum.images.limits import MAX_VALUES
 from quorum.images.nifti_forms import are_alike
 from quorum.images.resampling import average_to_voxel_size
@@ -352,6 +352,7 @@ def _steps(geometry: Geometry, grid: Geometry) -> FloatArray:
 def _resample(labels: Array, geometry: Geometry, grid: Geometry, outside: int) -> Array:
     reference = as_itk(np.zeros(grid.shape, np.uint8), grid)
     moving = as_itk(labels, geometry)
+    sitk = import_itk()
     moved = sitk.Resample(moving, reference, sitk.Transform(), sitk.sitkNearestNeighbor, outside)
     resampled: Array = sitk.GetArrayFromImage(moved)
     return resampled
@@ -360,6 +361,7 @@ def _resample(labels: Array, geometry: Geometry, grid: Geometry, outside: int) -
 def _interpolate(channel: Array, geometry: Geometry, grid: Geometry) -> tuple[Array, float]:
     reference = as_itk(np.zeros(grid.shape, np.uint8), grid)
     moving = as_itk(*average_to_voxel_size(channel, geometry, grid))
+    sitk = import_itk()
     resampled = sitk.Resample(moving, reference, sitk.Transform(), sitk.sitkLinear, np.nan)
     values: Array = sitk.GetArrayFromImage(resampled)
     shared_volume = float(np.isfinite(values).mean())

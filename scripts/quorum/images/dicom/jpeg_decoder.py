@@ -19,6 +19,7 @@ from pydicom.pixels.decoders.base import DecodeRunner, get_decoder
 
 from quorum.core.arrays import Array
 from quorum.core.files import scratch_file
+from quorum.images.itk import import_itk
 
 _LABEL = "quorum"
 # ITU-T T.81, table B.1; T.87, table C.1.
@@ -144,8 +145,7 @@ def _decode_with_pillow(encoded: bytes) -> Array:
 
 def _decode_with_gdcm(encoded: bytes, frame: _FrameHeader) -> Array:
     """Decode a frame in a DICOM file of its own, whose header asks for no change of its values."""
-    import SimpleITK as sitk
-
+    sitk = import_itk()
     dataset = Dataset()
     dataset.file_meta = FileMetaDataset()
     dataset.file_meta.TransferSyntaxUID = frame.transfer_syntax
