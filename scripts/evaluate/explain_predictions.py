@@ -111,7 +111,9 @@ def explain_predictions(
     add_positions(samples, planned.settings, slices)
     add_clinical(samples, trained.run.clinical)
 
-    if has_lesion_map(planned.settings.network):
+    if samples.is_whole and not planned.settings.network.has_heat_maps:
+        config = config.replace(methods=[])
+    elif has_lesion_map(planned.settings.network):
         # The last layer's map would explain only a part of its logit, and misses the lesions.
         methods = ["intrinsic" if name in ("cam", "grad_cam") else name for name in config.methods]
         config = config.replace(methods=list(dict.fromkeys(methods)))

@@ -10,12 +10,13 @@ from PIL import Image
 
 from quorum.cli.evaluate import evaluate
 from quorum.cli.predict import predict
+from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.images.legend import Channel, Legend
 from quorum.inference.heat_map_scores import score_heat_map, with_fixed_point
 from quorum.inference.heat_maps import join_windows
 from quorum.learning.networks.blocks.dinov2 import NUM_FEATURES, Dinov2
-from quorum.learning.networks.dinov2_probe import NUM_PATCH_FEATURES
+from quorum.learning.networks.dinov2_probe import NUM_PATCH_FEATURES, Dinov2ProbeConfig
 from quorum.learning.tasks.classification.calibration import ClassificationCalibration
 from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.task import create_task
@@ -138,3 +139,15 @@ def test_a_coarse_map_becomes_smooth_and_keeps_its_peak_in_place():
     heat = join_windows([coarse], np.zeros((1, 3), int), (1, 45, 45), (1, 45, 45))[0]
     assert np.unravel_index(heat.argmax(), heat.shape) == (13, 31)
     assert np.abs(np.diff(heat)).max() < 0.2
+
+
+def test_a_network_whose_maps_miss_the_lesions_gives_none(save_probe, tmp_path, monkeypatch):
+    monkeypatch.setattr(Dinov2ProbeConfig, "has_heat_maps", False)
+    Image.fromarray(grey_image(spot(0, 0), 0)).save(tmp_path / "x.png")
+    with pytest.raises(InputError, match="gives no heat maps"):
+        predict(
+            images=tmp_path / "x.png",
+            models=[save_probe(1)],
+            out_folder=tmp_path / "out",
+            heat_maps=True,
+        )

@@ -11,8 +11,6 @@ sets:
   busi_classes:
     title: BUSI, malignant versus the rest
     measure: AUROC
-    # These runs' heat maps are scored too.
-    heat_maps: [dinov2_classifier, class_map, xprotonet_first_run]
     sources:
       busi: benign, malignant and normal of https://scholar.cu.edu.eg/?q=afahmy/pages/dataset
   nodules:

@@ -36,8 +36,6 @@ def main() -> None:
     training_s = run_timed(study, name, "train", model, *flags)
     predictions = options.out_record.with_name("predictions").resolve()
     paths = ["--models", str(model), "--out-folder", str(predictions)]
-    if name in NETWORK_SETS[data_set].get("heat_maps", ()):
-        paths.insert(0, "--heat-maps")
     prediction_s = run_timed(
         study, f"{name}_prediction", "predict", data / "held_out/images", *paths
     )

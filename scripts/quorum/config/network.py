@@ -64,6 +64,8 @@ class NetworkConfig(Settings):
         required_inputs: The only value of `train_model.inputs` that it supports, if any.
         allows_one_voxel: Whether a crop may shrink to one voxel on the deepest level. Instance
             normalisation fails there.
+        has_heat_maps: Whether a classifier gives heat maps of whole images. It doesn't if these
+            have found lesions less often than a fixed point; see docs/explanations/trials.md.
         output_stride: The factor by which a detector's map is coarser than its input.
         context_vox: The margin around a part of an image that gives a detector all it sees of
             the rest, if that is known. A multiple of `total_stride`.
@@ -91,6 +93,7 @@ class NetworkConfig(Settings):
     supported_dimensions: ClassVar[tuple[Dimensions, ...]] = (2, 3)
     required_inputs: ClassVar[str | None] = None
     allows_one_voxel: ClassVar[bool] = False
+    has_heat_maps: ClassVar[bool] = True
     output_stride: ClassVar[int] = 1
     context_vox: ClassVar[int | None] = None
     unused_parameters: ClassVar[tuple[str, ...]] = ()

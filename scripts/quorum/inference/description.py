@@ -259,6 +259,8 @@ class ClassifierDescription(ModelDescription):
     """Whether the most probable output is predicted, whatever the thresholds."""
     thresholds: tuple[tuple[_Threshold, ...], ...]
     """The probability from which a class is predicted, (run, output)."""
+    has_heat_maps: bool = True
+    """Whether its network is one that gives any."""
     has_lesion_maps: bool = False
     """Whether its heat maps show lesions, on one scale for all images."""
 

@@ -50,10 +50,11 @@ def reference_structures(
     """Return the structures that each map is scored against, by its finding or as `ANY_LESION`.
 
     A finding has the structure of its own name. If none has, each is scored against all lesions.
+    A model without heat maps has no entry.
     """
     names = [structure.name for structure in structures]
     lesions = [structure.name for structure in structures if structure.is_lesion] or names
-    if not names:
+    if not (names and model.has_heat_maps):
         return {}
     if not model.has_findings:
         return {ANY_LESION: lesions}

@@ -385,6 +385,13 @@ class Predictor:
                 "a classifier among the models, since heat maps explain a predicted class",
                 "remove --heat-maps",
             )
+        if outputs.heat_maps and self.classifier and not self.classifier.model.has_heat_maps:
+            raise InputError(
+                f"the {self.classifier.card.title} gives no heat maps, because in trials they "
+                "found the lesion less often than a fixed point",
+                "a classifier that has heat maps, such as the default linear probe",
+                "remove --heat-maps, or train a classifier with the default settings",
+            )
         if outputs.heat_maps and self.classifier and not self.classifier.networks.has_heat_maps:
             raise InputError(
                 "this classifier's heat maps need gradients, which can't be computed from an "

@@ -12,6 +12,7 @@ ClassifierDescription:
 - domain.structures.is_often_truncated
 - domain.structures.plausible_vox
 - domain.structures.size_vox
+- has_heat_maps
 - has_lesion_maps
 - image_unit
 - is_exclusive

@@ -21,6 +21,7 @@ class Dinov2ClassifierConfig(Dinov2Config):
     title = "DINOv2 classifier"
     is_pretrained_in_paper = True
     kind = "classifier"
+    has_heat_maps = False
 
     @override
     def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":

@@ -95,6 +95,7 @@ def describe_classifier(models: Sequence[TrainedModel]) -> ClassifierDescription
         negative_class=calibrations[0].negative_class,
         is_exclusive=task.is_exclusive,
         thresholds=tuple(calibration.thresholds for calibration in calibrations),
+        has_heat_maps=models[0].settings.network.has_heat_maps,
         has_lesion_maps=has_lesion_map(models[0].settings.network),
     )
 

@@ -34,6 +34,7 @@ from quorum.core.depth_axis import add_depth
 from quorum.core.tables import Row
 from quorum.learning.networks import HasClassMap, HasIntrinsicMap
 from quorum.learning.networks.blocks.tensors import resize_to, spread_like
+from quorum.learning.networks.dinov2_probe.model import LesionProbe
 from quorum.learning.training.model_files import TrainedModel
 
 HeatMaps: TypeAlias = dict[ExplanationMethod, FloatArray]
@@ -113,8 +114,8 @@ class SanityCheck(NamedTuple):
 
 
 def own_maps(network: nn.Module, inputs: Tensor) -> Tensor | None:
-    """Return a classifier's intrinsic or class activation maps (batch, output, z, y, x), if any."""
-    if isinstance(network, HasIntrinsicMap):
+    """Return a classifier's lesion or class activation maps (batch, output, z, y, x), if any."""
+    if isinstance(network, LesionProbe):
         return network.intrinsic_map(inputs)
     return network.class_map(inputs) if isinstance(network, HasClassMap) else None
 

@@ -41,7 +41,9 @@ class ClassifierGraph(RunGraph[ClassifierDescription]):
         return self._probabilities(self.network(self.network_inputs(crops)))
 
     def class_maps(self, crops: Tensor) -> Tensor | None:
-        """Return `own_maps` of the crops."""
+        """Return `own_maps` of the crops, if the network gives heat maps."""
+        if not self.run.settings.network.has_heat_maps:
+            return None
         return own_maps(self.network, self.network_inputs(crops))
 
     def with_maps(self, crops: Tensor) -> tuple[Tensor, Tensor]:

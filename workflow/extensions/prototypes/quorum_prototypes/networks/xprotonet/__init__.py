@@ -29,6 +29,7 @@ class XProtoNetConfig(NetworkConfig):
     )
     is_pretrained_in_paper = True
     kind = "classifier"
+    has_heat_maps = False
 
     encoder: Literal["resnet50", "resnet34", "resnet18", "class_map"] = "resnet50"
     """The classifier whose layers give the features: a ResNet, or a far smaller one.
