@@ -38,7 +38,7 @@ from quorum.inference.records import (
     earlier_records,
     image_digest,
 )
-from quorum.inference.results import FILE_BY_TABLE, CasePredictions, CaseResult, with_warnings
+from quorum.inference.results import CasePredictions, CaseResult, file_of, with_warnings
 
 PredictCase: TypeAlias = Callable[[Path], CasePredictions]
 """Predicts an image that has been read, and writes its files into a folder."""
@@ -362,11 +362,12 @@ def _write_tables(results: Sequence[CaseResult], folder: Path) -> list[str]:
     rows: dict[str, list[Row]] = {}
     for result in results:
         for table, case_rows in result.rows.items():
-            if table in FILE_BY_TABLE:
-                rows.setdefault(table, []).extend(with_warnings(case_rows, result.warnings))
+            rows.setdefault(table, []).extend(with_warnings(case_rows, result.warnings))
+    names = []
     for table, table_rows in rows.items():
-        write_table(table_rows, folder / FILE_BY_TABLE[table], table)
-    names = [FILE_BY_TABLE[table] for table in rows]
+        if name := file_of(table):
+            write_table(table_rows, folder / name, table)
+            names.append(name)
     if coco_images := [result.coco for result in results if result.coco]:
         write_coco(folder / COCO_FILE, coco_images)
         names.append(COCO_FILE)

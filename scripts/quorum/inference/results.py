@@ -14,14 +14,11 @@ from quorum.pages.parts import CasePicture
 
 POINTS_TABLE = "predicted_points"
 
-FILE_BY_TABLE = {
+_PREDICTED = "predicted_"
+_FILE_BY_TABLE = {
     "segmented_images": "structures.csv",
-    "predicted_objects": "objects.csv",
     MEASUREMENTS: "measurements.csv",
     "classified_images": "classes.csv",
-    POINTS_TABLE: "points.csv",
-    "predicted_boxes": "boxes.csv",
-    "predicted_ratings": "ratings.csv",
     "evaluated_classes": "class_scores.csv",
     "evaluated_structures": "structure_scores.csv",
     "evaluated_scores": "scores.csv",
@@ -64,6 +61,7 @@ class Prediction(NamedTuple):
     """One ensemble's result for an image, or for a finding in it."""
 
     table: str
+    """The schema of the `rows`. They are written to its `file_of`."""
     rows: list[Row]
     expected_quality: float | None
     """From 0 to 1: how well its runs agree or, for one run's masks, how sure it is of them."""
@@ -133,6 +131,13 @@ class CaseResult(NamedTuple):
             structures=[row for prediction in predictions for row in prediction.structures],
             coco=results.coco,
         )
+
+
+def file_of(table: str) -> str | None:
+    """Return a table's file in the output folder, if any: boxes.csv for `predicted_boxes`."""
+    if table.startswith(_PREDICTED):
+        return f"{table.removeprefix(_PREDICTED)}.csv"
+    return _FILE_BY_TABLE.get(table)
 
 
 def with_warnings(rows: Iterable[Row], warnings: Sequence[str]) -> list[Row]:
