@@ -1,6 +1,7 @@
 """`quorum register` writes files that other programs can use."""
 
 from pathlib import Path
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -17,6 +18,7 @@ from quorum.core.command_line import call_with_flags
 from quorum.core.errors import DiskError, InputError
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_volume
+from quorum.results.new_images import predictors
 
 TRUE = sitk.CompositeTransform([motion(), bend()])
 
@@ -113,3 +115,26 @@ def test_a_full_disk_is_reported(pair, tmp_path):
     with pytest.raises(DiskError), limited_file_size(1000):
         register_images(*pair[:2], out_folder=tmp_path / "out", method="rigid")
     assert not (tmp_path / "out").exists()
+
+
+class TissueModel:
+    """Stands in for a segmenter that knows each image's tissues, and sees a lesion in only one."""
+
+    segmenter = True
+
+    def predict(self, path: str, *, probabilities: bool) -> SimpleNamespace:
+        is_fixed = "T2" in path
+        labels = tissues(GRID, TRUE if is_fixed else None).values
+        masks = {"grey": labels == 2, "white": labels == 3, "lesion": (labels == 1) & is_fixed}
+        return SimpleNamespace(names=tuple(masks), mask=masks.get)
+
+
+def test_a_models_masks_guide_the_deformation(pair, tmp_path, monkeypatch, caplog):
+    monkeypatch.setattr(predictors, "load_predictor", lambda *_: TissueModel())
+    scores = []
+    for models in ((), (Path("model"),)):
+        register_images(*pair[:2], masks=(pair[2],), out_folder=tmp_path / "out", models=models)
+        labels = read(tmp_path / "out/masks" / pair[2].name)
+        scores.append(dice(labels == 2, tissues(GRID, TRUE).values == 2))
+    assert scores[1] > scores[0] + 0.01
+    assert "finds lesion in only one image" in caplog.text

@@ -12,15 +12,17 @@ from quorum.core.arrays import Array
 from quorum.core.errors import Dropped, InputError
 from quorum.core.files import safe_file_name
 from quorum.folders.cases import FolderCase, MaskSource
-from quorum.folders.file_table import FileRow, FolderQuery, may_be_dicom
-from quorum.folders.files.formats import unlabelled
+from quorum.folders.file_table import FileRow, FileTable, FolderQuery, may_be_dicom
+from quorum.folders.files.formats.unlabelled import UNNAMED_CHANNEL
 from quorum.folders.files.grouping import to_cases
+from quorum.folders.files.listing import list_files
 from quorum.folders.names import image_stem, image_suffix, unique_plain_names
 from quorum.folders.voxels.grids import CaseGrid, labels_on_grid
 from quorum.folders.voxels.label_files import read_labels
 from quorum.folders.voxels.reading import open_scans, read_channels
 from quorum.images.alignment.volumes import Volume, mean_of_channels
-from quorum.images.dicom.files import STACK_MODALITIES, read_identity
+from quorum.images.dicom.image_kinds import is_cross_section
+from quorum.images.dicom.search import read_file
 from quorum.images.dicom_masks.reading import list_segments, read_segments
 from quorum.images.geometry import Geometry
 from quorum.images.limits import BadFile
@@ -111,15 +113,16 @@ def read_mask_files(locations: Sequence[Path], image: InputImage) -> list[MaskFi
 def _find_case(location: Path) -> tuple[FolderCase, Path]:
     """Return an image as a case, and the folder that the files of its series are relative to."""
     root = location if location.is_dir() else location.parent
-    is_file = not location.is_dir()
-    if is_file and (
-        image_stem(location) or read_identity(location).get("Modality") not in STACK_MODALITIES
-    ):
+    if location.is_file() and not _is_slice(location):
         return FolderCase("image", "image", images=(str(location),)), root
-    query = FolderQuery(root, trusts_patient_ids=True, model_channels=(unlabelled.UNNAMED_CHANNEL,))
+    query = FolderQuery(
+        root, trusts_patient_ids=True, model_channels=(UNNAMED_CHANNEL,), is_for_prediction=True
+    )
     rows = [FileRow(path, "image") for path in query.paths if may_be_dicom(path)]
-    cases = to_cases(unlabelled.list_files(query, rows), query)
-    if is_file:
+    cases = to_cases(
+        list_files(query, FileTable(rows, "the files' names", needs_names=True)), query
+    )
+    if location.is_file():
         cases = [case for case in cases if location.name in case.all_files()]
     if len(cases) != 1:
         raise InputError(
@@ -128,6 +131,11 @@ def _find_case(location: Path) -> tuple[FolderCase, Path]:
             "name the image's file or, for DICOM, one slice of the series that you mean",
         )
     return cases[0], root
+
+
+def _is_slice(path: Path) -> bool:
+    frames = () if image_stem(path) else read_file(path.parent, path.name).frames
+    return bool(frames) and is_cross_section(frames[0])
 
 
 def _mask_paths(location: Path) -> list[Path]:

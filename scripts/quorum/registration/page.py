@@ -10,6 +10,7 @@ from quorum.folders.preview.planes import Outline, draw_planes
 from quorum.folders.voxels.reading import split_labels
 from quorum.images.alignment.registration import Registration, Stage, mean_distance_mm
 from quorum.images.alignment.volumes import Volume, limited_grid, normalized
+from quorum.images.burned_in_text import cover_text
 from quorum.images.display import Display, best_slices
 from quorum.images.geometry import Geometry
 from quorum.images.mask import Mask
@@ -58,8 +59,8 @@ def registration_page(
 ) -> Page:
     """Return the page. It names no file and no structure, as these names may be a patient's."""
     grid = limited_grid(fixed.geometry, _MAX_SHOWN_VOXELS)
-    moving = normalized(moving)
-    shown_fixed = normalized(fixed).on_grid(grid)
+    moving = _without_text(moving)
+    shown_fixed = _without_text(fixed).on_grid(grid)
     before, after = (
         moving.on_grid(grid, stage.transform) for stage in (registration.before, registration.after)
     )
@@ -101,6 +102,14 @@ def registration_page(
     ]
     header = [Paragraph(warning, "callout") for warning in warnings]
     return Page("Registration", " ".join(summary), sections, header)
+
+
+def _without_text(image: Volume) -> Volume:
+    """Return an image from 0 to 1. Once warped or cut up, burned-in text couldn't be found."""
+    values, geometry = normalized(image)
+    if geometry.shape[0] == 1:
+        values = cover_text(values[None])[0]
+    return Volume(values, geometry)
 
 
 def _row(name: str, stage: Stage) -> dict[str, object]:

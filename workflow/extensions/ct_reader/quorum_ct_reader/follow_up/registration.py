@@ -24,8 +24,8 @@ from quorum_ct_reader.follow_up.records import ScanRecord
 from quorum_ct_reader.lungs.extent import SPACING_MM
 
 # ASSUME: two scans show the same lungs if the pattern of their vessels correlates by at least 0.6
-# at most locations (chosen by measuring: 0.19 to 0.47 in five pairs of people,
-# and 0.83 to 0.93 in six simulated scans of the same person).
+# at most locations (chosen by measuring: 0.23 to 0.32 in three pairs of people,
+# and 0.83 in a deformed, noisy copy of one scan).
 MIN_VESSEL_CORRELATION = 0.6
 # ASSUME: a location is found if its surroundings correlate by at least 0.5 (choice).
 MIN_LOCATION_CORRELATION = 0.5
