@@ -72,6 +72,8 @@ _RUNS = {
     "agreement": "compare data/chase-db1 --out-folder agreement",
     "inspection": "inspect data/busi --out-folder inspection",
     "predictions": f"predict inputs/new_eyes --models {_RETINAS} --out-folder predictions",
+    "registered": "register data/chest-ct/QIN-LSC-0028.nii.gz data/chest-ct/QIN-LUNG-01-0007.nii.gz"
+    " --ignore-positions",
     "reading": f"read {_SCAN} --out-folder reading",
     "follow_up": "read inputs/later --previous inputs/earlier --out-folder follow_up",
 }
@@ -97,6 +99,7 @@ _SCREENSHOTS = {
     "papers": _Screenshot("results/reproduce_papers"),
     "compare": _Screenshot("agreement", height_px=935),
     "inspect": _Screenshot("inspection", height_px=1580),
+    "register": _Screenshot("registered", height_px=1180),
     "reading": _Screenshot("reading", "report.html", 600),
     "follow_up": _Screenshot("follow_up", "report.html", 580),
     "viewer": _Screenshot("reading", "report.html", 860, _VIEWER),
