@@ -4,7 +4,7 @@ import numpy as np
 import SimpleITK as sitk
 from scipy import ndimage
 
-from quorum.images.alignment.volumes import Volume, center_lps_mm
+from quorum.images.alignment.volumes import Volume
 from quorum.images.geometry import Geometry
 
 GRID = Geometry.regular((20, 44, 40), (4, 2, 2), (-30, 10, 5))
@@ -37,7 +37,7 @@ def head(modality: str, grid: Geometry = GRID, transform: sitk.Transform | None 
 def motion(grid: Geometry = GRID, angle: float = 0.2) -> sitk.Transform:
     """Return a rotation and a shift, which keep a 2D image in its plane."""
     is_3d = grid.shape[0] > 1
-    return sitk.Euler3DTransform(center_lps_mm(grid), 0.1 * is_3d, 0, angle, (5, -4, 3 * is_3d))
+    return sitk.Euler3DTransform(grid.center_lps_mm, 0.1 * is_3d, 0, angle, (5, -4, 3 * is_3d))
 
 
 def bend(grid: Geometry = GRID) -> sitk.Transform:

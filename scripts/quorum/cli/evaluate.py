@@ -17,6 +17,7 @@ from quorum.inference.batch import count_reasons, warning_lines
 from quorum.inference.classes import parse_thresholds
 from quorum.inference.description import describe_scales
 from quorum.inference.external_test.page import ExternalTestPage
+from quorum.inference.listing import with_registration_of
 from quorum.inference.scale import Scale
 from quorum.results.new_images.external_test import (
     choose_plan,
@@ -94,7 +95,9 @@ def evaluate(
     plan = choose_plan(loaded, analysis_plan)
     rules = plan.rules(consensus or loaded.predictor.cards[0].consensus)
     rules = replace(rules, min_iou=min_iou)
-    settings = settings_from_flags(description, images, masks)
+    settings = with_registration_of(
+        loaded.predictor.models, settings_from_flags(description, images, masks)
+    )
     described = describe_for(loaded, folder, settings, threads)
     say(*summarize(described))
     test = prepare_test(loaded, described, rules, threads, user_threshold)

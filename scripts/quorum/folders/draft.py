@@ -87,6 +87,7 @@ class FolderDraft:
             ignored=self.settings.ignore or declared.ignored,
             image_patterns=reusable_patterns(self.settings.images or ()),
             has_skipped_slices=self.settings.empty_slices == "not_drawn",
+            registers_channels=self.settings.register is not None,
             findings=tuple(self.table.findings),
             positive_class=self.settings.positive_class,
             object_kind="instances" if has_instances else None,

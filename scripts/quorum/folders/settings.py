@@ -5,7 +5,7 @@ import os
 import re
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Annotated, Literal, Self, TypeAlias
+from typing import Annotated, Literal, Never, Self, TypeAlias
 
 import yaml
 from pydantic import AfterValidator, BeforeValidator, Field, PositiveFloat
@@ -84,7 +84,23 @@ StructureRule: TypeAlias = Annotated[
 """A structure's labels, a regular expression for its names, or None for its own name."""
 
 
-class FolderSettings(Settings):
+class _Absent:
+    """An attribute that a class doesn't have, even if its metaclass does."""
+
+    def __get__(self, instance: object, owner: type) -> Never:
+        raise AttributeError
+
+
+class _WithoutRegister:
+    # Pydantic would take the method `ABCMeta.register` for the default of a setting of that name.
+    register = _Absent()
+
+
+class _FolderSettingsBase(_WithoutRegister, Settings):
+    """Settings that may have the key `register`."""
+
+
+class FolderSettings(_FolderSettingsBase):
     """Where a folder's files are, and what they leave open. An ordinary folder needs none of it."""
 
     images: _Entries | None = None
@@ -139,6 +155,11 @@ class FolderSettings(Settings):
     A list such as `[CT, PET]` gives only the names. In a folder of DICOM files, several names join
     each examination's series: each name must be one series' modality, folder or description.
     A name may also be that of a volume within a series, such as `b800`, `echo 2` or `phase 2`.
+    """
+    register: Literal["rigid"] | None = None  # type: ignore[assignment]
+    """How to align channels that are in different frames of reference, or in files of their own.
+
+    They are moved onto the channel that the masks lie on. A model does the same with new images.
     """
     series_are_registered: bool | None = None
     """Whether to overlay a case's DICOM series even if their frames of reference differ."""

@@ -36,14 +36,15 @@ REMEDY_BY_REASON = {
         "set source.root in your config file to a folder that contains these series"
     ),
     "other frame of reference": (
-        "register the series to each other or, if they are aligned already, add "
-        "`series_are_registered: true` to the folder's quorum.yaml"
+        "add `register: rigid` to the folder's quorum.yaml or, if the series are aligned already, "
+        "`series_are_registered: true`"
     ),
     "other position": _SAME_GRID,
     "other size": (
         f"{_SAME_GRID}; if an annotation file states an image size, scale its coordinates and that "
         "size to the image"
     ),
+    "registration failed": "check that each case's channels show the same region",
     "series excluded": (
         "use complete series, or relax the limits under `check_images` in your config file"
     ),

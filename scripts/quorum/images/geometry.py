@@ -262,6 +262,11 @@ class Geometry:
         return _triple(axis.spacing_mm for axis in self.axes)
 
     @property
+    def center_lps_mm(self) -> FloatArray:
+        """The point (x, y, z) in the middle of the grid."""
+        return self.index_to_lps((np.array(self.shape) - 1) / 2)
+
+    @property
     def orientation(self) -> tuple[float, ...]:
         """DICOM's ImageOrientationPatient: the direction of a row, then that of a column."""
         return tuple(self.direction[:, :2].T.ravel().tolist())

@@ -135,6 +135,8 @@ class Legend:
     """The positive one of two classes, if the user has named it."""
     grid_channel: str = ""
     """The channel on whose grid most masks were drawn; empty for the first."""
+    registers_channels: bool = False
+    """Whether the other channels are rigidly aligned with the one that gives the grid."""
     has_numbered_channels: bool = False
     """Whether each channel is a file that has only a number for it, such as `_0001`."""
     identical_channels: tuple[tuple[int, ...], ...] | None = None

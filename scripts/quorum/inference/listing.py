@@ -40,7 +40,7 @@ from quorum.images.dicom.image_kinds import is_cross_section
 from quorum.images.dicom.images_2d import frame_path
 from quorum.images.dicom.search import read_file
 from quorum.images.dicom.series_info import stored_uid, volume_name
-from quorum.images.legend import COLOURS
+from quorum.images.legend import COLOURS, Legend
 from quorum.images.limits import BadFile
 from quorum.images.nifti_forms import IN_DOUBT, REPAIR_ADVICE
 from quorum.images.suffixes import IMAGE_SUFFIXES
@@ -86,6 +86,7 @@ def list_images(
         raise InputError(f"{location} doesn't exist", _EXPECTED, _FIX)
     root = root_of(location)
     settings = read_settings(root, FolderSettings.with_patterns(images=patterns or None))
+    settings = with_registration_of([model], settings)
     query = FolderQuery(
         root,
         settings,
@@ -105,6 +106,8 @@ def list_images(
         cases = _list_file(location, query, model)
     if not cases:
         raise InputError(f"there are no images in {location}", _EXPECTED, _FIX)
+    legend = Legend(registers_channels=settings.register is not None)
+    cases = [replace(case, legend=legend) for case in cases]
     return cases if settings.trusts_sform else list(map(_without_doubtful_header, cases))
 
 
@@ -127,6 +130,14 @@ def fit_to_model(folder: FolderDescription, model: ModelDescription) -> list[Fol
         )
         cases.append(fitted)
     return [*cases, *folder.excluded]
+
+
+def with_registration_of(
+    models: Sequence[ModelDescription], settings: FolderSettings
+) -> FolderSettings:
+    """Return a folder's settings with `register`, if a model's training images were registered."""
+    is_needed = any(model.legend.registers_channels for model in models)
+    return settings.replace(register="rigid") if is_needed else settings
 
 
 def model_channels(model: ModelDescription) -> tuple[str, ...]:
@@ -176,6 +187,8 @@ def require_same_channels(first: ModelDescription, second: ModelDescription) -> 
         difference = (
             f"resamples all channels to the grid of another channel than {second.name} does"
         )
+    elif first.legend.registers_channels != second.legend.registers_channels:
+        difference = f"differs from {second.name} in whether the channels are registered"
     else:
         return
     raise InputError(

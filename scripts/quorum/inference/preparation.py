@@ -129,7 +129,12 @@ def read_checked_image(case: FolderCase, root: Path, model: ModelDescription) ->
 def with_channels(case: FolderCase, model: ModelDescription) -> FolderCase:
     """Return a case whose legend names the channels that a model expects, and their grid."""
     channels = model.legend.channels or _plain_channels(model, RELATIVE)
-    return replace(case, legend=Legend(channels, grid_channel=model.legend.grid_channel))
+    legend = Legend(
+        channels,
+        grid_channel=model.legend.grid_channel,
+        registers_channels=model.legend.registers_channels or case.legend.registers_channels,
+    )
+    return replace(case, legend=legend)
 
 
 def check_image(

@@ -38,6 +38,7 @@ ClassifierDescription:
 - legend.planes
 - legend.positive_class
 - legend.readers
+- legend.registers_channels
 - legend.repeats
 - legend.structures.is_invented
 - legend.structures.is_lesion
@@ -117,6 +118,7 @@ PointSegmenterDescription:
 - legend.planes
 - legend.positive_class
 - legend.readers
+- legend.registers_channels
 - legend.repeats
 - legend.structures.is_invented
 - legend.structures.is_lesion
@@ -204,6 +206,7 @@ SegmenterDescription:
 - legend.planes
 - legend.positive_class
 - legend.readers
+- legend.registers_channels
 - legend.repeats
 - legend.structures.is_invented
 - legend.structures.is_lesion

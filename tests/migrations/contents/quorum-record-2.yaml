@@ -72,6 +72,7 @@ keys:
 - run.legend.planes
 - run.legend.positive_class
 - run.legend.readers
+- run.legend.registers_channels
 - run.legend.repeats
 - run.legend.structures.is_invented
 - run.legend.structures.is_lesion

@@ -3,7 +3,7 @@
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import zip_longest
-from pathlib import Path, PurePosixPath
+from pathlib import PurePosixPath
 from typing import NamedTuple
 
 from quorum.core.errors import DropReason
@@ -13,7 +13,7 @@ from quorum.folders.files.dicom_images import DicomImage, group_images
 from quorum.folders.files.series_volumes import is_volume_called, pick_volume, why_missing
 from quorum.folders.names import natural_order
 from quorum.folders.settings import SETTINGS_FILE
-from quorum.images.dicom.files import read_identity
+from quorum.folders.voxels.channel_registration import frame_of_reference
 from quorum.images.dicom.frame_sets import is_in_cycle
 from quorum.images.limits import BadFile
 
@@ -90,7 +90,7 @@ def why_not_overlaid(channels: Mapping[str, FileRow], query: FolderQuery) -> Dro
     """Return why some channels can't form one image, given a row of each; None if they can.
 
     The positions of two series can only be compared if they share their frame of reference (DICOM
-    PS3.3 C.7.4.1), or if the setting `series_are_registered` says so.
+    PS3.3 C.7.4.1), or with the setting `register` or `series_are_registered`.
     """
     series = [name for name, row in channels.items() if row.series]
     if series and len(series) < len(channels):
@@ -99,10 +99,10 @@ def why_not_overlaid(channels: Mapping[str, FileRow], query: FolderQuery) -> Dro
             "channels in one format, for example by converting the series to NIfTI"
         )
         return DropReason(UNCLEAR_CHANNELS, detail)
-    if len(series) < 2 or query.settings.series_are_registered:
+    if len(series) < 2 or query.settings.register or query.settings.series_are_registered:
         return None
     try:
-        frame_of = {name: _frame_of_reference(query.root / channels[name].path) for name in series}
+        frame_of = {name: frame_of_reference(query.root / channels[name].path) for name in series}
     except BadFile as error:
         return DropReason(error.reason, error.detail)
     first, *others = series
@@ -110,7 +110,8 @@ def why_not_overlaid(channels: Mapping[str, FileRow], query: FolderQuery) -> Dro
         detail = (
             f"the DICOM frame of reference of {joined(apart)} isn't that of {first}, so the "
             "series may not be aligned; if they are aligned all the same, add "
-            f"`series_are_registered: true` to the file {SETTINGS_FILE} in your data folder"
+            f"`series_are_registered: true` to the file {SETTINGS_FILE} in your data folder, or "
+            "else `register: rigid` to align them"
         )
         return DropReason("other frame of reference", detail)
     return None
@@ -189,9 +190,3 @@ def _why_unclear(examination: Sequence[DicomImage], channel: str, count: int) ->
         "description, but exactly one must, and for no other channel; rename the series' folders, "
         f"or write a file pattern with {{channel}}{volumes}"
     )
-
-
-def _frame_of_reference(path: Path) -> str:
-    header = read_identity(path)
-    # ASSUME: series that have lost this UID share their coordinates within a study (choice).
-    return str(header.get("FrameOfReferenceUID") or header.get("StudyInstanceUID"))

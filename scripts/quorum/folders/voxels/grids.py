@@ -185,7 +185,7 @@ def channels_on_grid(
         if share < _MIN_SHARED_VOLUME * max_share:
             detail = (
                 f"the image's channels share only {share:.0%} of the first one's volume, so they "
-                "don't seem to show the same region; register them to each other"
+                "don't seem to show the same region; if they do, set `register: rigid`"
             )
             raise Dropped("channels apart", detail) from None
         return np.stack(channels), share

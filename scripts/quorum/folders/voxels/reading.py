@@ -2,6 +2,7 @@
 
 import contextlib
 import functools
+import math
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -20,6 +21,7 @@ from quorum.core.logs import LOG
 from quorum.folders.cases import FolderCase, MaskSource, UnusableMask
 from quorum.folders.names import image_suffix
 from quorum.folders.parsers.outlines import has_outlines
+from quorum.folders.voxels.channel_registration import ChannelRegistration
 from quorum.folders.voxels.grids import (
     CaseGrid,
     channels_on_grid,
@@ -222,10 +224,17 @@ def grid_file(case: FolderCase, scans: Sequence[Scan], known: Headers = _NO_HEAD
     if dicom_paths := [mask.path for mask in by_readers if mask.is_dicom]:
         return segmented_series(case, min(dicom_paths), scans)
     for _, mask_geometry in islice(read_mask_headers(case, known), 1):
+        of_its_size = []
         for path, scan in zip_longest(case.images, scans):
             geometry = scan.geometry if scan else known.get(path) or read_usable_geometry(path)
             if sorted(geometry.shape) == sorted(mask_geometry.shape):
-                return path
+                # Channels that are yet to be registered may have one size, but lie apart.
+                distance_mm = math.dist(geometry.center_lps_mm, mask_geometry.center_lps_mm)
+                if distance_mm < min(geometry.spacing_mm):
+                    return path
+                of_its_size.append(path)
+        if of_its_size:
+            return of_its_size[0]
     return case.images[0]
 
 
@@ -301,13 +310,18 @@ def read_channels(case: FolderCase, root: Path, scans: Sequence[Scan] = ()) -> C
         files = [read_usable_image(path) for path in case.images]
         headers = {path: geometry for path, (_, geometry) in zip(case.images, files, strict=True)}
         grid_path = grid_file(case, scans, headers)
-    _, grid = files[case.images.index(grid_path)]
+    fixed = files[case.images.index(grid_path)]
+    _, grid = fixed
+    registration = ChannelRegistration(case, root, grid_path)
     names = [channel.name for channel in case.legend.channels]
     channels = []
     for number, (path, (array, geometry)) in enumerate(zip(case.images, files, strict=True)):
-        on_grid, share = channels_on_grid(
-            array, geometry, path, grid, grid_path, is_aligned=case.is_series
-        )
+        if registration.moves(path):
+            on_grid, share = registration.on_grid(path, (array, geometry), fixed)
+        else:
+            on_grid, share = channels_on_grid(
+                array, geometry, path, grid, grid_path, is_aligned=case.is_series
+            )
         channels.append(on_grid)
         if share < _MIN_COVERED_SHARE:
             LOG.warning(
@@ -360,11 +374,13 @@ def read_masks(
     for path in dict.fromkeys(source.path for source in case.masks):
         sources = [source for source in case.masks if source.path == path]
         try:
-            if sources[0].is_dicom and not scans:
-                masks = _read_dicom_file_2d(sources, segmented_series(case, path))
-            elif sources[0].is_dicom:
-                scan = scans[case.images.index(segmented_series(case, path, scans))]
-                masks = _read_dicom_file(sources, scan, grid)
+            if sources[0].is_dicom:
+                image = segmented_series(case, path, scans)
+                _require_unmoved(path, image, ChannelRegistration(case, root, grid.path))
+                if scans:
+                    masks = _read_dicom_file(sources, scans[case.images.index(image)], grid)
+                else:
+                    masks = _read_dicom_file_2d(sources, image)
             elif sources[0].coding == "boxes":
                 masks = [_box_masks(source, shape) for source in sources]
             else:
@@ -476,6 +492,15 @@ def _filled(series: WholeSeries) -> Array:
     if series.coverage.all() or not series.coverage.any():
         return series.values
     return np.where(series.coverage, series.values, series.values[series.coverage].min())
+
+
+def _require_unmoved(path: str, image: str, registration: ChannelRegistration) -> None:
+    if registration.moves(image):
+        detail = (
+            f"{path} was drawn in another frame of reference than the case's first mask; move it "
+            "to that mask's series with quorum register --method rigid"
+        )
+        raise Dropped("other position", detail)
 
 
 def _read_dicom_file(sources: Sequence[MaskSource], scan: Scan, grid: CaseGrid) -> list[list[Mask]]:

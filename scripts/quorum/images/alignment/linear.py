@@ -14,7 +14,6 @@ from quorum.images.alignment.similarity import similarity
 from quorum.images.alignment.template_matching import best_shift_mm
 from quorum.images.alignment.volumes import (
     Volume,
-    center_lps_mm,
     coarser_grid,
     upright_grid,
     voxel_size_mm,
@@ -79,7 +78,7 @@ class LinearRegistration:
         if self._num_axes == 2 and not math.isclose(zoom, 1, rel_tol=_MIN_ZOOM_DIFFERENCE):
             # Most 2D images state no pixel size, so the larger may only have a finer resolution.
             scaling = np.diag([zoom, zoom, 1])
-            starts.append(_matrix(scaling, center_lps_mm(moving) - scaling @ center_lps_mm(fixed)))
+            starts.append(_matrix(scaling, moving.center_lps_mm - scaling @ fixed.center_lps_mm))
         return max(map(self._affine_near, starts), key=self._score)
 
     def _affine_near(self, start: FloatArray) -> FloatArray:
@@ -162,7 +161,7 @@ class LinearRegistration:
             transform = sitk.AffineTransform(self._num_axes)
         else:
             transform = sitk.Euler2DTransform() if self._num_axes == 2 else sitk.Euler3DTransform()
-        center_mm = center_lps_mm(self._levels[0][0].geometry)
+        center_mm = self._levels[0][0].geometry.center_lps_mm
         shift_mm = matrix[:3] @ [*center_mm, 1] - center_mm
         transform.SetCenter((center_mm[axes] / self._unit_mm).tolist())
         transform.SetMatrix(matrix[axes, axes].ravel().tolist())

@@ -116,18 +116,13 @@ def upright_grid(geometry: Geometry, spacing_mm: float) -> Geometry:
     indices = itertools.product(*((0, length - 1) for length in geometry.shape))
     corners_mm = np.array([geometry.index_to_lps(index) for index in indices])
     shape_xyz = (np.ptp(corners_mm, axis=0) // spacing_mm).astype(int) + 1
-    origin_mm = center_lps_mm(geometry) - (shape_xyz - 1) / 2 * spacing_mm
+    origin_mm = geometry.center_lps_mm - (shape_xyz - 1) / 2 * spacing_mm
     return Geometry.regular(shape_xyz[::-1], [spacing_mm] * 3, origin_mm)
 
 
 def voxel_size_mm(geometry: Geometry) -> float:
     """Return the shortest step between a grid's voxels."""
     return min(axis.spacing_mm for axis in geometry.axes if len(axis) > 1)
-
-
-def center_lps_mm(geometry: Geometry) -> FloatArray:
-    """Return the middle of a grid."""
-    return geometry.index_to_lps((np.array(geometry.shape) - 1) / 2)
 
 
 def _coarser_axis(axis: GridAxis, spacing_mm: float) -> GridAxis:

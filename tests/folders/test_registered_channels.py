@@ -1,0 +1,89 @@
+"""With `register: rigid`, channels that were scanned in different positions form one image."""
+
+from dataclasses import replace
+from pathlib import Path
+from types import SimpleNamespace
+
+import numpy as np
+import pytest
+from dicom_factory import write_series
+from heads import GRID, head, motion, tissues
+from image_folders import make_seg
+
+from quorum.core.errors import Dropped
+from quorum.folders.description import describe_folder
+from quorum.folders.voxels.reading import read_channels, read_masks
+from quorum.images.geometry import Geometry
+from quorum.images.image_files import write_volume
+from quorum.inference.listing import list_images
+from quorum.inference.preparation import with_channels
+
+SETTINGS = "channels: [T1, T2]\n"
+GREY = tissues().values == 2
+
+
+def write_examination(root: Path, t1: np.ndarray | None = None) -> None:
+    """Write a T2 with its SEG, and a T1 of the moved head with quite other coordinates."""
+    values = {
+        "T1": head("T1", GRID, motion()).values if t1 is None else t1,
+        "T2": head("T2").values,
+    }
+    identity = {"PatientID": "P", "StudyInstanceUID": "1.3"}
+    for number, name in enumerate(values, start=1):
+        header = {"Modality": "MR", "SeriesDescription": name, "SeriesInstanceUID": f"1.2.{number}"}
+        header |= {
+            "FrameOfReferenceUID": f"1.4.{number}",
+            "PixelSpacing": [2, 2],
+            "SliceThickness": 4,
+        }
+        z_mm = (300 * number + 4 * np.arange(20)).tolist()
+        slices = write_series(
+            root / "p" / name, z_mm, values[name], RescaleIntercept=0, **header, **identity
+        )
+    make_seg(slices, np.uint8(GREY), "1.2.9", ["grey"], **identity).save_as(root / "p/seg.dcm")
+
+
+def assert_aligned(values: np.ndarray) -> None:
+    t1, t2 = values
+    assert np.array_equal(t2, head("T2").values)
+    assert np.corrcoef(t1.ravel(), head("T1").values.ravel())[0, 1] > 0.95
+
+
+def test_series_in_two_frames_are_aligned_for_training_and_for_prediction(tmp_path):
+    write_examination(tmp_path)
+    (tmp_path / "quorum.yaml").write_text(f"{SETTINGS}register: rigid")
+    description = describe_folder(tmp_path)
+    (case,) = description.cases
+    assert_aligned(read_channels(case, tmp_path).values)
+    assert np.array_equal(
+        read_masks(case, tmp_path).by_structure["grey"]["reader"].to_array(), GREY
+    )
+
+    # The model knows, so the folder of new images needn't say it.
+    (tmp_path / "quorum.yaml").unlink()
+    (tmp_path / "p/seg.dcm").unlink()
+    model = SimpleNamespace(legend=description.legend, num_channels=2, takes_single_frames=False)
+    (new,) = list_images(tmp_path, model)
+    assert_aligned(read_channels(with_channels(new, model), tmp_path).values)
+    model.legend = replace(description.legend, registers_channels=False)
+    assert list_images(tmp_path, model)[0].dropped.reason == "other frame of reference"
+
+
+def test_files_are_aligned_with_the_one_that_the_mask_lies_on(tmp_path):
+    far = Geometry.regular(GRID.shape, GRID.spacing_mm, (500, 0, 0))
+    for case in "ab":
+        (tmp_path / case).mkdir()
+        write_volume(tmp_path / case / "T1.nii.gz", head("T1", GRID, motion()).values, far)
+        write_volume(tmp_path / case / "T2.nii.gz", *head("T2"))
+        write_volume(tmp_path / case / "mask.nii.gz", GREY, GRID)
+    patterns = "images: '{case}/T{channel}.nii.gz'\nmasks: '{case}/mask.nii.gz'\n"
+    (tmp_path / "quorum.yaml").write_text(f"{patterns}register: rigid")
+    assert_aligned(read_channels(describe_folder(tmp_path).cases[0], tmp_path).values)
+
+
+def test_a_case_that_cannot_be_aligned_is_excluded(tmp_path):
+    write_examination(tmp_path, np.random.default_rng(0).integers(0, 900, GRID.shape, np.int16))
+    (tmp_path / "quorum.yaml").write_text(f"{SETTINGS}register: rigid")
+    (case,) = describe_folder(tmp_path).cases
+    with pytest.raises(Dropped, match="registration failed"):
+        read_channels(case, tmp_path)
