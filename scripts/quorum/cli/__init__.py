@@ -51,11 +51,13 @@ _OWN_SUBCOMMANDS = {
     "predict": Subcommand(
         "apply your trained models to new images",
         "quorum.cli.predict:predict",
+        prepare="quorum.core.memory:reuse_freed_memory",
         first_flag="--images",
     ),
     "evaluate": Subcommand(
         "score your trained models on labelled images from elsewhere",
         "quorum.cli.evaluate:evaluate",
+        prepare="quorum.core.memory:reuse_freed_memory",
         first_flag="--folder",
     ),
     "register": Subcommand(

@@ -6,6 +6,7 @@ from functools import partial
 from itertools import chain, pairwise
 from typing import TypeAlias
 
+import torch
 from torch import Tensor, nn
 from torch.nn import functional
 from typing_extensions import override
@@ -20,6 +21,10 @@ from quorum.learning.networks.blocks.tensors import resize_to
 
 AxisStrides: TypeAlias = tuple[int, ...]
 """A stride for each axis: (z, y, x), or (y, x) in 2D."""
+
+# The head sees each block by itself, and has the network's largest arrays. In prediction on a CPU,
+# it takes slabs whose arrays stay in the cache.
+_BLOCKS_PER_SLAB = 1 << 13
 
 
 class CompactUNet(nn.Module):
@@ -65,13 +70,23 @@ class CompactUNet(nn.Module):
 
         Those of a coarse head stay on the blocks' grid in training, and are otherwise interpolated.
         """
-        logits: Tensor = self.head(self.head_features(image).relu_())
-        if not self.has_coarse_head:
-            return channels_to_space(logits, self.strides[0])
-        return logits if self.training else resize_to(logits, image.shape[2:])
+        features, blocks = self._decode(image)
+        if torch.is_grad_enabled() or torch.jit.is_tracing() or not image.is_cpu:
+            logits = self._logits(features, blocks)
+        else:
+            depth = math.ceil(_BLOCKS_PER_SLAB / blocks[:, 0, 0].numel())
+            slabs = map(self._logits, features.split(depth, 2), blocks.split(depth, 2))
+            logits = torch.cat(list(slabs), 2)
+        if self.has_coarse_head and not self.training:
+            return resize_to(logits, image.shape[2:])
+        return logits
 
     def head_features(self, image: Tensor) -> Tensor:
         """Return what the head gets, before its ReLU: (batch, channel, ...) on the blocks' grid."""
+        return self._join(*self._decode(image))
+
+    def _decode(self, image: Tensor) -> tuple[Tensor, Tensor]:
+        """Return the decoder's features and the image, both on the blocks' grid."""
         block, *strides = self.strides
         blocks = space_to_channels(image, block)
         features, *skips = reversed(self.features(blocks))
@@ -79,9 +94,16 @@ class CompactUNet(nn.Module):
         for narrow, up, skip, stride in steps:
             factors = [float(factor) for factor in stride]
             features = up(skip + functional.interpolate(narrow(features), scale_factor=factors))
+        return features, blocks
+
+    def _join(self, features: Tensor, blocks: Tensor) -> Tensor:
         # Both terms are views. Adding in place would make the backward pass copy them repeatedly.
         summed: Tensor = self.wide(features) + self.detail(blocks)
         return summed
+
+    def _logits(self, features: Tensor, blocks: Tensor) -> Tensor:
+        logits: Tensor = self.head(self._join(features, blocks).relu_())
+        return logits if self.has_coarse_head else channels_to_space(logits, self.strides[0])
 
 
 def space_to_channels(image: Tensor, block: AxisStrides = (2, 2, 2)) -> Tensor:
