@@ -2,7 +2,7 @@
 
 import json
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -11,7 +11,8 @@ import numpy as np
 import pandas as pd
 import yaml
 from matplotlib.figure import Figure
-from network_runs import FIRST_RUNS, NETWORK_SETS, PAIRED_RUNS, NetworkRun
+from network_runs import CLINICAL_RUNS, FIRST_RUNS, NETWORK_SETS, PAIRED_RUNS, SITE_RUNS, NetworkRun
+from restoration_rows import readme_rows, restoration_rows
 from sklearn.metrics import roc_auc_score
 
 from quorum.agreement.fifth_reader.wording import format_advantage, format_value
@@ -81,7 +82,7 @@ def with_current_tables(runs: pd.DataFrame) -> dict[Path, str]:
     tables = {
         PROJECT / "README.md": [
             _format_endpoints("test"),
-            _format_first_runs(runs),
+            _format_first_runs(runs) + _markdown_rows(readme_rows(PUBLISHED)),
             _format_polyps(),
         ],
         PROJECT / "docs/explanations/benchmarks.md": [
@@ -93,6 +94,9 @@ def with_current_tables(runs: pd.DataFrame) -> dict[Path, str]:
             _format_endpoints(NEW_PATIENTS),
             _format_endpoints("cross_validation"),
             _format_recipes(),
+            _markdown(list(restoration_rows(PUBLISHED))),
+            format_networks(PUBLISHED, SITE_RUNS, title="Training across hospitals"),
+            _format_clinical(),
         ],
     }
     texts = {path: path.read_text(encoding="utf-8") for path in tables}
@@ -276,6 +280,18 @@ def _format_recipes() -> str:
     return _markdown(rows)
 
 
+def _format_clinical() -> str:
+    rows: list[dict[str, object]] = []
+    for name, run in CLINICAL_RUNS.items():
+        entry = NETWORK_SETS[run.data_set]
+        path = PUBLISHED / "networks" / name / "run.json"
+        score = "not run"
+        if path.is_file():
+            score = _format_score(pd.Series(entry | _summarize_seeds([path], entry)), digits=3)
+        rows.append({"Inputs": f"`{name}`", "Data set": entry["title"], NETWORK_COLUMNS[-1]: score})
+    return _markdown(rows)
+
+
 def _format_minutes(run: pd.Series, *, digits: int = 0) -> str:
     if pd.isna(run.cpu_minutes):
         return "unknown"
@@ -292,9 +308,11 @@ def _format_interval(ends: Sequence[float], *, digits: int) -> str:
 
 
 def _markdown(rows: list[dict[str, object]]) -> str:
-    lines = [f"| {' | '.join(rows[0])} |", "|---" * len(rows[0]) + "|"]
-    lines += [f"| {' | '.join(map(str, row.values()))} |" for row in rows]
-    return "\n".join(lines) + "\n"
+    return f"| {' | '.join(rows[0])} |\n{'|---' * len(rows[0])}|\n{_markdown_rows(rows)}"
+
+
+def _markdown_rows(rows: Iterable[dict[str, object]]) -> str:
+    return "".join(f"| {' | '.join(map(str, row.values()))} |\n" for row in rows)
 
 
 def _interval(by_seed: Sequence[pd.DataFrame], name: str) -> list[float]:
