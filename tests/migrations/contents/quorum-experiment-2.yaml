@@ -363,6 +363,10 @@ network recurrent:
 - name
 - slice_step
 - strides
+network red_cnn:
+- dimensions
+- name
+- num_channels
 network residual:
 - channels
 - dimensions
@@ -474,6 +478,10 @@ task generation:
 - judge
 - name
 - num_steps
+task image_to_image:
+- adversarial_weight
+- name
+- varied_share
 task masses:
 - name
 task perceptron:

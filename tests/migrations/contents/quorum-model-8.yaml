@@ -217,6 +217,9 @@ network pspnet:
 - 3D 36 tensors 9d0b54d96251
 network recurrent:
 - 3D 57 tensors 6613bd5107b3
+network red_cnn:
+- 2D 20 tensors f638603cd14e
+- 3D 20 tensors 7b88b953ecb1
 network residual:
 - 2D 8 tensors 4faca19517e6
 - 3D 8 tensors 0d7ab99fde9a
