@@ -11,17 +11,31 @@ from quorum.metrics.bootstrap import Bootstrap
 from quorum.metrics.unseen_patient import UNBOUNDED
 
 README_RUN = "denoiser"
+_COLUMNS = (
+    "Restoration of",
+    "Images",
+    "Error; in lesions",
+    "PSNR, dB (95 % interval)",
+    "SSIM",
+    "Beats the filter",
+    "Training",
+)
 _RIVALS = {"unchanged": "unchanged", "filtered": "the best filter"}
 
 
 def restoration_rows(published: Path) -> Iterator[dict[str, object]]:
-    """Yield a row for each run that was made, after those of its set's rivals."""
+    """Yield a row for each run, after those of its set's rivals."""
     shown_sets = set()
     for name, run in RESTORATION_RUNS.items():
         folder = published / "networks" / name
-        if not folder.is_dir():
-            continue
         entry = NETWORK_SETS[run.data_set]
+        if not folder.is_dir():
+            yield dict.fromkeys(_COLUMNS, "") | {
+                _COLUMNS[0]: entry["title"],
+                "Images": f"`{name}`",
+                "Training": "not run",
+            }
+            continue
         scores = pd.read_csv(folder / "scores.csv")
         if run.data_set not in shown_sets:
             for version, title in _RIVALS.items():
@@ -29,13 +43,16 @@ def restoration_rows(published: Path) -> Iterator[dict[str, object]]:
                 shown_sets.add(run.data_set)
                 yield _row(data_set, title, scores, version, entry["unit"])
         record = json.loads((folder / "run.json").read_text())
+        minutes = record["training_cpu_s"] / 60
         num_better = (scores["restored_psnr"] > scores["filtered_psnr"]).sum()
         verdict = f"{num_better} of {len(scores)}"
         if "clean_error" in scores:
-            verdict += f"; changes a clean scan by {scores['clean_error'].mean():.1f} {entry['unit']}"
+            verdict += (
+                f"; changes a clean scan by {scores['clean_error'].mean():.1f} {entry['unit']}"
+            )
         yield _row("", f"`{name}`", scores, "restored", entry["unit"]) | {
             "Beats the filter": verdict,
-            "Training": f"{record['num_steps']:,} steps, {record['training_cpu_s'] / 60:.1f} CPU minutes",
+            "Training": f"{record['num_steps']:,} steps, {minutes:.1f} CPU minutes",
         }
 
 
@@ -52,17 +69,14 @@ def readme_rows(published: Path) -> Iterator[dict[str, object]]:
         }
 
 
-def _row(data_set: str, title: str, scores: pd.DataFrame, version: str, unit: str) -> dict[str, object]:
+def _row(
+    data_set: str, title: str, scores: pd.DataFrame, version: str, unit: str
+) -> dict[str, object]:
     error, in_lesions = scores[[f"{version}_error", f"{version}_lesion_error"]].mean()
-    return {
-        "Restoration of": data_set,
-        "Images": title,
-        "Error; in lesions": f"{error:.1f}; {in_lesions:.1f} {unit}",
-        "PSNR, dB (95 % interval)": _psnr(scores, version),
-        "SSIM": f"{scores[f'{version}_ssim'].mean():.3f}",
-        "Beats the filter": "",
-        "Training": "",
-    }
+    errors = f"{error:.1f}; {in_lesions:.1f} {unit}"
+    ssim = f"{scores[f'{version}_ssim'].mean():.3f}"
+    cells = (data_set, title, errors, _psnr(scores, version), ssim, "", "")
+    return dict(zip(_COLUMNS, cells, strict=True))
 
 
 def _psnr(scores: pd.DataFrame, version: str) -> str:
