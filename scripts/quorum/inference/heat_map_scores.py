@@ -22,7 +22,8 @@ from quorum.inference.description import ClassifierDescription
 from quorum.inference.heat_maps import hot_region
 from quorum.metrics.bootstrap import Bootstrap
 from quorum.metrics.intervals import proportion
-from quorum.pages.scores import format_interval
+from quorum.pages.formatting import python_rows
+from quorum.pages.scores import format_score
 
 ANY_LESION = "lesion"
 """The name of the one map of classes that exclude each other."""
@@ -120,12 +121,10 @@ def summarize_heat_maps(scores: pd.DataFrame) -> list[Row]:
 def format_heat_map_scores(scores: pd.DataFrame) -> pd.DataFrame:
     """Return `summarize_heat_maps` as text, with a row for each map."""
     lines: dict[str, dict[str, str]] = {}
-    for row in pd.DataFrame(summarize_heat_maps(scores)).to_dict("records"):
+    for row in python_rows(pd.DataFrame(summarize_heat_maps(scores))):
         first_cells = {"map": row["of"], "patients": str(row["num_patients"])}
         cells = lines.setdefault(row["of"], first_cells)
-        cells[HEAT_MAP_MEASURES[row["measure"]]] = format_interval(
-            row["value"], row["low"], row["high"], 2
-        )
+        cells[HEAT_MAP_MEASURES[row["measure"]]] = format_score(row, digits=2)
     return pd.DataFrame(lines.values())
 
 

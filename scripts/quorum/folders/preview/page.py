@@ -51,6 +51,7 @@ def render_page(
     excluded = [
         (case.name, case.dropped.reason, case.dropped.detail.replace(f"{description.root}/", ""))
         for case in description.excluded
+        if case.dropped
     ]
     sections = [
         PageSection("Warnings", [Bullets(warnings)] if warnings else []),
