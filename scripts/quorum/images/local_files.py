@@ -10,13 +10,14 @@ import re
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence, Set
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from types import MappingProxyType
 from typing import Literal, NamedTuple
 
 import pandas as pd
 
+from quorum.images.dicom.search import read_frames
 from quorum.core.files import sha256_file, sha256_text
 from quorum.core.logs import progress
 from quorum.core.table_schemas import column_names
@@ -165,7 +166,8 @@ def _identify(
             _require_annotated_ct(file, annotated_uids)
         if not is_uid(file.sop_instance_uid):
             raise BadFile("unreadable", "its SOPInstanceUID isn't a valid UID")
-        return file
+        # Annotated series are checked one by one later, so their headers needn't stay in memory.
+        return file if annotated_uids is None else replace(file, frames=())
     except BadFile as error:
         return UnusedFile(name, error.reason, error.detail)
 
@@ -263,12 +265,11 @@ def _content_of(root: Path, file: DicomFile) -> str | None:
         if file.is_mask:
             with unreadable():
                 return sha256_text(read_dicom(path).to_json(suppress_invalid_tags=True))
-        if not file.frames:
-            return None
-        if file.frames[0].stored_pixels.num_channels > 1:
+        frames = read_frames(root, file.path)
+        if frames[0].stored_pixels.num_channels > 1:
             return sha256_file(path)
         digest = digest_below(root)
-        return repr([(frame.position_lps_mm, digest(frame)) for frame in file.frames])
+        return repr([(frame.position_lps_mm, digest(frame)) for frame in frames])
     except BadFile:
         return None
 

@@ -268,7 +268,7 @@ def outcome(read, *args) -> str:
     return "read"
 
 
-REASONS = {"unreadable", "truncated", "no pixels", "size beyond bounds", "not DICOM", "film"}
+REASONS = {"unreadable", "truncated", "no pixels", "size beyond bounds", "not DICOM"}
 
 
 @given(st.binary(max_size=600))

@@ -10,9 +10,9 @@ columns:
   - series_uid
   - {name: kind, dtype: string, unit: null, nullable: false, meaning: "dicom (one slice) or volume"}
   - {name: path, dtype: string, unit: null, nullable: false, meaning: "as in the table files"}
-  - {name: frame_index, dtype: integer, unit: null, nullable: true, meaning: "frame of an enhanced multi-frame file, from 0; missing for files with a single slice"}
+  - {name: frame_index, dtype: integer, unit: null, nullable: true, meaning: "frame of a multi-frame file, or slice of a mosaic, from 0; missing for files with a single slice"}
   - {name: sop_instance_uid, dtype: string, unit: null, nullable: true, meaning: "SOPInstanceUID; missing for volumes"}
-  - {name: modality, dtype: string, unit: null, nullable: true, meaning: "CT, MR or PT; missing for volumes"}
+  - {name: modality, dtype: string, unit: null, nullable: true, meaning: "Modality, such as CT; missing for volumes"}
   - {name: slice_index, dtype: integer, unit: slice, nullable: false, meaning: "index among the available slices, from 0 at the lowest z; slice0 for a volume"}
   - {name: row0, dtype: integer, unit: pixel, nullable: false, meaning: row of the first voxel in the full series; 0 for full slices}
   - {name: column0, dtype: integer, unit: pixel, nullable: false, meaning: column of the first voxel in the full series; 0 for full slices}

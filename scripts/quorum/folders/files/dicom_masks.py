@@ -224,9 +224,14 @@ def _doubt_about(hits: Sequence[Set[DicomImage]], planes: Sequence[Set[FrameKey]
     """Return why a segment can't be placed, given the images that each of its planes refers to."""
     if any(len(images) > 1 for images in hits):
         return _UNSPECIFIC
-    volumes = {image for images in hits for image in images if image.frame_set.kind == "volume"}
-    if volumes and any(plane and not images for plane, images in zip(planes, hits, strict=True)):
-        return "also refers to slices that aren't among the images"
+    drawn_on: set[DicomImage] = set().union(*hits)
+    volumes = {image for image in drawn_on if image.frame_set.kind == "volume"}
+    if any(plane and not images for plane, images in zip(planes, hits, strict=True)):
+        if volumes:
+            return "also refers to slices that aren't among the images"
+        # Only a pattern may choose some slices of a volume as 2D images.
+        if any(image.frame_set.kind == "slice" and not image.first.case for image in drawn_on):
+            return "was drawn on a volume, of which only a single slice is there"
     if len(volumes) < 2:
         return ""
     drawn = set().union(*planes)

@@ -252,7 +252,7 @@ def read_headers(path: str | Path, name: str) -> list[SliceHeader]:
         if header.get("Modality") == "SEG":
             raise BadFile("segmentation", "the file holds masks, not the slices of a scan")
         pixels = _stored_pixels(stream, header)
-        info = series_info(header)
+        info = _shared(series_info(header))
         is_enhanced = bool(header.get("PerFrameFunctionalGroupsSequence"))
         if is_enhanced and len(header.PerFrameFunctionalGroupsSequence) != pixels.num_frames:
             raise ValueError(
@@ -450,6 +450,12 @@ def _parse_elements(header: Dataset) -> None:
 @functools.lru_cache(maxsize=1000)
 def _parse_element(element: RawDataElement, encodings: tuple[str, ...]) -> DataElement:
     return convert_raw_data_element(element, encoding=list(encodings))
+
+
+@functools.lru_cache(maxsize=1000)
+def _shared(info: SeriesInfo) -> SeriesInfo:
+    """Return the first of equal descriptions, so that a series' files keep only one in memory."""
+    return info
 
 
 def _slice_header(
