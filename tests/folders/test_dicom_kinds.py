@@ -32,6 +32,7 @@ from scanner_files import (
     showing,
 )
 
+from quorum.data.datasets.folder import FolderSource
 from quorum.folders.added_reader import add_reader
 from quorum.folders.description import describe_folder
 from quorum.folders.file_table import to_csv
@@ -415,6 +416,17 @@ def test_each_2d_image_of_a_series_gets_its_own_seg(tmp_path, is_slice):
         assert np.array_equal(mask_of(case, root), mask[2:3])
     assert_survives_its_table(description)
     assert_segs_come_back(description, tmp_path / "model")
+
+
+def test_2d_images_with_segs_in_a_folder_per_class_train_both_models(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    for number in range(4):
+        folder = tmp_path / "data" / "ab"[number // 2]
+        image = showing(MASKS[0][2], 10, number)
+        file = save(folder / f"{number}.dcm", image, **examination(number) | US)
+        save_seg(folder / f"{number}_seg.dcm", [file], MASKS[0][2:3])
+    defaults = FolderSource(kind="folder", root=str(tmp_path / "data")).study_defaults()
+    assert defaults["experiments"] == ["unet", "classes"]
 
 
 def test_a_loop_is_classified_whole(tmp_path):

@@ -17,7 +17,6 @@ from typing import Literal, NamedTuple
 
 import pandas as pd
 
-from quorum.images.dicom.search import read_frames
 from quorum.core.files import sha256_file, sha256_text
 from quorum.core.logs import progress
 from quorum.core.table_schemas import column_names
@@ -29,6 +28,7 @@ from quorum.images.dicom.search import (
     digest_below,
     find_series,
     read_file,
+    read_frames,
 )
 from quorum.images.limits import BadFile, is_uid, unreadable
 from quorum.images.suffixes import VOLUME_SUFFIXES

@@ -40,6 +40,8 @@ from quorum.images.limits import BadFile, unreadable
 OTHER_MODALITY = "other modality"
 """Why a file isn't used: it is a report, a plan, an index, or another object without an image."""
 
+# Reports, presentation states, key objects and PDFs. Some exports give them an image's class.
+_DOCUMENT_MODALITIES = ("SR", "PR", "KO", "DOC")
 # More than a patient's CD has; about 4 kB each.
 _NUM_KEPT_FILES = 20_000
 # A file that is younger than this could change again without a new time stamp.
@@ -139,6 +141,7 @@ def _without_frames(name: str, header: Dataset, fault: BadFile) -> DicomFile:
     if sop_class == uid.MediaStorageDirectoryStorage:
         raise BadFile(OTHER_MODALITY, "DICOMDIR, the index of a disc")
     is_image_class = "Image Storage" in class_name(sop_class)
+    is_image_class &= file.info.modality not in _DOCUMENT_MODALITIES
     # Spectroscopy and doses have rows too.
     if header.get("Rows") and (is_image_class or fault.reason != "no pixels"):
         return replace(file, fault=fault)

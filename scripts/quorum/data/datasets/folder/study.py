@@ -209,8 +209,9 @@ def _choose_experiments(query: _Query, table: FileTable) -> list[str]:
 
     A folder with targets gets only `restoration`.
     """
-    if not find_spreadsheets(query.root):
-        # This avoids reading DICOM headers: with a folder per class, they have no masks.
+    # Only the headers tell whether DICOM files in a folder per class include masks.
+    has_dicom_classes = table.has_dicom and any(row.category for row in table.rows)
+    if not (has_dicom_classes or find_spreadsheets(query.root)):
         return _experiments_for(table)
     if table.has_dicom:
         return _cached(_list_experiments, query)
