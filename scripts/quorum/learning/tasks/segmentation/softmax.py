@@ -259,4 +259,4 @@ def _in_lanes(maps: Tensor, num_lanes: int) -> Tensor:
     flat = maps.flatten(1)
     if num_missing := -flat.shape[1] % num_lanes:
         flat = functional.pad(flat, (0, num_missing))
-    return flat.unflatten(1, (-1, num_lanes))
+    return flat.reshape(len(flat), -1, num_lanes)
