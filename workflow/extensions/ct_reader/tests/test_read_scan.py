@@ -193,10 +193,7 @@ def replace_detector(monkeypatch, candidates):
     """Add a detector to the fixture `models` that finds these candidates in any scan."""
     monkeypatch.setattr("quorum_ct_reader.reading.find_nodules", lambda *_: candidates)
     shutil.copy(PRETRAINED / "detection.onnx", loading.PRETRAINED)
-    monkeypatch.setattr(
-        "quorum_ct_reader.models.network.open_session",
-        lambda path, threads: open_once(path.read_bytes(), threads),
-    )
+    monkeypatch.setattr("quorum.inference.onnx_file.open_session", open_once)
 
 
 def draw_cube(image_hu, region):

@@ -71,7 +71,8 @@ class CompactUNet(nn.Module):
         Those of a coarse head stay on the blocks' grid in training, and are otherwise interpolated.
         """
         features, blocks = self._decode(image)
-        if torch.is_grad_enabled() or torch.jit.is_tracing() or not image.is_cpu:
+        is_traced = torch.jit.is_tracing()  # type: ignore[attr-defined, no-untyped-call]
+        if torch.is_grad_enabled() or is_traced or not image.is_cpu:
             logits = self._logits(features, blocks)
         else:
             depth = math.ceil(_BLOCKS_PER_SLAB / blocks[:, 0, 0].numel())
