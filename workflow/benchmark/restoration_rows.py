@@ -48,7 +48,7 @@ def restoration_rows(published: Path) -> Iterator[dict[str, object]]:
         verdict = f"{num_better} of {len(scores)}"
         if "clean_error" in scores:
             verdict += (
-                f"; changes a clean scan by {scores['clean_error'].mean():.1f} {entry['unit']}"
+                f"; changes a target by {scores['clean_error'].mean():.1f} {entry['unit']}"
             )
         yield _row("", f"`{name}`", scores, "restored", entry["unit"]) | {
             "Beats the filter": verdict,
