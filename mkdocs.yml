@@ -47,6 +47,7 @@ nav:
       - Changelog: changelog.md
   - How to:
       - guides/compare-readers.md
+      - guides/measure.md
       - guides/registration.md
       - Use models:
           - guides/read-a-ct.md

@@ -132,15 +132,20 @@ def test_the_icc_is_the_published_one_and_a_bias_is_against_the_other_readers():
         assert row["upper_limit"] == pytest.approx(expected.mean() + 1.96 * expected.std())
 
 
-@pytest.mark.parametrize(("first", "test"), [(0, stats.ttest_rel), (10, stats.ttest_ind)])
-def test_groups_get_scipys_t_test(first, test):
-    generator = np.random.default_rng(0)
-    control = pd.Series(generator.normal(0, 1, 7))
-    group = pd.Series(control.to_numpy() + generator.normal(1, 2, 7), range(first, first + 7))
-    expected = test(group, control, **({"equal_var": False} if first else {}))
+def test_groups_of_different_patients_get_scipys_welch_test():
+    values = pd.Series(np.random.default_rng(0).normal(0, 1, 12))
+    control, group = values[:5], 1 + 2 * values[5:]
+    expected = stats.ttest_ind(group, control, equal_var=False)
     difference = difference_of_means(group, control)
     assert [difference.low, difference.high] == pytest.approx(expected.confidence_interval())
     assert difference.p_value == pytest.approx(expected.pvalue)
+
+
+def test_groups_of_the_same_patients_get_scipys_paired_statistic():
+    control, change = map(pd.Series, np.random.default_rng(0).normal(1, 1, (2, 7)))
+    t, _ = stats.ttest_rel(control + change, control)
+    p_value = difference_of_means(control + change, control).p_value
+    assert p_value == pytest.approx(2 * stats.t.sf(abs(t), df=3))
 
 
 def test_several_groups_get_scipys_kruskal_wallis_test():

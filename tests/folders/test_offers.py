@@ -301,3 +301,18 @@ def test_nnunets_folders_with_hecktors_names_get_patterns(tmp_path):
     for case, patient in zip(description.cases, patients, strict=True):
         paths = [*case.images, *case.mask_files]
         assert paths == [str(tmp_path / path.replace("{}", patient)) for path in files]
+
+
+@pytest.mark.parametrize(
+    ("prefix", "order"), [("lab-", ["site", "class"]), ("", ["class", "site"])]
+)
+def test_laboratories_are_offered_as_sites(tmp_path, prefix, order):
+    for number, name in enumerate(("wue", "mue", "inns")):
+        files = {f"{prefix}{name}/images/{{}}.png": None}
+        files |= {f"{prefix}{name}/labels/expert_{each}/{{}}_cFOS.png": CORE for each in (1, 2)}
+        files |= {f"{prefix}{name}/labels/est_GT/{{}}_cFOS.png": ORGAN}
+        save_cases(tmp_path, files, [f"00{number}{case}" for case in range(3)])
+    offers = offers_for(tmp_path)
+    for offer, name in zip(offers, order, strict=False):
+        assert f"{prefix}{{{name}}}/images/{{case}}.png" in offer
+    assert "sites: inns, mue, wue" in offers[order.index("site")]

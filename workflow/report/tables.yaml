@@ -358,6 +358,14 @@ performance:
     num_samples:
     num_patients:
 
+learning-curve:
+  caption: The score by the amount of training data
+  columns:
+    experiment: model
+    training_patients: ["training {patients}", 0]
+    measure:
+    value low high: score (95 % CI)
+
 pretraining:
   caption: With pretrained weights, and without
   columns:

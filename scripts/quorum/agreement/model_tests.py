@@ -40,6 +40,7 @@ def judge_models(
     obstacles: Mapping[str, str | None],
     criteria: Criteria,
     subgroups: Mapping[str, Sequence[str]],
+    with_power: Collection[str],
 ) -> Iterator[tuple[str, Row]]:
     """Yield the rows of `fifth_reader`, `sensitivity` and `power`, each with its table's name.
 
@@ -50,6 +51,7 @@ def judge_models(
         obstacles: Every model's name, with the reason why it can get no verdict, or None.
         criteria: From `comparison_criteria`.
         subgroups: The cases of each, by its label.
+        with_power: The structures whose power is simulated, which takes the longest.
     """
     by_structure = {
         structure: read_cases(rows, "case")
@@ -60,9 +62,10 @@ def judge_models(
     for structure, its_cases in by_structure.items():
         if all(len(case.votes.readers) < 2 for case in its_cases):
             continue
-        pilot = readers_only(its_cases)
-        for row in estimate_power(pilot, for_structure(criteria, pilot)):
-            yield "power", row | {"structure": structure}
+        if structure in with_power:
+            pilot = readers_only(its_cases)
+            for row in estimate_power(pilot, for_structure(criteria, pilot)):
+                yield "power", row | {"structure": structure}
         for model, obstacle in obstacles.items():
             cases = [case.select(case.votes.readers, [model]) for case in its_cases]
             if not any(case.votes.sizes.any() for case in cases):

@@ -107,6 +107,6 @@ class ComparisonConfig(MeasuringConfig):
     reader_names: ReaderNames = "kept"
     """Whether readers keep their names in all outputs, or get letters."""
     num_charted: NonNegativeInt = 15
-    """Number of structures that get charts, those with the least agreement. All get tables."""
+    """Number of structures that get charts and a power analysis, those with the least agreement."""
     num_pictures: NonNegativeInt = 12
     """Number of cases that the page shows with their contours, the worst first."""

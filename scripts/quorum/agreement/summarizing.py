@@ -82,6 +82,8 @@ def estimate_means(
 ) -> dict[str, CohortEstimate]:
     """Return the mean over the cases of each of any table's columns, with its interval."""
     columns = list(columns)
+    if rows.empty:
+        return dict.fromkeys(columns, CohortEstimate(math.nan, math.nan, math.nan, 0, 0))
     cases = average_seeds(run_means(rows, columns), columns)
     return {
         column: _estimate(bootstrap, column, cases[column], cases["patient_id"])
@@ -186,8 +188,11 @@ def run_means(rows: pd.DataFrame, columns: Sequence[str]) -> pd.DataFrame:
     Each structure is averaged first, so all count equally, however many rows they have.
     """
     keys = _among(_RUN_AND_CASE, rows)
-    cases = [rows[name] for name in (*keys, "structure")]
-    by_structure = rows[list(columns)].astype(float).groupby(cases, sort=False).mean()
+    values = rows[list(columns)].astype(float)
+    cases = [rows[name] for name in keys]
+    if rows["structure"].nunique(dropna=False) == 1:
+        return values.groupby(cases, sort=False).mean().reset_index()
+    by_structure = values.groupby([*cases, rows["structure"]], sort=False).mean()
     return by_structure.groupby(keys, sort=False).mean().reset_index()
 
 

@@ -100,6 +100,7 @@ class ReaderComparison:
         measurements: Counts, sizes and intensities, per case, structure and reader or model.
         measurement_agreement: Their ICC, and each reader's and model's bias.
         group_differences: Their differences between the groups of `subgroups`, by each source.
+        charted: The structures that get charts and a power analysis: those with least agreement.
         training_cases: By each model's name, the cases that it is known to have learned from.
         object_kind: What readers marked one by one, if anything. For instances, the masks are the
             unions of each class. For boxes, the tables of masks are empty.
@@ -127,6 +128,7 @@ class ReaderComparison:
     measurements: pd.DataFrame
     measurement_agreement: pd.DataFrame
     group_differences: pd.DataFrame
+    charted: Sequence[str]
     training_cases: Mapping[str, Collection[str]]
     object_kind: ObjectKind | None
     min_iou: float
@@ -206,7 +208,10 @@ def summarize(
         rows["subgroups"] += structure.subgroup_summaries(subgroups)
     learned = {name: set(patients).intersection(its_cases) for name, its_cases in models.items()}
     obstacles = {name: describe_training(names) for name, names in learned.items()}
-    for table, row in judge_models(tables["votes"], obstacles, criteria, subgroups):
+    pairs, score = ("object_pairs", "f1") if lesions.object_kind else ("pairs", "dice")
+    agreement = tables[pairs].groupby("structure")[score].mean().reindex(structures)
+    charted = list(agreement.sort_values(kind="stable").index[: config.num_charted])
+    for table, row in judge_models(tables["votes"], obstacles, criteria, subgroups, charted):
         rows[table].append(row)
     counted = [name for name in structures if named & {"all", name}]
     rows["model_differences"] += model_difference_rows(tables, learned, counted)
@@ -222,6 +227,7 @@ def summarize(
     return ReaderComparison(
         **shown,
         **as_tables(rows),
+        charted=charted,
         training_cases=learned,
         object_kind=lesions.object_kind,
         min_iou=config.min_iou,
@@ -301,9 +307,8 @@ class _StructureTables:
             **interval_columns("dice_within", estimate_mean(self.repeats, "dice")),
         }
         for statistic in icc_statistics(volumes.to_numpy(float)):
-            row |= interval_columns(
-                f"volume_{statistic.name}", statistic.estimate(patients, BOOTSTRAP)
-            )
+            icc = reliability.allowing_for_skew(statistic.estimate(patients, BOOTSTRAP))
+            row |= interval_columns(f"volume_{statistic.name}", icc)
 
         lesions = self.lesions[self.lesions["num_readers"] > 1]
         terms = reliability.marking_pairs(lesions["num_marking"], lesions["num_readers"])

@@ -19,8 +19,8 @@ MIN_GROUP_PATIENTS = 3
 def difference_of_means(group: pd.Series, control: pd.Series) -> Difference:
     """Return a group's mean minus the control's, with its 95 % interval and p value.
 
-    This is Welch's t test if the groups have different patients, and the paired t test if they have
-    the same. There is no interval for a small group, or if no value varies.
+    This is Welch's t test if the groups have different patients, and a cautious paired t test if
+    they have the same. There is no interval for a small group, or if no value varies.
 
     Source: for partly overlapping groups, Derrick 2017, doi 10.22237/jmasm/1493597280.
     """
@@ -36,7 +36,8 @@ def difference_of_means(group: pd.Series, control: pd.Series) -> Difference:
 
     welch = (first + second) ** 2 / (first**2 / (len(group) - 1) + second**2 / (len(control) - 1))
     unpaired_share = 1 - 2 * num_paired / (len(group) + len(control))
-    freedom = unpaired_share * welch + (1 - unpaired_share) * (num_paired - 1)
+    # Paired differences of counts are skewed, so they get half of their degrees of freedom.
+    freedom = unpaired_share * welch + (1 - unpaired_share) * (num_paired - 1) / 2
     standard_error = math.sqrt(variance)
     reach = standard_error * float(scipy.special.stdtrit(freedom, INTERVAL[1] / 100))
     p_value = 2 * float(scipy.special.stdtr(freedom, -abs(value) / standard_error))

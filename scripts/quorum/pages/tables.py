@@ -12,6 +12,7 @@ from quorum.pages.formatting import (
     MISSING,
     NO_BREAK_SPACE,
     Record,
+    enough_digits,
     format_number,
     python_rows,
 )
@@ -208,9 +209,10 @@ class Table:
         if not column.is_number:
             return self.label_of(column.key, value)
         low, high = [row.get(key) for key in column.interval] or (None, None)
-        text = format_interval(value, low, high, column.digits)
+        digits = _digits(row, column)
+        text = format_interval(value, low, high, digits)
         if (spread := row.get(column.spread)) is not None:
-            text += f" ± {format_number(spread, column.digits)}"
+            text += f" ± {format_number(spread, digits)}"
         return f"{text}*" if row.get(column.mark) else text
 
     def cells(self, row: Record) -> list[Cell]:
@@ -245,6 +247,14 @@ class Table:
         best = column.best(row[column.key] for row in self.rows if row.get(column.key) is not None)
         # Values that look the same are treated the same.
         return format_number(value, column.digits) == format_number(best, column.digits)
+
+
+def _digits(row: Record, column: Heading) -> int | None:
+    """Return a cell's decimals: more than its column's for a microscopic size in millimetres."""
+    usual = 3 if column.digits is None else column.digits
+    is_size = "_mm" in f"{column.key} {row.get('measure')}"
+    needed = enough_digits(row[column.key], usual) if is_size else usual
+    return needed if needed > usual else column.digits
 
 
 def _wrapping_class(text: str) -> str:

@@ -8,7 +8,7 @@ columns:
   - {name: control, dtype: string, meaning: "the group that it is compared with"}
   - {columns_of: measurements, only: [source, source_type]}
   - {name: difference, dtype: number, nullable: true, meaning: "the group's mean over patients minus the control's"}
-  - {name: low, meaning: "lower end of its 95 % interval by Welch's t test, or the paired one for the same patients; missing with fewer than 3 patients"}
+  - {name: low, meaning: "lower end of its 95 % interval by Welch's t test, or for the same patients by the paired one with half the degrees of freedom; missing with fewer than 3 patients"}
   - high
   - {name: p_value, dtype: number, nullable: true, meaning: "two-sided p value of that test, without correction"}
   - {name: p_any_difference, dtype: number, nullable: true, meaning: "p value for whether any groups differ by this source: Kruskal-Wallis for three or more groups of different patients, and otherwise the lowest p_value with Bonferroni's correction"}

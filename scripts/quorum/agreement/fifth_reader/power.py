@@ -67,13 +67,14 @@ def estimate_power(cases: Sequence[CaseVotes], criteria: Criteria) -> list[Row]:
 
     quick = replace(criteria, bootstrap=replace(criteria.bootstrap, resamples=_NUM_RESAMPLES))
     rows: list[Row] = []
+    chance = 0.0
     for size in STUDY_SIZES:
         sampled = generator.integers(sums.shape[1], size=(size, _NUM_STUDIES))
-        # Unlike indexing, `take` keeps each endpoint's values together in memory.
-        has_passed = passing_studies(
-            sums.take(sampled, axis=1), counts.take(sampled, axis=1), quick
-        )
-        chance = has_passed.mean() if size >= criteria.min_patients else 0.0
+        # If every study of one size passes, the costlier larger ones needn't be simulated.
+        if size >= criteria.min_patients and chance < 1:
+            # Unlike indexing, `take` keeps each endpoint's values together in memory.
+            studies = sums.take(sampled, axis=1), counts.take(sampled, axis=1)
+            chance = float(passing_studies(*studies, quick).mean())
         rows.append({"num_patients": size, "chance": chance})
     return rows
 

@@ -55,14 +55,15 @@ def readers_icc(values: pd.DataFrame) -> tuple[str, CohortEstimate] | None:
     if len(values) < 2:
         return None
     *_, statistic = icc_statistics(values.to_numpy())
-    return statistic.name, statistic.estimate(_patients(values), BOOTSTRAP)
+    icc = statistic.estimate(_patients(values), BOOTSTRAP)
+    return statistic.name, reliability.allowing_for_skew(icc)
 
 
 def model_icc(pairs: pd.DataFrame) -> CohortEstimate:
     """Return ICC(2,1) of `Quantity.beside_readers`. It holds for this model and these readers."""
     terms = reliability.two_way_icc_terms(pairs.to_numpy())
     statistic = Statistic("icc_2_1", terms, reliability.two_way_icc, is_expanded=True)
-    return statistic.estimate(_patients(pairs), BOOTSTRAP)
+    return reliability.allowing_for_skew(statistic.estimate(_patients(pairs), BOOTSTRAP))
 
 
 def estimate_bias(pairs: pd.DataFrame, *, is_amount: bool) -> CohortEstimate:

@@ -239,7 +239,7 @@ class _Scene:
         channels = np.stack([window.cut(channel, start) for channel in plane])
         is_covered = window.cut(np.broadcast_to(True, tuple(self.shape)))
         # The grey levels follow what the window shows of the image.
-        levels = display_levels(channels[:, is_covered])
+        levels = display_levels(channels[:, is_covered][:, None])[0]
         pixels = np.zeros((*is_covered.shape, 3), np.uint8)
         # Dimmed, muted colours let the contours stand out.
         pixels[is_covered] = 0.3 * levels + 0.5 * levels.mean(axis=-1, keepdims=True)

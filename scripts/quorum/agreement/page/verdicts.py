@@ -79,7 +79,7 @@ class StructureVerdicts:
         return [table for table in tables if table.rows]
 
     def _rows(self, table: pd.DataFrame) -> pd.DataFrame:
-        return table[table["structure"] == self.name]
+        return table[table["structure"] == self.name] if len(table) else table
 
     def _test_rows(self) -> list[dict[str, str]]:
         return [

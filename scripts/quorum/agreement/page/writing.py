@@ -61,9 +61,7 @@ def write_page(
     sections = structure_sections(_with_pseudonyms(comparison, private_names))
     measured = measurement_sections(comparison, private_names)
     boxes = box_verdicts(comparison)
-    figures: dict[str, list[RenderedChart]] = {
-        name: [] for name in _least_agreement_first(comparison)[: config.num_charted]
-    }
+    figures: dict[str, list[RenderedChart]] = {name: [] for name in comparison.charted}
     for section in (*sections, *boxes):
         if section.name in figures:
             figures[section.name] = section.figures(colors)
@@ -153,15 +151,6 @@ def _with_pseudonyms(comparison: ReaderComparison, names: PrivateNames) -> Reade
 @functools.cache
 def _templates(*, is_html: bool) -> jinja2.Environment:
     return open_templates(COMPARISON_TEMPLATES, is_html=is_html)
-
-
-def _least_agreement_first(comparison: ReaderComparison) -> list[str]:
-    """Return all structures, by the mean Dice or F1 of all pairs."""
-    pairs, score = _scored_pairs(comparison)
-    means = pairs.groupby("structure")[score].mean()
-    return list(
-        means.reindex(comparison.cases["structure"].unique()).sort_values(kind="stable").index
-    )
 
 
 def _scored_pairs(comparison: ReaderComparison) -> tuple[pd.DataFrame, str]:

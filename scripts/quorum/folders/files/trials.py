@@ -1,5 +1,6 @@
 """Try each line on the folder before it is offered to the user."""
 
+import re
 from collections.abc import Callable, Iterable, Sequence
 from itertools import islice
 from typing import NamedTuple, TypeAlias
@@ -11,6 +12,7 @@ from quorum.folders.file_table import FileRow, FolderQuery
 from quorum.folders.files.formats.annotations import find_foreign_format
 from quorum.folders.files.offers import FolderOffers
 from quorum.folders.settings import (
+    PATTERN_KEYS,
     FolderSettings,
     OpenQuestionError,
     UnclearJoinError,
@@ -33,6 +35,9 @@ Trial: TypeAlias = Callable[[FolderSettings], Outcome]
 _MAX_OFFERS = 4
 _MAX_TRIALS = 12
 _MAX_QUESTIONS = 5
+_SITE_WORD = re.compile(
+    r"(?<![a-z])(lab|site|cent(re|er)|hospital|clinic|institut)(?!el)", re.IGNORECASE
+)
 _CSV_ADVICE = (
     "If a spreadsheet has the images' classes, put it directly into the folder, "
     "and call its columns image (or patient) and class."
@@ -85,6 +90,7 @@ def with_offers(error: UnclearRolesError, query: FolderQuery, trial: Trial) -> U
         else:
             # The guess only left files unread, so an offer is of use if it reads some of these.
             offers = [confirmation, *(offer for offer in sound if offer.paths - confirmation.paths)]
+    offers = [each for offer in offers for each in _with_sites(offer, trial)]
 
     advice = []
     if foreign := find_foreign_format(query.root, query.paths):
@@ -117,6 +123,22 @@ def _best_offers(candidates: Iterable[FolderSettings], trial: Trial) -> list[_Of
         if offer.has_warnings and not any(offer.paths <= other.paths for other in settled)
     ]
     return (sound + doubtful[:1])[:_MAX_OFFERS]
+
+
+def _with_sites(offer: _Offer, trial: Trial) -> list[_Offer]:
+    """Return an offer and, if it takes folders for classes, one that takes them for sites.
+
+    Only folders beside masks or targets can be sites, because images alone need their classes.
+    """
+    lines = [line for line in offer.lines if line.startswith(PATTERN_KEYS)]
+    text = "\n".join(lines)
+    if "{class}" not in text or "{site}" in text or len(lines) < 2:
+        return [offer]
+    twin = _try_patterns(_parse([text.replace("{class}", "{site}")]), trial)
+    if twin is None:
+        return [offer]
+    names = [*re.findall(r"[^/' ]*\{class\}[^/]*", text), offer.lines[0].partition("classes:")[2]]
+    return [twin, offer] if any(map(_SITE_WORD.search, names)) else [offer, twin]
 
 
 def _try_patterns(patterns: FolderSettings, trial: Trial) -> _Offer | None:
@@ -157,7 +179,7 @@ def _parse(lines: Iterable[str]) -> FolderSettings:
 
 def _summarize(rows: Sequence[FileRow]) -> str:
     parts = [f"cases: {len({row.case for row in rows})}"]
-    columns = {"channels": "channel", "classes": "category", "readers": "reader"}
+    columns = {"channels": "channel", "classes": "category", "sites": "site", "readers": "reader"}
     for topic, column in (columns | {"structures": "structure"}).items():
         names = sorted({getattr(row, column) for row in rows} - {""})
         if len(names) > 1:

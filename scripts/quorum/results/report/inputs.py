@@ -31,6 +31,7 @@ from quorum.images.legend import UNNAMED_STRUCTURE
 from quorum.images.resampling import resample_all
 from quorum.learning.networks.dinov2_probe import Dinov2ProbeConfig
 from quorum.metrics.overlap import dice_of_counts
+from quorum.metrics.scale import pixel_size_mm
 from quorum.pages.formatting import Record, python_rows
 from quorum.pages.private_names import PrivateNames
 from quorum.results.evaluation.object_scores import object_summary_rows
@@ -152,6 +153,7 @@ class ReportInputs:
             nodule="nodule" if has_nodules else sample,
             reader="radiologist" if has_nodules else "reader",
             length_unit=MM if self.samples is None else self.samples.length_unit,
+            pixel_mm=1.0 if self.samples is None else pixel_size_mm(self.samples.spacing_zyx_mm),
             model_titles=self._model_titles(),
             object_kind=self.samples.legend.object_kind if self.samples else None,
         )

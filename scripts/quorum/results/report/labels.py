@@ -8,6 +8,7 @@ from quorum.agreement.summarizing import split_measure
 from quorum.core.settings import Settings
 from quorum.data.samples.shards import MM, PIXEL, LengthUnit
 from quorum.images.legend import ObjectKind
+from quorum.metrics.scale import is_microscopic
 from quorum.pages.formatting import format_count, plural
 from quorum.pages.scores import FULL_SCORE_NAMES
 from quorum.results.report.folders import REPORT_TEMPLATES
@@ -58,6 +59,7 @@ class Terms:
         nodule: What a column such as `num_nodules` counts: nodules, or else samples.
         reader: A person who drew masks.
         length_unit: Photographs have no physical size, only pixels.
+        pixel_mm: The side of a pixel, in that unit.
         model_titles: By experiment; see `title_of`.
         object_kind: What readers marked, if they marked objects one by one.
     """
@@ -67,6 +69,7 @@ class Terms:
     nodule: str = "nodule"
     reader: str = "radiologist"
     length_unit: LengthUnit = MM
+    pixel_mm: float = 1.0
     model_titles: Mapping[str, str] = field(default_factory=dict, hash=False)
     object_kind: ObjectKind | None = None
 
@@ -154,6 +157,8 @@ class Terms:
         """Return the name of a measure as text, with its unit."""
         if measure in FULL_SCORE_NAMES:
             return FULL_SCORE_NAMES[measure]
+        if measure == "surface_dice_1mm" and is_microscopic(self.pixel_mm):
+            return MEASURES[measure].heading("pixels")
         if measure in MEASURES:
             return MEASURES[measure].heading(self.length)
         if measure.startswith("alpha_"):

@@ -58,7 +58,8 @@ class ReaderPairAgreement(Section):
         volumes = masks["volume_a_mm3"]
         bias = volumes / volumes.groupby(masks["case"]).transform("mean") - 1
         masks = masks.assign(reader=masks["reader_a"], volume_bias=bias)
-        units = Units.of(samples.length_unit, volumes.median(), is_2d=samples.shape_vox[0] == 1)
+        is_2d, pixel_mm = samples.shape_vox[0] == 1, self.terms.pixel_mm
+        units = Units.of(samples.length_unit, volumes.median(), is_2d=is_2d, pixel_mm=pixel_mm)
         label = self.inputs.structure_label(pairs["structure"].iloc[0])
         figures = charts.reader_charts(name, pairs, masks, colors, units)
         return [replace(figure, title=f"{figure.title}: {label}") for figure in figures]
