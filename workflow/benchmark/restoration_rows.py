@@ -47,9 +47,7 @@ def restoration_rows(published: Path) -> Iterator[dict[str, object]]:
         num_better = (scores["restored_psnr"] > scores["filtered_psnr"]).sum()
         verdict = f"{num_better} of {len(scores)}"
         if "clean_error" in scores:
-            verdict += (
-                f"; changes a target by {scores['clean_error'].mean():.1f} {entry['unit']}"
-            )
+            verdict += f"; changes a target by {scores['clean_error'].mean():.1f} {entry['unit']}"
         yield _row("", f"`{name}`", scores, "restored", entry["unit"]) | {
             "Beats the filter": verdict,
             "Training": f"{record['num_steps']:,} steps, {minutes:.1f} CPU minutes",

@@ -616,7 +616,7 @@ def _dicom_masks(
     by_series = defaultdict(list)
     for path in index.masks["path"]:
         by_series[index.uid_of[path]].append(index.files[path])
-    masks_of = defaultdict(list)
+    masks_of: dict[str, list[MaskSource]] = defaultdict(list)
     for case in cases if by_series else ():
         for series_uid, frames in image_frames(case, root):
             for file in by_series[series_uid]:

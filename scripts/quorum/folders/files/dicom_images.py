@@ -89,7 +89,7 @@ def list_dicom_images(
 
     num_places = Counter(uid for group in groups.values() for uid in group)
     num_seen: Counter[str] = Counter()
-    images = []
+    images: list[DicomImage] = []
     for group in groups.values():
         row_of = {row.path: row for members in group.values() for row in members}
         frames = {

@@ -183,7 +183,7 @@ def _by_even_steps(
     times_ms = [[time_of(copies[0]) for copies in place] for place in places]
     start_ms = min(map(min, times_ms))
     usual_step_ms = np.median(np.concatenate(list(map(np.diff, times_ms))))
-    phases = defaultdict(list)
+    phases: dict[float, _Slices] = defaultdict(list)
     for place, own_ms in zip(places, times_ms, strict=True):
         # Each step is rounded by itself, so that another heart rate doesn't add up.
         numbers = np.rint(np.diff(own_ms, prepend=start_ms) / usual_step_ms).cumsum().tolist()

@@ -219,7 +219,7 @@ def _is_three_plane_localizer(stacks: Sequence[Sequence[SliceHeader]]) -> bool:
     if len(stacks) != 3 or max(map(len, stacks)) > _MAX_LOCALIZER_SLICES:
         return False
     normals = [slice_direction(stack[0].orientation) for stack in stacks]
-    cosines = [abs(first @ second) for first, second in combinations(normals, 2)]
+    cosines = [abs(float(first @ second)) for first, second in combinations(normals, 2)]
     has_repeats = any(len(by_position(stack)) < len(stack) for stack in stacks)
     return max(cosines) < _MAX_PERPENDICULAR_COSINE and not has_repeats
 

@@ -116,7 +116,7 @@ def suv_factors(paths: Sequence[Path], frames: Sequence[int] = ()) -> FloatArray
     starts_at_series_time = _starts_at_series_time(headers)
     try:
         factors = np.array([_suv_factor(header, starts_at_series_time) for header in headers])
-        return factors * list(map(_to_mapped_unit, slices))
+        return np.asarray(factors * list(map(_to_mapped_unit, slices)))
     except ArithmeticError as error:
         raise Dropped(
             NO_SUV,

@@ -102,7 +102,9 @@ def _frames_in(items: Iterable[Dataset]) -> frozenset[FrameKey]:
     frames: set[FrameKey] = set()
     for item in items:
         numbers = item.get("ReferencedFrameNumber") or []
-        indices = [int(each) - 1 for each in ([numbers] if isinstance(numbers, int) else numbers)]
+        indices: list[int | None] = [
+            int(each) - 1 for each in ([numbers] if isinstance(numbers, int) else numbers)
+        ]
         if uid := item.get("ReferencedSOPInstanceUID"):
             frames.update((str(uid), index) for index in indices or [None])
     return frozenset(frames)
