@@ -115,8 +115,9 @@ class MeasuredStructure:
         if has_figures and self._is_compared:
             parts.append(Grid([self._bland_altman(f"{key}-bland-altman", colors)]))
         parts.append(self.table(colors))
-        fold = "open" if is_open else "closed"
-        return PageSection(self.title, parts, f"measurements-{key}", fold)
+        return PageSection(
+            self.title, parts, f"measurements-{key}", "open" if is_open else "closed"
+        )
 
     def table(self, colors: Mapping[str, str] | None = None) -> Table:
         """Return each source's mean and bias, and the ICCs."""

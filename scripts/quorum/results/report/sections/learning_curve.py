@@ -44,7 +44,7 @@ class LearningCurve(Section):
         return Content(figures=figures, tables=[self.table("learning-curve", rows)])
 
     def _rows(self, sizes: Mapping[str, float]) -> Iterator[Record]:
-        scores = {name: score for name in sizes if (score := self._score(name))}
+        scores = {name: found for name in sizes if (found := self._score(name))}
         if len({sizes[name] for name in scores}) < 2:
             return
         *_, largest = scores
