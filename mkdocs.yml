@@ -75,6 +75,7 @@ nav:
           - guides/compare-settings.md
           - guides/own-method.md
           - guides/classifier.md
+          - guides/heat-maps.md
           - guides/classifier-options.md
           - guides/write-up.md
           - guides/notebook.md

@@ -53,6 +53,7 @@ WITH_OWN_TEST = [
     "guides/consensus.md",
     "guides/extension.md",
     "guides/fine-tune-the-detector.md",
+    "guides/heat-maps.md",
     "guides/manage-runs.md",
     "guides/own-images.md",
     "guides/read-a-ct.md",
@@ -207,6 +208,8 @@ def test_the_guides_classifier_learns_and_passes_its_external_test(tmp_path):
     # The first two patients are also in the training.
     write_lesions(clone / "other_hospital", range(48, 62))
     run_page(DOCS / "guides/classifier.md", clone, train="steps with report")
+    run_page(DOCS / "guides/heat-maps.md", clone)
+    assert len(list(clone.glob("maps/heat_maps/*.tif"))) == 14
 
     for name, num_scored in (("external", 12), ("external_onnx", 14)):
         summary = pd.read_csv(clone / name / "summary.csv")

@@ -27,6 +27,7 @@ RECIPES = PUBLISHED / "recipes"
 FIFTH_READER = PUBLISHED / "fifth_reader"
 SETS = yaml.safe_load(Path(__file__).with_name("sets.yaml").read_text(encoding="utf-8"))
 MEANS_OF_CASES = ("Dice", "AJI", "F1")
+README_HEAT_MAPS = "breast-normal"
 NUM_RESAMPLES = 1000
 RECALLS = np.linspace(0, 1, 101)
 RECIPE_TITLES = {
@@ -87,6 +88,7 @@ def with_current_tables(runs: pd.DataFrame) -> dict[Path, str]:
         ],
         PROJECT / "docs/explanations/benchmarks.md": [
             format_table(runs),
+            _format_heat_maps(),
             _format_polyps_by_measure(),
             format_networks(PUBLISHED, FIRST_RUNS, title="First run"),
             format_networks(PUBLISHED, PAIRED_RUNS, title="Method, then its baseline"),
@@ -168,6 +170,8 @@ def _summarize_seeds(records: Sequence[Path], entry: dict[str, Any]) -> dict[str
     name = entry["measure"]
     runs = pd.DataFrame(json.loads(path.read_text()) for path in records)
     by_seed = [pd.read_csv(path.with_name("scores.csv")) for path in records]
+    if "part" in entry:
+        by_seed = [scores[scores["part"] == entry["part"]] for scores in by_seed]
     details = _count_lesions(by_seed) if entry.get("counts_lesions") else ""
     if name == "F1":
         details = _compare_with_readers(pd.concat(by_seed))
@@ -199,7 +203,53 @@ def _format_first_runs(runs: pd.DataFrame) -> str:
         }
         for _, run in shown.iterrows()
     ]
+    rows.insert(1, _heat_map_task())
     return _markdown(rows)
+
+
+def _heat_map_task() -> dict[str, object]:
+    """Return the README's row on heat maps."""
+    scores = _read_heat_map_parts(README_HEAT_MAPS)["BrEaST"].dropna(subset="pointing")
+    pointing = _format_mean(scores, "pointing")
+    fixed = scores["fixed_point_pointing"].mean()
+    return {
+        "Task": "[Heat maps](docs/guides/heat-maps.md)",
+        "Data set": "BrEaST, lesions found from diagnoses alone",
+        "Held-out score (95 % interval)": f"peak in lesion {pointing}; fixed point {fixed:.2f}",
+        "Published, on a GPU": "",
+    }
+
+
+def _format_heat_maps() -> str:
+    """Return a row for each held-out part of the sets whose heat maps are scored."""
+    rows = []
+    for name, entry in SETS.items():
+        for part, scores in _read_heat_map_parts(name).items() if "heat_maps" in entry else ():
+            lesions = scores.dropna(subset="pointing")
+            rows.append(
+                {
+                    "Classes learned from": entry["heat_maps"],
+                    "Scored on": part,
+                    "AUROC": f"{measure(scores, 'AUROC'):.3f}",
+                    "Images with a lesion": len(lesions),
+                    "Peak in the lesion": _format_mean(lesions, "pointing"),
+                    "A fixed point": f"{lesions['fixed_point_pointing'].mean():.2f}",
+                    "Dice of the map": _format_mean(lesions, "heat_map_dice"),
+                }
+            )
+    return _markdown(rows)
+
+
+def _read_heat_map_parts(name: str) -> dict[str, pd.DataFrame]:
+    """Return the scores of a set's first run by their held-out part; none if it wasn't made."""
+    path = PUBLISHED / f"{name}_budget1_seed0/scores.csv"
+    by_part = pd.read_csv(path).groupby("part") if path.is_file() else ()
+    return {str(part): scores for part, scores in by_part}
+
+
+def _format_mean(scores: pd.DataFrame, column: str) -> str:
+    mean = Bootstrap().mean(scores[column], scores["patient"])
+    return f"{mean.value:.2f} ({_format_interval([mean.low, mean.high], digits=2)})"
 
 
 def _format_polyps() -> str:

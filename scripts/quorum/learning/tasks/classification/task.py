@@ -25,9 +25,11 @@ from quorum.core.arrays import FloatArray, IntArray
 from quorum.core.logs import LOG
 from quorum.core.table_schemas import column_names
 from quorum.data.samples.shards import SampleSet
+from quorum.folders.tables.class_names import healthy_classes
 from quorum.inference import diagnostic_measures
 from quorum.inference.class_windows import WindowPooling, window_starts
 from quorum.inference.classes import predict_classes
+from quorum.learning.networks.dinov2_probe import has_lesion_map
 from quorum.learning.tasks.classification import (
     MULTI_LABEL,
     ClassificationConfig,
@@ -355,8 +357,13 @@ class ClassificationTask(Task[ClassificationBatch, ClassificationCalibration]):
         return table.assign(label=MULTI_LABEL if self.has_several_labels else self.label)
 
     def outputs_to_explain(self, scores: pd.DataFrame) -> dict[str, int]:
-        """Return the output of each sample's most probable predicted class, by sample id."""
+        """Return the output of each sample's most probable predicted class, by sample id.
+
+        A lesion map doesn't explain why an image is healthy.
+        """
         predicted = scores[scores["is_called"]].sort_values("probability", kind="stable")
+        if has_lesion_map(self.settings.network):
+            predicted = predicted[~predicted["class"].isin(healthy_classes(self.run.classes))]
         # A sample's later, more probable rows overwrite its earlier ones in the dictionary.
         pairs = zip(predicted["sample_id"], predicted["class"], strict=True)
         return {sample_id: self.run.classes.index(name) for sample_id, name in pairs}
