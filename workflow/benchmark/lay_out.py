@@ -9,7 +9,6 @@ import re
 import shutil
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from functools import partial
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -50,7 +49,7 @@ def main() -> None:
         "breast": _breast,
         "breast_clinical": _breast_clinical,
         "btcv": _btcv,
-        "breast-normal": partial(_breast, classes="*"),
+        "breast-normal": _breast_with_normal,
         "busi": _busi,
         "busi_classes": _busi_classes,
         "cfos": _cfos,
@@ -199,6 +198,10 @@ def _busi_classes(sources: Path, out: Path) -> None:
     """Benign, malignant and normal images, with the same split as their masks."""
     images = _find(sources, "busi/*/*).png")
     write_diagnosed(list(busi_cases(images, _held_out_2d(images))), out)
+
+
+def _breast_with_normal(sources: Path, out: Path) -> None:
+    _breast(sources, out, classes="*")
 
 
 def _breast(sources: Path, out: Path, classes: str = "[bm]*") -> None:

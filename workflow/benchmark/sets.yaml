@@ -11,7 +11,7 @@
 breast:
   title: BrEaST, after learning from benign and malignant alone
   measure: AUROC
-  seeds: {1: [0]}
+  seeds: {}  # no run is published; name it in RUNS
   config: []
   published: ""
   heat_maps: BUSI, benign and malignant
@@ -32,7 +32,7 @@ breast-normal:
 lgg-slices:
   title: LGG, slices with a glioma, at two unseen hospitals
   measure: AUROC
-  seeds: {1: [0]}
+  seeds: {}  # no run is published; name it in RUNS
   config: []
   published: ""
   heat_maps: LGG's slices, at three hospitals

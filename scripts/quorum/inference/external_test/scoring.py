@@ -313,8 +313,10 @@ class Scorer:
             parts = [part for part in self.heat_references[name] if part in masks.by_structure]
             mask = self._combined(case, masks, {name: parts}).get(name) if parts else None
             if mask and mask.num_voxels and (heat := classified.heat_map(output)) is not None:
-                reoriented = map(classified.image.orientation.apply, (heat, mask.to_array()))
-                rows.append({"map": name, **score_heat_map(*reoriented)})
+                reorient = classified.image.orientation.apply
+                rows.append(
+                    {"map": name, **score_heat_map(reorient(heat), reorient(mask.to_array()))}
+                )
                 reference = Outline("reference", "reference", mask, is_reference=True)
                 draw = partial(classified.draw_heat_map, output, [reference])
         return rows, draw

@@ -164,4 +164,5 @@ def _shrunk(covariance: FloatArray, shrinkage: float) -> FloatArray:
 
 
 def _standardised(direction: FloatArray, covariance: FloatArray) -> FloatArray:
-    return direction / math.sqrt(max(direction @ covariance @ direction, _TINY))
+    variance = float(direction @ covariance @ direction)
+    return direction / math.sqrt(max(variance, _TINY))
