@@ -58,10 +58,11 @@ def readme_rows(published: Path) -> Iterator[dict[str, object]]:
     """Yield the row of the README's table of tasks."""
     for path in published.glob(f"networks/{README_RUN}/scores.csv"):
         scores = pd.read_csv(path)
+        title = NETWORK_SETS[RESTORATION_RUNS[README_RUN].data_set]["title"]
         filtered = scores["filtered_psnr"].mean()
         yield {
             "Task": "[Restoration](docs/guides/restoration.md)",
-            "Data set": NETWORK_SETS[RESTORATION_RUNS[README_RUN].data_set]["title"],
+            "Data set": f"{title}, trained on half the budget",
             "Score": f"PSNR {_psnr(scores, 'restored')} dB; the best filter {filtered:.1f}",
             "Published": "",
         }
