@@ -8,7 +8,7 @@ import json
 import re
 import shutil
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -42,7 +42,7 @@ BRAINS_UNSCORED_LABELS = (0, 15, 42, 43, 63, 64, 65, 66, 74, 126, 127)
 
 def main() -> None:
     """Lay out the set that the command line names."""
-    layouts = {
+    layouts: dict[str, Callable[[Path, Path], None]] = {
         "acdc": _acdc,
         "bccd": _bccd,
         "brains": _brains,

@@ -66,14 +66,14 @@ def _shifts_mm(transform: Path, grid: sitk.Image) -> np.ndarray:
     """Return how far a transform takes each voxel of a grid, (z, y, x, 3) in LPS."""
     sampler = sitk.TransformToDisplacementFieldFilter()
     sampler.SetReferenceImage(grid)
-    return sitk.GetArrayFromImage(sampler.Execute(sitk.ReadTransform(transform)))
+    return np.asarray(sitk.GetArrayFromImage(sampler.Execute(sitk.ReadTransform(transform))))
 
 
 def _jacobian_determinants(shifts_mm: np.ndarray, grid: sitk.Image) -> np.ndarray:
     # ITK's filter ignores a grid's direction, so it gets the shifts along the grid's own axes.
     field = sitk.GetImageFromArray(shifts_mm @ np.reshape(grid.GetDirection(), (3, 3)))
     field.SetSpacing(grid.GetSpacing())
-    return sitk.GetArrayFromImage(sitk.DisplacementFieldJacobianDeterminant(field))
+    return np.asarray(sitk.GetArrayFromImage(sitk.DisplacementFieldJacobianDeterminant(field)))
 
 
 if __name__ == "__main__":

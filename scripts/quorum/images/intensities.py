@@ -93,7 +93,8 @@ def with_padding_raised(values: Array, coverage: BoolArray) -> Array:
     if coverage.all():
         return values
     lowest = values[coverage].min()
-    return np.where(np.isfinite(values), np.maximum(values, lowest), lowest)
+    raised: Array = np.where(np.isfinite(values), np.maximum(values, lowest), lowest)
+    return raised
 
 
 def body_values(values: Array, coverage: BoolArray | None = None) -> tuple[float, Array]:

@@ -75,7 +75,9 @@ def _in_2d(stage: Stage) -> sitk.Transform:
     if stage.deformation is None:
         return linear
     shifts_mm, grid = stage.deformation
-    field = sitk.GetImageFromArray(np.dstack(shifts_mm[::-1, 0]).astype(float), isVector=True)
+    field = sitk.GetImageFromArray(
+        np.moveaxis(shifts_mm[::-1, 0], 0, -1).astype(float), isVector=True
+    )
     field.SetSpacing(grid.spacing_mm[:0:-1])
     field.SetOrigin(grid.index_to_lps((0, 0, 0))[:2])
     return sitk.CompositeTransform([linear, sitk.DisplacementFieldTransform(field)])

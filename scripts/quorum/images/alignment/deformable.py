@@ -181,7 +181,8 @@ class _Level:
         if self._labels:
             by_voxel += _LABELS_WEIGHT * _overlap_gradient(points, *self._labels)
         by_point = self._upsampling.backpropagate(by_voxel) / self._voxels_per_point
-        return by_point / self._spacing_mm + _ROUGHNESS_WEIGHT * self._roughness_gradient(shifts_mm)
+        gradient: FloatArray = by_point / self._spacing_mm
+        return gradient + _ROUGHNESS_WEIGHT * self._roughness_gradient(shifts_mm)
 
     def _correlation_gradient(self, points: DisplacedVoxels) -> FloatArray:
         """Return the gradient (axis, z, y, x) of the windows' losses."""
@@ -191,7 +192,8 @@ class _Level:
         known_share = self._window.apply(is_known).clip(min=_MIN_KNOWN_SHARE)
 
         def local_mean(values: FloatArray) -> FloatArray:
-            return self._window.apply(values) / known_share
+            mean: FloatArray = self._window.apply(values) / known_share
+            return mean
 
         fixed_mean, warped_mean = local_mean(fixed), local_mean(warped)
         fixed_variance = local_mean(fixed * fixed) - fixed_mean**2 + _NOISE_VARIANCE

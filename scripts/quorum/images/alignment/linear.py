@@ -96,7 +96,7 @@ class LinearRegistration:
         fixed, moving = self._levels[0]
         fixed_mm, moving_mm = _center_of_mass_mm(fixed), _center_of_mass_mm(moving)
         min_distance_mm = _MIN_START_DISTANCE_VOX * voxel_size_mm(fixed.geometry)
-        shifts_mm = [np.zeros(3)]
+        shifts_mm: list[FloatArray] = [np.zeros(3)]
         for shift_mm in (_shift_of_edges_mm(fixed, moving), moving_mm - fixed_mm):
             if min(math.dist(shift_mm, other) for other in shifts_mm) > min_distance_mm:
                 shifts_mm.append(shift_mm)

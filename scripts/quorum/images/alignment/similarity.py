@@ -6,7 +6,7 @@ from typing import NamedTuple
 import numpy as np
 import SimpleITK as sitk
 
-from quorum.core.arrays import FloatArray
+from quorum.core.arrays import FloatArray, IntArray
 from quorum.images.alignment.volumes import Volume, coarser_grid, limited_grid, voxel_size_mm
 from quorum.images.geometry import Geometry
 
@@ -57,6 +57,6 @@ def _mutual_information(first: FloatArray, second: FloatArray) -> float:
     return 2 * (1 - _entropy(counts) / entropies) if entropies else 0.0
 
 
-def _entropy(counts: FloatArray) -> float:
+def _entropy(counts: IntArray) -> float:
     shares = counts[counts > 0] / counts.sum()
     return float(-(shares * np.log(shares)).sum())

@@ -17,7 +17,8 @@ def vary_degradation(images: Tensor, targets: Tensor, share: float, seed: int) -
     """
     rng = np.random.default_rng(seed)
     count = len(images)
-    multiples = np.exp(rng.uniform(*np.log(_STRENGTHS), count))
+    low, high = np.log(_STRENGTHS)
+    multiples = np.exp(rng.uniform(low, high, count))
     varied = np.where(rng.random(count) < _CLEAN_SHARE, 0, multiples)
     strengths = np.where(rng.random(count) < share, varied, 1)
     return torch.lerp(targets, images, images.new_tensor(strengths).view(-1, 1, 1, 1, 1))

@@ -1,10 +1,9 @@
 """The setting `is_deterministic`: torch's deterministic algorithms, and those that it lacks."""
 
 import contextlib
-import functools
 import os
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any, TypeAlias, TypeVar, cast
+from typing import Any, TypeAlias, TypeVar
 
 import torch
 from torch import Tensor
@@ -102,15 +101,16 @@ def _interpolate(
     **options: Any,
 ) -> Tensor:
     # torch has its own substitutes for the linear modes.
-    resize = functools.partial(functional.interpolate, mode=mode, **options)
+    options["mode"] = mode
     if mode != "bicubic":
-        return cast(Tensor, resize(input, size, scale_factor))
+        return functional.interpolate(input, size, scale_factor, **options)
     matrices = []
     for axis, identity in enumerate(_identities(input, 2)):
         # Only the rows are resized.
         sides = size and (len(identity), _repeat(size, 2)[axis])
         factors = scale_factor and (1.0, _repeat(scale_factor, 2)[axis])
-        matrices.append(resize(identity[None, None], sides, factors)[0, 0])
+        resized = functional.interpolate(identity[None, None], sides, factors, **options)
+        matrices.append(resized[0, 0])
     return _multiply_axes(input, matrices)
 
 

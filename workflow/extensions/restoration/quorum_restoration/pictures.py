@@ -29,8 +29,9 @@ def draw_panels(versions: Sequence[FloatArray], reference: Reference) -> tuple[l
     index = reference.shown_slice
     box = _box_around(reference.is_lesion[index], reference.is_counted[index])
     is_counted = reference.is_counted[index][box]
-    target = reference.target[:, index, *box]
-    planes = [version[:, index, *box] for version in versions]
+    rows, columns = box
+    target = reference.target[:, index, rows, columns]
+    planes = [version[:, index, rows, columns] for version in versions]
     window = np.percentile(target, _WINDOW_PERCENTILES)
     differences = [(plane - target).mean(axis=0) * is_counted for plane in planes]
     limit = float(np.percentile(np.abs(differences), _DIFFERENCE_PERCENTILE)) or 1.0

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import numpy as np
 import pandas as pd
+from numpy.typing import ArrayLike
 
 from quorum.core.arrays import MAX_NAMED_READERS, Array, BoolArray, reader_dtype
 from quorum.core.errors import Dropped, InputError
@@ -216,7 +217,7 @@ def _with_target(sample: Sample, case: FolderCase, image: CaseImage, root: Path)
         ((with_padding_raised(values, target.coverage) - offset) * gain).astype(np.float32)
         for values, (offset, gain) in zip(target.values, scales, strict=True)
     ]
-    labels = {
+    labels: dict[str, ArrayLike] = {
         TARGET: np.stack(stored),
         "target_scale": scales,
         "target_units": "|".join(channel.unit for channel in channels),

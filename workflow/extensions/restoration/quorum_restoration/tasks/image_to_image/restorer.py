@@ -87,13 +87,13 @@ def scales_of_window(window: Windows) -> Tensor:
 
 def standardize(values: Tensor, scales: Tensor) -> Tensor:
     """Return values (batch, channel, z, y, x) with a spread of about 1, given their `scales_of`."""
-    middle, spread = scales.to(values.device)
+    middle, spread = scales.to(values.device).unbind()
     return (values - middle) / spread
 
 
 def unstandardize(values: Tensor, scales: Tensor) -> Tensor:
     """Undo `standardize`."""
-    middle, spread = scales.to(values.device)
+    middle, spread = scales.to(values.device).unbind()
     return middle + spread * values
 
 

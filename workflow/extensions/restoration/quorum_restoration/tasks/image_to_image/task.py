@@ -219,7 +219,8 @@ class ImageToImageTask(Task[PairBatch, TargetCalibration]):
         is_counted = arrays["coverage"] > 0
         corners = sample.columns["coverage_box"][0].tolist()
         box = tuple(map(slice, corners[:3], corners[3:]))
-        is_marked = sample.columns["label_table"][0].numpy().any(axis=1)[arrays["label_map"]]
+        is_row_marked = sample.columns["label_table"][0].any(dim=1).bool().numpy()
+        is_marked = is_row_marked[arrays["label_map"]]
 
         def restore_crop(crop: FloatArray) -> FloatArray:
             inputs = normalize(torch.from_numpy(crop).to(device), self.settings.intensity_window)
