@@ -12,7 +12,7 @@ from hospital_exports import EXPORTS, NODULE_LPS_MM, NODULE_RADIUS_MM, write_sli
 from quorum.chest.series.opening import open_series
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
-from quorum.images.dicom.files import frame_value
+from quorum.images.dicom.elements import FrameElements
 from quorum.images.dicom_masks.exported_masks import MaskSize, NoduleMasks, Subject
 from quorum.images.dicom_masks.seg import write_dicom
 from quorum.images.dicom_masks.sources import scan_headers
@@ -64,9 +64,10 @@ def segmented_points(seg: pydicom.Dataset) -> FloatArray:
     """Return the LPS points (n, 3) of a SEG's pixels that are inside."""
     points = []
     for frame, mask in enumerate(seg.pixel_array):
-        corner = frame_value(seg, frame, "PlanePositionSequence", "ImagePositionPatient")
-        orientation = frame_value(seg, frame, "PlaneOrientationSequence", "ImageOrientationPatient")
-        spacing_mm = frame_value(seg, frame, "PixelMeasuresSequence", "PixelSpacing")
+        elements = FrameElements(seg, frame)
+        corner = elements.get("ImagePositionPatient")
+        orientation = elements.get("ImageOrientationPatient")
+        spacing_mm = elements.get("PixelSpacing")
         # DICOM lists the direction to the right first; indices and spacing have the row first.
         down_and_right = np.reshape(orientation, (2, 3))[::-1]
         points.append(np.array(corner) + (np.argwhere(mask) * spacing_mm) @ down_and_right)
