@@ -12,6 +12,7 @@ import pandas as pd
 import yaml
 from matplotlib.figure import Figure
 from network_runs import CLINICAL_RUNS, FIRST_RUNS, NETWORK_SETS, PAIRED_RUNS, SITE_RUNS, NetworkRun
+from registration_rows import registration_rows, registration_task
 from restoration_rows import readme_rows, restoration_rows
 from sklearn.metrics import roc_auc_score
 
@@ -83,7 +84,8 @@ def with_current_tables(runs: pd.DataFrame) -> dict[Path, str]:
     tables = {
         PROJECT / "README.md": [
             _format_endpoints("test"),
-            _format_first_runs(runs) + _markdown_rows(readme_rows(PUBLISHED)),
+            _format_first_runs(runs)
+            + _markdown_rows([registration_task(PUBLISHED), *readme_rows(PUBLISHED)]),
             _format_polyps(),
         ],
         PROJECT / "docs/explanations/benchmarks.md": [
@@ -96,6 +98,7 @@ def with_current_tables(runs: pd.DataFrame) -> dict[Path, str]:
             _format_endpoints(NEW_PATIENTS),
             _format_endpoints("cross_validation"),
             _format_recipes(),
+            _markdown(list(registration_rows(PUBLISHED))),
             _markdown(list(restoration_rows(PUBLISHED))),
             format_networks(PUBLISHED, SITE_RUNS, title="Training across hospitals"),
             _format_clinical(),

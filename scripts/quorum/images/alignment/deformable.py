@@ -19,7 +19,7 @@ from quorum.images.geometry import Geometry, GridAxis
 from quorum.images.image_files import as_itk
 from quorum.images.resampling import grid_weights, interpolator, resample_all
 
-# ASSUME: these settings of the deformation suit any pair of images (tuned on ten of ACDC's training
+# ASSUME: these settings of the deformation suit any pair of images (tuned on some ACDC training
 # patients, and on two of LGG's). Lengths count each level's own voxels.
 _STEPS_BY_COARSENESS = {8: 20, 4: 40, 2: 30, 1: 15}
 _CONTROL_SPACING_VOX = 2
