@@ -37,7 +37,7 @@ from quorum.data.samples.shards import digest_study, open_shards
 from quorum.data.splits.leaks import read_run_splits
 from quorum.jobs.allocations import is_first_process, requeueing_at_time_limit
 from quorum.learning.baselines.rules import fit_baseline, load_cases
-from quorum.learning.tasks.classification.feature_files import add_features
+from quorum.learning.tasks.classification.feature_files import FEATURES, add_features
 from quorum.learning.tasks.classification.linear_probe import fit_linear_probe
 from quorum.learning.tasks.classification.task import ClassificationTask
 from quorum.learning.training.checkpoints import remove_folder
@@ -54,6 +54,7 @@ from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.processes import preempted_by_sigterm
 from quorum.learning.training.records import ModelKey, TrainingStatistics
 from quorum.learning.training.restoring import (
+    ProbeInputs,
     announce_replacement,
     compute_digests,
     find_saved,
@@ -183,7 +184,7 @@ def train_model(
             store = ModelStore(saved_models, planned.name, run_name(fold, seed))
         key = _model_key(planned, task, data, hardware)
         if store and _restore_equal_model(
-            store, key, outputs, study_digest, keep_models=keep_models
+            store, key, data, outputs, study_digest, keep_models=keep_models
         ):
             return
 
@@ -239,13 +240,18 @@ def _model_key(
 def _restore_equal_model(
     store: ModelStore,
     key: ModelKey | None,
+    data: TrainingData,
     outputs: RunFiles,
     study_digest: str,
     *,
     keep_models: KeepModels,
 ) -> bool:
     """Copy a saved model with this key to the outputs, and return whether there is one."""
-    saved = find_saved(store, key, keep_models=keep_models) if key else None
+    probe = None
+    if FEATURES in data.samples.columns:
+        features = data.samples.columns[FEATURES][data.parts.train]
+        probe = ProbeInputs(study_digest, features.mean(0, dtype=float).ravel())
+    saved = find_saved(store, key, probe, keep_models=keep_models) if key else None
     if is_first_process():
         announce_replacement(store, key, saved)
         if saved and key:

@@ -22,7 +22,7 @@ from quorum.learning.tasks.classification.feature_files import (
     write_features,
 )
 from quorum.learning.tasks.classification.linear_models import UNKNOWN, fit_calibrated, fit_logistic
-from quorum.learning.training.saved_models import SAVED_MODELS, list_saved
+from quorum.learning.training.saved_models import SAVED_MODELS, list_saved, save_outputs
 
 
 def noisy_features(labels, signal, seed):
@@ -103,7 +103,7 @@ def test_a_run_learns_from_clinical_data_and_nothing_from_its_scored_fold(tmp_pa
 
 
 @pytest.mark.slow
-def test_a_probe_is_restored_and_saved_when_its_features_change(tmp_path):
+def test_a_probe_is_kept_by_an_upgrade_and_saved_when_its_features_change(tmp_path):
     cohort = make_sized_cohort(tmp_path)
     changes = {"network": {"name": "dinov2_probe"}, "has_validation_fold": False}
     experiment = cohort.write_experiment("probe", **CLASSIFIER | changes)
@@ -119,9 +119,15 @@ def test_a_probe_is_restored_and_saved_when_its_features_change(tmp_path):
         cohort.train(experiment, out, fold=0, features=tmp_path / "features", saved_models=saved)
         return json.loads((out / "record.json").read_text())
 
-    old = fit(seed=0)
+    # As version 3.1 left it: without a key, and without a copy.
+    old = fit(seed=0) | {"digests": None}
+    old["made_by"]["versions"]["quorum"] = "3.1.0"
+    (out / "record.json").write_text(json.dumps(old))
+    remove(saved)
+    save_outputs(tmp_path)
+
     assert fit(seed=0) == old
-    assert fit(seed=1)["digests"] != old["digests"]
+    assert fit(seed=1)["digests"]
     assert len(list_saved(saved)) == 2
 
 

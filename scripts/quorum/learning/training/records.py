@@ -215,7 +215,7 @@ class RunRecord(Settings):
     made_by: dict[str, JsonValue]
     """The step's `quorum.core.provenance.Provenance`."""
     digests: RunDigests | None = None
-    """Empty for a baseline, a linear probe, or a model that several sites trained together."""
+    """Empty for a baseline, a linear probe up to 3.1, or a model that several sites trained together."""
     study_digest: str | None = None
     """Of all the study's samples and its split, when the run was last trained or restored.
 

@@ -2,10 +2,14 @@
 
 from dataclasses import replace
 from pathlib import Path
+from typing import NamedTuple
+
+import numpy as np
 
 from quorum.config.experiment import Experiment
 from quorum.config.types import KeepModels
 from quorum.core import advice
+from quorum.core.arrays import FloatArray
 from quorum.core.code_digest import code_digest
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_file, sha256_text
@@ -20,6 +24,17 @@ from quorum.learning.training.store import StreamedStore, store_digest
 from quorum.learning.training.task import AnyTask
 from quorum.learning.training.transfer import find_start
 from quorum.learning.training.upgrades import NETWORK_FAULTS, describe_fault, may_keep
+
+# Features that another processor has computed differ by rounding.
+_FEATURE_TOLERANCE = 1e-3
+
+
+class ProbeInputs(NamedTuple):
+    """What identifies a linear probe without a key, as up to version 3.1."""
+
+    study_digest: str
+    feature_mean: FloatArray
+    """The mean over its training samples, which a probe stores as its `center`."""
 
 
 def compute_digests(
@@ -58,7 +73,9 @@ def compute_digests(
     )
 
 
-def find_saved(store: ModelStore, key: ModelKey, *, keep_models: KeepModels) -> SavedModel | None:
+def find_saved(
+    store: ModelStore, key: ModelKey, probe: ProbeInputs | None, *, keep_models: KeepModels
+) -> SavedModel | None:
     """Return a model with a key; or else one that other code has trained, if it may be kept.
 
     Another experiment's model comes last, and only if it was trained with this key. A forced
@@ -73,7 +90,7 @@ def find_saved(store: ModelStore, key: ModelKey, *, keep_models: KeepModels) -> 
         model
         for model in own
         if model not in matches and may_keep(model.read_release(), store.root, keep_models)
-        if _can_keep(model, key)
+        if _can_keep(model, key) or (probe and _is_same_probe(model, key, probe))
     ]
     matches += [model for model in models if model not in own and _was_trained_with(model, key)]
     return next((model for model in matches if not _fault(model, key) and _is_usable(model)), None)
@@ -111,7 +128,7 @@ def announce_replacement(
     elif fault := _fault(old, key):
         reason = fault
     elif not old_keys and key.run.settings.is_linear_probe:
-        reason = "a linear probe of an earlier version is fitted again, with a lesion map"
+        reason = "its settings, its samples or their features have changed"
     elif old_keys and not _has_key(old, key):
         closest = min(old_keys, key=lambda each: len(each.differences(key)))
         reason = closest.describe_changes(key)
@@ -142,6 +159,21 @@ def _was_trained_with(model: SavedModel, key: ModelKey) -> bool:
 def _can_keep(model: SavedModel, key: ModelKey) -> bool:
     keys = model.read_keys()
     return bool(keys) and keys[0].differs_only_in_code(key)
+
+
+def _is_same_probe(model: SavedModel, key: ModelKey, inputs: ProbeInputs) -> bool:
+    try:
+        record = load_record(model.files.record)
+        if record.key or record.study_digest != inputs.study_digest:
+            return False
+        if not key.replace(run=record.run).differs_only_in_code(key):
+            return False
+        center = load_model(model.files.model).weights["center"].numpy().ravel()
+    except InputError:
+        return False
+    if center.shape != inputs.feature_mean.shape:
+        return False
+    return np.allclose(center, inputs.feature_mean, atol=_FEATURE_TOLERANCE)
 
 
 def _fault(model: SavedModel, key: ModelKey) -> str:
