@@ -1,6 +1,7 @@
 # `make help` lists the commands. ARGS passes flags on: `make run ARGS="--configfile config/studies/nodules.yaml"`.
 SHELL := /bin/bash
-PYTHON ?= python3
+# ONNX Runtime, h5py and scikit-image have no builds for a later Python yet.
+PYTHON ?= python$(shell cat .python-version)
 VENV := .venv
 NNUNET := .venv-nnunet
 BIN := $(VENV)/bin
@@ -129,6 +130,7 @@ $(VENV)/constraints.txt: envs/constraints.txt | $(BIN)/python
 $(VENV)/.installed: envs/requirements-read.txt envs/requirements.txt $(PINS) | $(BIN)/python
 	@echo 'installing the pinned packages (a few minutes)'
 	@$(BIN)/python $(PIP_INSTALL) -r envs/requirements-read.txt -r envs/requirements.txt -c $(PINS)
+	@# highdicom asks for pyjpegls, which Quorum doesn't use, and which would have to be compiled.
 	@$(BIN)/python $(PIP_INSTALL) --no-deps highdicom -c $(PINS)
 	@$(BIN)/python $(PIP_INSTALL) --no-deps --no-build-isolation -e .
 	@echo 'downloading the 3D viewer'
@@ -182,8 +184,8 @@ env-extensions: $(VENV)/.installed-extensions  ## install the packages that only
 env-radiomics: $(VENV)/.installed-radiomics  ## install MIRP, for score_radiomics
 
 $(BIN)/python:
-	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || { \
-	  echo "error: $(PYTHON) is missing or older than 3.11; expected Python 3.11 or newer;" \
+	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 14))' || { \
+	  echo "error: $(PYTHON) is missing or older than 3.14; expected Python 3.14;" \
 	    "to fix it, install one and run: make $(MAKECMDGOALS) PYTHON=/path/to/python3"; exit 1; }
 	@$(PYTHON) -c 'import ensurepip, venv' || { \
 	  echo "error: $(PYTHON) lacks its module venv; expected Debian's package python3-venv;" \
@@ -191,7 +193,7 @@ $(BIN)/python:
 	$(PYTHON) -m venv $(VENV)
 
 # No other target calls this. Without these packages, the tests that need them are skipped.
-SYSTEM_PACKAGES := python3-venv python3-dev dicom3tools plastimatch chromium \
+SYSTEM_PACKAGES := dicom3tools plastimatch chromium \
   munge slurm-wlm slurmctld slurmd iproute2
 system-packages:  ## as root on Debian: install two DICOM tools, Chromium and SLURM, for the tests
 	@if [ "$$(id -u)" != 0 ] || ! command -v apt-get > /dev/null; then \

@@ -14,14 +14,13 @@ jobs:
   test:
     runs-on: ubuntu-latest
     # Debian, as root: the tests start a SLURM cluster of their own.
-    container: python:${{ matrix.python }}-bookworm
+    container: python:3.14-bookworm
     timeout-minutes: 90
-    strategy:
-      fail-fast: false
-      matrix:
-        python: ["3.11", "3.14"]
     steps:
       - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - run: make system-packages
       - run: make lint
       - run: make docs

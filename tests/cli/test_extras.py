@@ -60,7 +60,7 @@ def test_reading_and_comparing_load_without_any_extra(tmp_path):
 
 @pytest.mark.slow
 def test_a_scan_is_read_without_any_extra_and_without_highdicom(tmp_path):
-    """That is what `pip install .` gives on Python 3.14."""
+    """That is what `pip install .` gives."""
     write_chest_series(tmp_path / "scan", patient_id="P1", series_uid="2.25.1")
     code = "from quorum.cli import main; main(['read', 'scan', '--out-folder', 'out'])"
     result = run_without([*NOT_IN_PLAIN_INSTALL, "highdicom"], code, tmp_path)

@@ -1,6 +1,5 @@
 """Drive the system's Chromium, for tests of the reports."""
 
-from __future__ import annotations
 
 import contextlib
 import shutil

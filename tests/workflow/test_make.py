@@ -121,7 +121,7 @@ def test_a_failed_installation_is_not_marked_as_installed(folder):
 @pytest.mark.parametrize(
     ("program", "phrase"),
     [
-        ("exit 1", "older than 3.11"),
+        ("exit 1", "older than 3.14"),
         ('case "$*" in *ensurepip*) exit 1;; *) exit 0;; esac', "python3-venv"),
     ],
 )

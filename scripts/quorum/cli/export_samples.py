@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 import pandas as pd
-from typing_extensions import override
+from typing import override
 
 from quorum.config.types import Consensus
 from quorum.core.data_kinds import label_of

@@ -1,6 +1,5 @@
 """The block `train_model.network`. Each network is a plugin in `quorum.learning.networks`."""
 
-from __future__ import annotations
 
 import importlib
 import inspect

@@ -157,7 +157,7 @@ def _unpack_tar(path: Path, target: UnpackedArchive) -> None:
     """Unpack a tar archive into a folder, up to the size limit, and never outside the folder.
 
     Only plain files are written: a link becomes a copy of the member that it points to. tarfile's
-    own safe extraction needs Python 3.11.4, and Debian 12 has 3.11.2.
+    own safe extraction would keep links, which not every file system has.
     """
     # A tar has no table of contents: listing it first would decompress it twice.
     with tarfile.open(path) as archive:

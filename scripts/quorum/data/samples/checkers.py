@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 
 import numpy as np
 import pandas as pd
-from typing_extensions import override
+from typing import override
 
 from quorum.core.arrays import Array, BoolArray
 from quorum.core.tables import Row

@@ -3,7 +3,6 @@
 Data sets import this module in dry runs, so it imports nothing slow.
 """
 
-from __future__ import annotations
 
 import functools
 from collections.abc import Container, Iterable, Mapping, Sequence

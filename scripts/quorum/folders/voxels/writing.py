@@ -190,7 +190,7 @@ class MaskWriter:
 
 
 def _require_highdicom() -> None:
-    # On Python 3.14, pip doesn't install it: see envs/requirements-read.txt.
+    # pip doesn't install it with Quorum: see docs/install.md.
     try:
         import highdicom  # noqa: F401
     except ModuleNotFoundError as error:

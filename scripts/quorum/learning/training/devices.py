@@ -28,7 +28,7 @@ CPU = torch.device("cpu")
 GPU = torch.device("cuda")
 APPLE_GPU = torch.device("mps")
 INSTALL_GUIDE = "https://pytorch.org/get-started/locally/"
-PINNED_TORCH = "torch==2.13.0"
+PINNED_TORCH = "torch==2.16.0"
 GPU_REMEDY = (
     f"uninstall torch, and install {PINNED_TORCH} in a build that fits the GPU and its driver "
     f"({INSTALL_GUIDE})"

@@ -5,7 +5,7 @@ from abc import abstractmethod
 import torch
 from torch import Tensor, nn
 from torch.nn import functional
-from typing_extensions import override
+from typing import override
 
 from quorum.learning.networks.blocks.encoder import Encoder
 from quorum.learning.networks.blocks.tensors import spatial_mean

@@ -1,7 +1,7 @@
 """The settings that the encoders share."""
 
 from pydantic import PositiveInt
-from typing_extensions import override
+from typing import override
 
 from quorum.config.network import NetworkConfig
 from quorum.learning.networks import FeatureSourceConfig

@@ -1,6 +1,5 @@
 """A folder of your own images. Its files decide how it is read; see `quorum.folders`."""
 
-from __future__ import annotations
 
 import functools
 import os

@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 
 import numpy as np
-from typing_extensions import override
+from typing import override
 
 from quorum.core.logs import LOG
 from quorum.data.datasets.folder import FolderSource

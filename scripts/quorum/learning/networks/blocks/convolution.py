@@ -7,7 +7,7 @@ from typing import Literal, TypeAlias
 
 import torch
 from torch import Tensor, nn
-from typing_extensions import override
+from typing import override
 
 from quorum.learning.networks.blocks.settings import Activation
 from quorum.learning.networks.blocks.tensors import resize_to

@@ -4,7 +4,7 @@ from itertools import pairwise
 
 from monai.networks.blocks import Convolution, ResidualSELayer, ResidualUnit
 from torch import Tensor, nn
-from typing_extensions import override
+from typing import override
 
 from quorum.learning.networks.blocks.convolution import ACTIVATIONS, Backbone, Layers
 from quorum.learning.networks.blocks.heads import AveragingClassifier

@@ -3,7 +3,7 @@
 from math import prod
 from typing import TYPE_CHECKING
 
-from typing_extensions import override
+from typing import override
 
 from quorum.learning.networks.blocks.settings import check_strides
 from quorum.learning.networks.blocks.stack_layout import StackLayout

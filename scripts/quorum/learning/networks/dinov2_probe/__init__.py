@@ -3,7 +3,7 @@
 from typing import Annotated, TypeAlias
 
 from pydantic import Field, PositiveInt
-from typing_extensions import override
+from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.config.types import Shape

@@ -3,7 +3,7 @@
 from typing import Annotated, ClassVar
 
 from pydantic import Field
-from typing_extensions import override
+from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig, Sizes
 from quorum.config.types import Shape

@@ -1,7 +1,7 @@
 """A detector that scores each position from a small receptive field."""
 
 from pydantic import PositiveInt
-from typing_extensions import override
+from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
 

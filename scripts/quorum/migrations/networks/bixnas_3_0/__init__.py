@@ -3,7 +3,7 @@
 from typing import Literal, NamedTuple, TypeAlias
 
 from pydantic import NonNegativeInt
-from typing_extensions import override
+from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.learning.networks.blocks.settings import UNetChannels

@@ -1,7 +1,7 @@
 """The network that version 3.0 called `mctrans`."""
 
 from pydantic import PositiveInt
-from typing_extensions import override
+from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.learning.networks.blocks.settings import UNetChannels

@@ -5,7 +5,7 @@ from itertools import pairwise
 
 import torch
 from torch import Tensor, nn
-from typing_extensions import override
+from typing import override
 
 from quorum.learning.networks.blocks.convolution import Decoder, EncoderStages, Layers
 from quorum.migrations.networks._attention import (

@@ -1,6 +1,6 @@
 """The network that version 3.0 called `normalized_inputs`."""
 
-from typing_extensions import override
+from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.learning.networks.blocks.settings import Channels

@@ -3,7 +3,7 @@
 from math import lcm
 
 from pydantic import PositiveInt
-from typing_extensions import override
+from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.learning.networks.blocks.settings import Channels

@@ -1,10 +1,9 @@
 """Count the nodules that a study's inclusion criteria select."""
 
-from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from typing_extensions import override
+from typing import override
 
 from quorum.config.cohort import CohortConfig
 from quorum.results.papers.protocols import PROTOCOLS, PaperProtocol

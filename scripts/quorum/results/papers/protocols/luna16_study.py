@@ -1,10 +1,9 @@
 """Train a detector on LUNA16's folds, and score its pooled candidates by the challenge's rules."""
 
-from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from typing_extensions import override
+from typing import override
 
 from quorum.results.papers.protocols import PROTOCOLS, StudyProtocol
 

@@ -1,10 +1,9 @@
 """Count LIDC-IDRI's nodules by the number of readers who marked them."""
 
-from __future__ import annotations
 
 from typing import TYPE_CHECKING, Literal
 
-from typing_extensions import override
+from typing import override
 
 from quorum.results.papers.protocols import PROTOCOLS, PaperProtocol
 

@@ -1,10 +1,9 @@
 """How much the masks of two readers of the same nodule overlap."""
 
-from __future__ import annotations
 
 from typing import TYPE_CHECKING, Literal
 
-from typing_extensions import override
+from typing import override
 
 from quorum.results.papers.protocols import PROTOCOLS, PaperProtocol
 

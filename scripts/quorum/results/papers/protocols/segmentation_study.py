@@ -1,10 +1,9 @@
 """Take a paper's figures from a study that segments."""
 
-from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from typing_extensions import override
+from typing import override
 
 from quorum.results.papers.protocols import PROTOCOLS, StudyProtocol
 

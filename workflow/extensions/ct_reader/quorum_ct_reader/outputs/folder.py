@@ -104,7 +104,7 @@ def _write_dicom(result: ScanReading, folder: Path) -> None:
     if not segmented or not result.scan.is_dicom:
         return
     try:
-        # On Python 3.14, pip doesn't install highdicom: see envs/requirements-read.txt.
+        # pip doesn't install highdicom with Quorum: see docs/install.md.
         from quorum_ct_reader.outputs.dicom import write_findings
 
         failures = write_findings(segmented, result.scan, folder)

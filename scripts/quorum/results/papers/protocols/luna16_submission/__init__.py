@@ -1,10 +1,9 @@
 """Score a detector's published candidates by LUNA16's rules."""
 
-from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from typing_extensions import override
+from typing import override
 
 from quorum.results.papers.protocols import PROTOCOLS
 from quorum.results.papers.protocols.luna16_submission.settings import SubmissionSettings

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 
 from torch import Tensor, nn
 from torch.nn import functional
-from typing_extensions import override
+from typing import override
 
 from quorum.learning.networks.blocks.convolution import Layers
 from quorum_architecture_search.networks.bixnas import BiXNetConfig

@@ -1,10 +1,9 @@
 """Train a network on MoNuSeg, and score it on MoNuSeg's test images and on TNBC."""
 
-from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from typing_extensions import override
+from typing import override
 
 from quorum.results.papers.protocols import PROTOCOLS, StudyProtocol
 

@@ -1,11 +1,10 @@
 """Score the checkpoints of BiX-Net's authors on MoNuSeg's test images and on TNBC."""
 
-from __future__ import annotations
 
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from typing_extensions import override
+from typing import override
 
 from quorum.results.papers.protocols import PROTOCOLS, StudyProtocol
 

@@ -5,7 +5,7 @@ from itertools import pairwise
 import torch
 from torch import Tensor, nn
 from torch.nn import functional
-from typing_extensions import override
+from typing import override
 
 from quorum.learning.networks.blocks.convolution import Layers, upward_pairs
 from quorum_generation.networks.inpainting_unet import (

@@ -1,6 +1,5 @@
 """MedMNIST: 18 sets of small 2D images and volumes with classes, and a fixed split."""
 
-from __future__ import annotations
 
 import functools
 from collections.abc import Mapping
@@ -8,7 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from typing_extensions import override
+from typing import override
 
 from quorum.config.downloads import DownloadSource
 from quorum.data.samples.fields import TEXT, SampleField

@@ -1,6 +1,6 @@
 """EfficientNet-Lite0."""
 
-from typing_extensions import override
+from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.learning.networks.blocks.settings import Dropout

@@ -1,7 +1,7 @@
 """The layers of FCN-8s."""
 
 from torch import Tensor, nn
-from typing_extensions import override
+from typing import override
 
 from quorum.learning.networks.blocks.convolution import Layers, chain_blocks
 from quorum_network_zoo.networks.fcn import FCNConfig

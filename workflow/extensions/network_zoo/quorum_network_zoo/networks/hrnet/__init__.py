@@ -3,7 +3,7 @@
 from typing import ClassVar
 
 from pydantic import PositiveInt
-from typing_extensions import override
+from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig, Sizes
 from quorum.learning.networks.blocks.settings import Channels

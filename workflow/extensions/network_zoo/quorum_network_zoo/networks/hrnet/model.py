@@ -5,7 +5,7 @@ from collections.abc import Sequence
 
 import torch
 from torch import Tensor, nn
-from typing_extensions import override
+from typing import override
 
 from quorum.learning.networks.blocks.convolution import (
     EncoderStages,

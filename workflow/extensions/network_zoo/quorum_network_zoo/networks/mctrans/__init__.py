@@ -2,7 +2,7 @@
 
 from typing import ClassVar
 
-from typing_extensions import override
+from typing import override
 
 from quorum.config.network import NETWORKS, Dimensions, NetworkConfig
 from quorum.core.yaml_files import Block

@@ -1,6 +1,6 @@
 """Segmentation with a learned normalisation of the image."""
 
-from typing_extensions import override
+from typing import override
 
 from quorum.config.network import NETWORKS, Dimensions, NetworkConfig
 from quorum.learning.networks.blocks.settings import Dropout

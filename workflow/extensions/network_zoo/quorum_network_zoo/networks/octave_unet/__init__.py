@@ -1,7 +1,7 @@
 """Octave U-Net."""
 
 from pydantic import Field
-from typing_extensions import override
+from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.learning.networks.blocks.settings import Channels

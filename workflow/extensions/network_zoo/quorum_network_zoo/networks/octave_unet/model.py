@@ -4,7 +4,7 @@ from itertools import pairwise
 
 import torch
 from torch import Tensor, nn
-from typing_extensions import override
+from typing import override
 
 from quorum.learning.networks.blocks.convolution import Layers, upward_pairs
 from quorum.learning.networks.blocks.octave import OctaveConv

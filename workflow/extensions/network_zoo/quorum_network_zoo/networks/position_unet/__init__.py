@@ -1,7 +1,7 @@
 """A U-Net that knows where its crop lies."""
 
 from pydantic import PositiveInt
-from typing_extensions import override
+from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.learning.networks.blocks.settings import Channels

@@ -2,7 +2,7 @@
 
 import torch
 from torch import Tensor, nn
-from typing_extensions import override
+from typing import override
 
 from quorum.learning.networks.blocks.convolution import Layers
 from quorum.learning.networks.blocks.tensors import resize_to

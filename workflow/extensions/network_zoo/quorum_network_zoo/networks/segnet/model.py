@@ -3,7 +3,7 @@
 from math import prod
 
 from torch import Tensor, nn
-from typing_extensions import override
+from typing import override
 
 from quorum.learning.networks.blocks.convolution import Layers, chain_blocks
 from quorum_network_zoo.networks.segnet import SegNetConfig

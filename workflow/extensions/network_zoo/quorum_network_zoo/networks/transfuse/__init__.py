@@ -3,7 +3,7 @@
 from typing import ClassVar
 
 from pydantic import Field, PositiveFloat
-from typing_extensions import override
+from typing import override
 
 from quorum.config.network import NETWORKS, Dimensions, NetworkConfig
 from quorum.config.types import Shape

@@ -1,6 +1,5 @@
 """BUSI: breast ultrasound images, normal or with a segmented benign or malignant tumour."""
 
-from __future__ import annotations
 
 import re
 from collections.abc import Mapping

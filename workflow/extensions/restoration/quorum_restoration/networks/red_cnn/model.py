@@ -3,7 +3,7 @@
 from itertools import pairwise
 
 from torch import Tensor, nn
-from typing_extensions import override
+from typing import override
 
 from quorum.learning.networks.blocks.convolution import Layers
 from quorum_restoration.networks.red_cnn import RedCnnConfig

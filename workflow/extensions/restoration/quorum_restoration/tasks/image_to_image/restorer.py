@@ -5,7 +5,7 @@ from collections.abc import Sequence
 import torch
 from torch import Tensor, nn
 from torch.nn import functional
-from typing_extensions import override
+from typing import override
 
 from quorum.config.types import Windows, list_windows
 from quorum.images.legend import EIGHT_BIT, HU, RELATIVE

@@ -1,7 +1,7 @@
 """The layers of `encoder_unet`."""
 
 from torch import Tensor, nn
-from typing_extensions import override
+from typing import override
 
 from quorum.learning.networks.blocks.convolution import Decoder, Layers
 from quorum.learning.networks.blocks.tensors import resize_to

@@ -2,7 +2,7 @@
 
 from torch import Tensor, nn
 from torch.nn import functional
-from typing_extensions import override
+from typing import override
 
 from quorum.learning.networks.blocks.encoder import CoarsePixels
 from quorum.learning.networks.blocks.tensors import spatial_mean

@@ -1,6 +1,5 @@
 """DICOM waveforms, such as ECGs, as images: one scalogram per lead and window of time."""
 
-from __future__ import annotations
 
 from collections.abc import Mapping
 from pathlib import Path

@@ -1,10 +1,9 @@
 """Train and score MedMNIST's ResNets as its authors do (Yang 2023, Scientific Data 10, 41)."""
 
-from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from typing_extensions import override
+from typing import override
 
 from quorum.results.papers.protocols import PROTOCOLS
 from quorum_medmnist.papers.protocols.medmnist_resnet.settings import ResNetSettings

@@ -1,11 +1,10 @@
 """Train on PraNet's polyps, and score the five test sets as that paper's code does."""
 
-from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
 from pydantic import Field
-from typing_extensions import override
+from typing import override
 
 from quorum.config.cohort import SplitConfig
 from quorum.results.papers.protocols import PROTOCOLS, StudyProtocol

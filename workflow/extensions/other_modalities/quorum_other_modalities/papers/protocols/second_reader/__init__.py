@@ -1,11 +1,10 @@
 """Score the second reader's vessels in CHASE_DB1 against the first reader's."""
 
-from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
 from pydantic import Field
-from typing_extensions import override
+from typing import override
 
 from quorum.results.papers.protocols import PROTOCOLS, PaperProtocol
 

@@ -1,10 +1,9 @@
 """Train sigmoid units on MNIST, as in chapter 1 of Nielsen's Neural Networks and Deep Learning."""
 
-from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from typing_extensions import override
+from typing import override
 
 from quorum.results.papers.protocols import PROTOCOLS
 from quorum_textbook.papers.protocols.sigmoid_network.settings import SigmoidNetworkSettings
