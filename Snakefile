@@ -23,6 +23,8 @@ from pathlib import Path
 from snakemake.utils import min_version
 
 min_version("9.22")
+if sys.version_info < (3, 14):
+    sys.exit("error: Quorum needs Python 3.14; to fix it, install Snakemake in such an environment")
 
 # A clone needs no installation: the package `quorum` is next to the scripts.
 sys.path.insert(0, str(Path(workflow.snakefile).with_name("scripts")))

@@ -123,7 +123,7 @@ def pytest_make_collect_report(
 
 
 @pytest.hookimpl(wrapper=True)
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> Generator[None, None, None]:
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> Generator[None]:
     """Mark the quick tests, integration tests and side topics, and run the slowest tests first.
 
     One worker makes the tiny run. Tests that need it come later, so that no other worker waits,
@@ -234,7 +234,7 @@ def project(tmp_path: Path) -> Path:
 
 
 @pytest.fixture(scope="module")
-def cohort(tmp_path_factory: pytest.TempPathFactory) -> "Cohort":
+def cohort(tmp_path_factory: pytest.TempPathFactory) -> Cohort:
     """Two small shards and a split."""
     from model_factory import make_cohort
 

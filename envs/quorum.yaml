@@ -4,56 +4,55 @@
 channels:
   - conda-forge
 dependencies:
-  - python =3.11
+  - python =3.14
+  # PyPI has no wheel of it.
+  - immutables =0.21
   - pip
   - pip:
       - absl-py==2.5.1
       - aiohappyeyeballs==2.7.1
       - aiohttp==3.14.5
       - aiosignal==1.4.0
-      - annotated-types==0.8.0
-      - anyio==4.16.0
+      - annotated-types==0.9.0
+      - anyio==4.17.0
       - argparse-dataclass==2.0.0
-      - attrs==26.1.0
-      - certifi==2026.10.18
-      - charset-normalizer==3.5.2
+      - attrs==26.2.0
+      - certifi==2026.10.19.post1
+      - charset-normalizer==3.5.3
       - click==8.5.1
-      - cloudpickle==3.1.2
+      - cloudpickle==3.1.3
       - conda-inject==1.3.2
-      - ConfigArgParse==1.9.0
+      - ConfigArgParse==1.10.2
       - connection_pool==0.0.3
-      - contourpy==1.3.3
+      - contourpy==1.4.0
       - cycler==0.12.1
       - docstring-parser==0.18.0
       - docutils==0.22.4
       - dpath==2.2.0
       - einops==0.8.2
       - et_xmlfile==2.0.0
-      - fastjsonschema==2.22.3
-      - filelock==4.2.11
-      - flatbuffers==25.12.19
-      - fonttools==4.68.0
+      - fastjsonschema==2.23.0
+      - filelock==4.7.0
+      - flatbuffers==26.12.11
+      - fonttools==4.69.1
       - formulaic==1.2.2
       - frozenlist==1.8.0
-      - fsspec==2026.9.0
+      - fsspec==2027.1.0
       - gitdb==4.0.12
-      - GitPython==3.2.1
+      - GitPython==3.3.4
       - greenlet==3.5.6
-      - grpcio==1.85.1
+      - grpcio==1.86.1
       - h11==0.16.0
       - h5py==3.16.0
-      - hf-xet==1.8.0
-      - highdicom==0.28.2
-      - httpcore2==2.16.2
-      - httpx2==2.16.2
-      - huggingface_hub==2.4.0
-      - humanfriendly==10.0
+      - hf-xet==1.9.0
+      - httpcore2==2.19.0
+      - httpx2==2.19.0
+      - huggingface_hub==2.10.0
+      - humanfriendly==10.1
       - idc-index-data==25.0.5
-      - idna==3.20
-      - imagecodecs==2026.3.6
-      - ImageIO==2.38.1
-      - immutables==0.21
-      - importlib_resources==7.1.0
+      - idna==3.22
+      - imagecodecs==2027.1.1
+      - ImageIO==2.39.0
       - interface_meta==2.0.1
       - isal==1.9.1
       - Jinja2==3.1.6
@@ -66,64 +65,62 @@ dependencies:
       - lightning-fabric==2.6.6
       - lightning-utilities==0.15.3
       - loky==3.7.0
-      - Markdown==3.11.3
-      - markdown-it-py==4.3.0
+      - Markdown==3.11.5
+      - markdown-it-py==4.4.0
       - MarkupSafe==3.0.4
       - matplotlib==3.11.2
       - mdurl==0.1.2
-      - ml_dtypes==0.6.0
-      - monai==1.6.1
+      - ml_dtypes==0.7.0
+      - monai==1.6.2
       - mpmath==1.3.0
-      - multidict==7.2.1
-      - narwhals==2.28.0
+      - multidict==7.3.0
+      - narwhals==2.31.0
       - nbformat==5.11.1
-      - networkx==3.6.1
-      - nibabel==5.4.2
-      - numpy==2.4.6
-      - onnx==1.23.2
-      - onnxruntime==1.31.1
+      - networkx==3.7
+      - nibabel==5.5.0
+      - numpy==2.6.0
+      - onnx==1.24.0
+      - onnxruntime==1.32.0
       - opacus==1.6.0
       - openpyxl==3.1.5
       - opt_einsum==3.4.0
       - packaging==25.0
-      - pandas==3.1.1
+      - pandas==3.1.2
       - patsy==1.0.3
-      - pillow==13.0.0
-      - platformdirs==4.14.5
+      - pillow==13.1.0
+      - platformdirs==4.16.0
       - pooch==1.9.0
       - propcache==0.5.4
-      - protobuf==7.36.2
+      - protobuf==7.37.1
       - psutil==7.2.2
       - PuLP==3.3.2
-      - pyarrow==26.0.1
+      - pyarrow==27.0.0
       - pycocotools==2.0.11
-      - pydantic==2.14.3
-      - pydantic_core==2.50.4
+      - pydantic==2.14.4
+      - pydantic_core==2.50.5
       - pydicom==3.0.2
-      - Pygments==2.21.0
-      - pyjpegls==1.5.1
+      - Pygments==2.21.1
       - pylibjpeg==2.1.0
       - pylibjpeg-openjpeg==2.6.0
       - pylidc==0.2.3
-      - pyparsing==3.3.3
-      - python-dateutil==2.9.0.post0
-      - PyWavelets==1.9.0
-      - PyYAML==6.0.3
+      - pyparsing==3.3.4
+      - python-dateutil==4.0.0
+      - PyWavelets==1.10.0
+      - PyYAML==6.0.5
       - referencing==0.37.0
-      - regex==2026.11.15
+      - regex==2027.1.8
       - requests==2.34.2
       - rich==15.0.0
-      - rpds-py==2026.9.1
+      - rpds-py==2026.12.2
       - safetensors==0.8.0
       - scikit-image==0.26.0
-      - scikit-learn==1.9.1
-      - scipy==1.17.1
-      - setuptools==80.10.2
-      - simpleitk==2.5.7
-      - six==1.17.0
+      - scikit-learn==1.10.0
+      - scipy==1.18.1
+      - setuptools==84.2.1
+      - simpleitk==2.6.0
       - smart_open==7.7.1
       - smmap==5.0.3
-      - snakemake==9.27.1
+      - snakemake==9.27.2
       - snakemake-executor-plugin-slurm==2.8.0
       - snakemake-executor-plugin-slurm-jobstep==0.6.1
       - snakemake-interface-common==1.23.0
@@ -132,29 +129,30 @@ dependencies:
       - snakemake-interface-report-plugins==1.3.0
       - snakemake-interface-scheduler-plugins==2.0.2
       - snakemake-interface-storage-plugins==4.4.1
-      - SQLAlchemy==2.0.58
+      - SQLAlchemy==2.0.59
       - sqlmodel==0.0.37
       - statsmodels==0.15.0
       - surface-distance==0.1
       - sympy==1.14.0
       - tabulate==0.10.0
-      - tenacity==9.2.1
-      - tensorboard==2.21.0
+      - tenacity==9.3.0
+      - tensorboard==2.22.0
       - tensorboard-data-server==0.7.2
       - threadpoolctl==3.8.0
       - throttler==1.2.3
-      - tifffile==2026.3.3
-      - torch==2.13.0
-      - tqdm==4.70.1
+      - tifffile==2027.1.6
+      - torch==2.15.0
+      - tqdm==4.70.2
       - traitlets==5.16.1
       - truststore==0.10.5
-      - typeguard==4.7.0
+      - typeguard==4.8.0
       - typing_extensions==4.16.0
       - typing-inspection==0.4.5
       - tyro==1.0.17
-      - urllib3==2.8.0
+      - tzdata==2026.6
+      - urllib3==2.8.1
       - Werkzeug==3.1.9
       - wrapt==2.5.2
       - xlrd==2.0.2
       - yarl==1.25.1
-      - yte==1.9.4
+      - yte==1.9.5

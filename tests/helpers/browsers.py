@@ -1,6 +1,5 @@
 """Drive the system's Chromium, for tests of the reports."""
 
-
 import contextlib
 import shutil
 from collections.abc import Iterator

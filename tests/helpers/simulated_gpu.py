@@ -52,7 +52,7 @@ class GpuTensor(torch.Tensor):
     __torch_function__ = torch._C._disabled_torch_function_impl
 
     @staticmethod
-    def __new__(cls, on_host: torch.Tensor) -> "GpuTensor":
+    def __new__(cls, on_host: torch.Tensor) -> GpuTensor:
         """Wrap a tensor on the CPU."""
         if on_host.dtype == torch.float64:
             raise TypeError("the MPS framework doesn't support float64 (simulated)")
@@ -217,7 +217,7 @@ class _Dispatcher(TorchDispatchMode):
 class _Generator(torch.Generator):
     """Draws on the CPU for any device."""
 
-    def __new__(cls, device: Any = "cpu") -> "_Generator":
+    def __new__(cls, device: Any = "cpu") -> _Generator:
         return super().__new__(cls, "cpu")
 
 

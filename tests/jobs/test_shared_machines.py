@@ -137,7 +137,7 @@ def test_a_default_acl_does_not_expose_a_table_while_it_is_written(tmp_path):
     acl = struct.pack("<I", 2) + b"".join(struct.pack("<HHi", tag, 7, -1) for tag in (1, 4, 32))
     try:
         os.setxattr(tmp_path, "system.posix_acl_default", acl)
-    except (AttributeError, OSError):
+    except AttributeError, OSError:
         pytest.skip("this file system has no POSIX ACLs")
     Pseudonyms(tmp_path / "key")
     table = tmp_path / "names.csv"

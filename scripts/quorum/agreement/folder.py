@@ -8,7 +8,6 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import TypeVar
 
 import pandas as pd
 
@@ -52,8 +51,6 @@ from quorum.images.mask import Mask
 from quorum.images.scans import Scan
 from quorum.images.whole_series import uneven_slices
 
-_Marked = TypeVar("_Marked")
-
 
 @dataclass(frozen=True)
 class ComparedFolder:
@@ -84,7 +81,7 @@ class ComparedFolder:
         models: Mapping[str, Path],
         settings: FolderSettings | None,
         reader_names: ReaderNames,
-    ) -> "ComparedFolder":
+    ) -> ComparedFolder:
         """Describe a folder of readers' masks, and add each model's folder of masks by its name.
 
         Raises:
@@ -311,9 +308,9 @@ class ComparedFolder:
             if kind == "instances":
                 _write_instances(consensus / "instances", objects, case, masks)
 
-    def _readings(
-        self, case: FolderCase, by_reader: Mapping[str, _Marked]
-    ) -> dict[str, list[_Marked]]:
+    def _readings[MarkedT](
+        self, case: FolderCase, by_reader: Mapping[str, MarkedT]
+    ) -> dict[str, list[MarkedT]]:
         """Return what each reader marked in each reading, under the name that outputs use."""
         readings = defaultdict(list)
         for name in sorted(by_reader.keys() - self.models.keys(), key=natural_order):

@@ -56,13 +56,13 @@ class CaseObjects:
         scorer: InstanceScorer,
         predicted: Sequence[PredictedObject],
         min_iou: float = MIN_READERS_IOU,
-    ) -> "CaseObjects":
+    ) -> CaseObjects:
         """Return a scorer's readers with a model's kept objects, on the voxels that count."""
         kept = [each for each in predicted if not each.is_dropped]
         objects = CaseObjects(scorer.readers, {MODEL: kept}, scorer.kind, min_iou)
         return objects.within(scorer.coverage)
 
-    def within(self, coverage: BoolArray | None) -> "CaseObjects":
+    def within(self, coverage: BoolArray | None) -> CaseObjects:
         """Return the objects' parts on the voxels (z, y, x) that count; None stands for all."""
 
         def covered(objects: Sequence[Instance]) -> list[Instance]:

@@ -169,7 +169,7 @@ class Votes:
             "voxel_mm3": self.voxel_mm3,
         }
 
-    def select(self, readers: Sequence[str], models: Sequence[str] = ()) -> "Votes":
+    def select(self, readers: Sequence[str], models: Sequence[str] = ()) -> Votes:
         """Return the votes of those of the names that it has. A reader may become a model."""
         names = self.readers + self.models
         kept_readers = tuple(name for name in readers if name in names)

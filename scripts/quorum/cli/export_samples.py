@@ -3,9 +3,9 @@
 import json
 from collections.abc import Sequence
 from pathlib import Path
+from typing import override
 
 import pandas as pd
-from typing import override
 
 from quorum.config.types import Consensus
 from quorum.core.data_kinds import label_of

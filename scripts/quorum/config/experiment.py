@@ -110,7 +110,7 @@ class Experiment(Settings):
         has_default = "intensity_window" not in self.settings.as_written()
         return self.has_inherited_window or (has_default and bool(self.settings.start_from.weights))
 
-    def given_differences(self, other: "Experiment") -> list[str]:
+    def given_differences(self, other: Experiment) -> list[str]:
         """Return the effective settings that differ, unless one budget was planned in two ways."""
         ours, theirs = self.settings, other.settings
         keys = differing_keys(ours.effective_values(), theirs.effective_values())
@@ -179,7 +179,7 @@ class ExperimentFile(Settings):
     """The experiment whose planned settings it changes, instead of the block `train_model`."""
 
     @classmethod
-    def find(cls, experiment: str) -> "ExperimentFile":
+    def find(cls, experiment: str) -> ExperimentFile:
         """Read the file that defines an experiment or a point of a sweep.
 
         Raises:

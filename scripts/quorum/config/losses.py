@@ -23,7 +23,7 @@ class LossTerm(Protocol):
     def weight(self) -> float:
         """The term's factor in the sum."""
 
-    def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":
+    def __call__(self, logits: Tensor, target: Tensor, counted: Tensor) -> Tensor:
         """Return the loss of a batch, as `Loss` does."""
 
 
@@ -51,7 +51,7 @@ class Loss(Settings, ABC):
         return self
 
     @abstractmethod
-    def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":
+    def __call__(self, logits: Tensor, target: Tensor, counted: Tensor) -> Tensor:
         """Return the loss of a batch, a float32 scalar.
 
         All arguments are float32 of shape (batch, heads, z, y, x).

@@ -1,6 +1,5 @@
 """The block `train_model.network`. Each network is a plugin in `quorum.learning.networks`."""
 
-
 import importlib
 import inspect
 import json

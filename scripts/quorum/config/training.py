@@ -392,7 +392,7 @@ class TrainingConfig(AugmentationSettings):
         code[script.name] = code_digest(script)
         return self.user_code().digests | code | {NAMED_FILES: self.named_files_digest()}
 
-    def with_changes(self, changes: Mapping[str, object], origin: str) -> "TrainingConfig":
+    def with_changes(self, changes: Mapping[str, object], origin: str) -> TrainingConfig:
         """Return these settings with some of them changed, as by an experiment's file.
 
         Nested blocks merge, but `losses` is replaced. Naming another network, task or strategy
@@ -474,7 +474,7 @@ class TrainingConfig(AugmentationSettings):
         if "training_crop_vox" not in self.auto:
             network.check_crop(self.task.input_vox(self.train_crop_vox))
 
-    def _with_paper_settings(self, origin: str) -> "TrainingConfig":
+    def _with_paper_settings(self, origin: str) -> TrainingConfig:
         """Return the settings with the network's own for those that are unset or `auto`."""
         written = self.as_written()
         given_keys = {*written, *flatten(written)} - set(self.auto)
@@ -487,7 +487,7 @@ class TrainingConfig(AugmentationSettings):
             return self
         return TrainingConfig.parse(merge(written, nest_dotted_keys(added)), origin)
 
-    def _with_recipe(self, origin: str) -> "TrainingConfig":
+    def _with_recipe(self, origin: str) -> TrainingConfig:
         """Return the settings with the network's recipe for whatever they leave unset."""
         recipe = dict(self.network.segmentation_recipe)
         is_segmenter = self.method == "network" and self.task.predicts_masks

@@ -6,7 +6,8 @@ import json
 import os
 import re
 import traceback
-from collections.abc import Iterator
+from annotationlib import Format
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -77,7 +78,7 @@ class UserClass(Settings):
         Raises:
             InputError: If the class can't be loaded, or a layer or a tensor is misspelled.
         """
-        parameters = inspect.signature(self.load_class()).parameters
+        parameters = parameters_of(self.load_class())
         arguments = {name: value for name, value in offered.items() if name in parameters}
         expected = (
             "an argument that Quorum can convert: a layer such as torch.nn.Conv3d, or numbers as "
@@ -101,7 +102,7 @@ class UserClass(Settings):
             InputError: If the class can't be loaded, or refuses the arguments.
         """
         user_class = self.load_class()
-        names = ", ".join(inspect.signature(user_class).parameters)
+        names = ", ".join(parameters_of(user_class))
         what = f"can't be built from the arguments {arguments}"
         with self.explaining(
             what,
@@ -110,7 +111,7 @@ class UserClass(Settings):
         ):
             return user_class(**arguments)
 
-    def build_module(self, **offered: object) -> "nn.Module":
+    def build_module(self, **offered: object) -> nn.Module:
         """Return the `nn.Module` that `instantiate` makes of the `arguments`."""
         module: nn.Module = self.instantiate(self.arguments(**offered))
         if any(map(_has_tensor, self.init_args.values())):
@@ -149,7 +150,7 @@ def _has_tensor(value: JsonValue) -> bool:
     return isinstance(value, list) and any(map(_has_tensor, value))
 
 
-def _register_tensors(module: "nn.Module") -> None:
+def _register_tensors(module: nn.Module) -> None:
     """Make tensors in plain attributes follow their module to a GPU, which YAML can't name."""
     import torch
 
@@ -179,3 +180,8 @@ def _resolve(value: JsonValue) -> object:
         with contextlib.suppress(ValueError):
             return json.loads(value.lower())
     return value
+
+
+def parameters_of(user_class: type) -> Mapping[str, inspect.Parameter]:
+    """Return a constructor's parameters, even if their types exist only for type checkers."""
+    return inspect.signature(user_class, annotation_format=Format.FORWARDREF).parameters

@@ -57,7 +57,7 @@ class UnpackedArchive:
         outer: The archive that it came out of, if any. They share `MAX_UNPACKED_BYTES`.
     """
 
-    def __init__(self, path: Path, outer: "UnpackedArchive | None") -> None:
+    def __init__(self, path: Path, outer: UnpackedArchive | None) -> None:
         self.folder: Path = Path(tempfile.mkdtemp(prefix="quorum-"))
         weakref.finalize(self, shutil.rmtree, self.folder, ignore_errors=True)
         self._name: Path = outer._name / path.relative_to(outer.folder) if outer else path

@@ -335,7 +335,7 @@ def _load_cache() -> dict[str, FileSummary]:
     """
     try:
         entries = json.loads(_CACHE_FILE.read_bytes())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         entries = {}
     if len(entries) > _MAX_CACHED_FILES:
         entries = {}

@@ -17,7 +17,7 @@ import select
 import sys
 import warnings
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any, NoReturn, TypeVar, get_args
+from typing import Any, NoReturn, get_args
 
 import tyro
 
@@ -38,7 +38,6 @@ _FLAG_STYLE = (
     tyro.conf.AvoidSubcommands,
 )
 _SAFE_PATH = "PYTHONSAFEPATH"
-_Result = TypeVar("_Result")
 
 # The numbers of new objects after which Python searches for garbage.
 _GC_THRESHOLD_IMPORTING = 1_000_000
@@ -58,7 +57,7 @@ def run_step(step: Callable[..., object]) -> NoReturn:
     sys.exit(0)
 
 
-def call_with_flags(step: Callable[..., _Result], flags: Sequence[object]) -> _Result:
+def call_with_flags[ResultT](step: Callable[..., ResultT], flags: Sequence[object]) -> ResultT:
     """Call a step with flags such as `["--samples", path]`, and return its result.
 
     Raises:

@@ -4,7 +4,6 @@ Every batch in Quorum has the shape (batch, channel, z, y, x), with z = 1 for 2D
 PyTorch's 2D layers take (batch, channel, y, x).
 """
 
-
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:

@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable, Iterator, Mapping
 from http import HTTPStatus
 from pathlib import Path
-from typing import Any, TypeAlias, TypeVar
+from typing import Any, TypeAlias
 
 import requests
 import tenacity
@@ -35,8 +35,6 @@ _LONGEST_PAUSE_S = 60.0
 _NUM_ATTEMPTS = 9
 # GitHub counts requests by the hour. A server that asks for more patience isn't waited for.
 _LONGEST_RETRY_AFTER_S = 3600
-
-_Result = TypeVar("_Result")
 
 
 class TransferError(Exception):
@@ -117,12 +115,12 @@ class HttpClient:
             reraise=True,
         )
 
-    def _transfer(
-        self, url: str, query: Query | None, consume: Callable[[requests.Response], _Result]
-    ) -> _Result:
+    def _transfer[ResultT](
+        self, url: str, query: Query | None, consume: Callable[[requests.Response], ResultT]
+    ) -> ResultT:
         """Return what `consume` makes of a URL's response, retrying after temporary failures."""
 
-        def attempt() -> _Result:
+        def attempt() -> ResultT:
             with self._get(url, query) as response:
                 return consume(response)
 
@@ -203,7 +201,7 @@ def _retry_after_s(response: requests.Response) -> float:
     """Return the header Retry-After, which is seconds or a date [s]; 0 if missing or invalid."""
     try:
         return urllib3.Retry().parse_retry_after(response.headers.get("Retry-After", "0"))
-    except (urllib3.exceptions.InvalidHeader, ValueError, OverflowError):
+    except urllib3.exceptions.InvalidHeader, ValueError, OverflowError:
         return 0
 
 

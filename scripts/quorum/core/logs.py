@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from contextvars import ContextVar
 from itertools import islice
-from typing import TextIO, TypeVar
+from typing import TextIO
 
 from quorum.core.terminal import PrintableFormatter
 
@@ -14,7 +14,6 @@ LOG = logging.getLogger("quorum")
 LIBRARY_LOG = LOG.getChild("libraries")
 """Libraries' remarks, at the level DEBUG. They go to log files, and never to the console."""
 
-_Item = TypeVar("_Item")
 _collected_warnings: ContextVar[list[str] | None] = ContextVar("warnings", default=None)
 
 
@@ -46,7 +45,9 @@ def collecting_warnings() -> Iterator[list[str]]:
         _collected_warnings.reset(token)
 
 
-def progress(items: Iterable[_Item], label: str, total: int | None = None) -> Iterator[_Item]:
+def progress[ItemT](
+    items: Iterable[ItemT], label: str, total: int | None = None
+) -> Iterator[ItemT]:
     """Yield the items, and log the progress and the time left at most every 10 s.
 
     A job's output goes to a log file, so these are lines instead of a bar. The time left follows

@@ -55,11 +55,11 @@ class Manifest(NamedTuple):
     """See `open_output`."""
 
     @staticmethod
-    def read(path: Path) -> "Manifest":
+    def read(path: Path) -> Manifest:
         """Read an untrusted manifest. One that is missing or damaged lists no file."""
         try:
             entries = {**json.loads(read_text(path, _MAX_MANIFEST_MB))}
-        except (OSError, TypeError, ValueError, RecursionError):
+        except OSError, TypeError, ValueError, RecursionError:
             return Manifest({})
         kind = entries.pop(_KIND_KEY, None)
         return Manifest({name: entries[name] for name in entries if _stays_inside(name)}, kind)

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextvars import ContextVar
 from dataclasses import dataclass
 from pathlib import Path
-from typing import ParamSpec, TypedDict, TypeVar
+from typing import TypedDict
 
 from pydantic import JsonValue
 from pydantic_core import to_jsonable_python
@@ -24,9 +24,6 @@ from quorum.core.extensions import extension_files
 from quorum.core.files import sha256_file, sha256_text
 from quorum.core.paths import PACKAGE
 from quorum.core.settings import Settings
-
-_Parameters = ParamSpec("_Parameters")
-_Result = TypeVar("_Result")
 
 _PACKAGES = (
     "numpy",
@@ -65,7 +62,9 @@ class Provenance(TypedDict, total=False):
     """See `installed_versions`."""
 
 
-def step(function: Callable[_Parameters, _Result]) -> Callable[_Parameters, _Result]:
+def step[**ParametersT, ResultT](
+    function: Callable[ParametersT, ResultT],
+) -> Callable[ParametersT, ResultT]:
     """Mark a function as a step, so that the outputs that it writes record its arguments.
 
     A step's inputs are arguments of type `Path`, and its outputs are named `out_*`.
@@ -73,7 +72,9 @@ def step(function: Callable[_Parameters, _Result]) -> Callable[_Parameters, _Res
     return _recording(function, is_command=False)
 
 
-def command(function: Callable[_Parameters, _Result]) -> Callable[_Parameters, _Result]:
+def command[**ParametersT, ResultT](
+    function: Callable[ParametersT, ResultT],
+) -> Callable[ParametersT, ResultT]:
     """Mark a function like a `step`, if no rule runs it, and users wait for its start.
 
     Its outputs record the digest of the whole package. Finding what it uses would take seconds.
@@ -124,11 +125,11 @@ def installed_versions() -> dict[str, str | None]:
     return versions
 
 
-def _recording(
-    function: Callable[_Parameters, _Result], *, is_command: bool
-) -> Callable[_Parameters, _Result]:
+def _recording[**ParametersT, ResultT](
+    function: Callable[ParametersT, ResultT], *, is_command: bool
+) -> Callable[ParametersT, ResultT]:
     @functools.wraps(function)
-    def recorded(*args: _Parameters.args, **kwargs: _Parameters.kwargs) -> _Result:
+    def recorded(*args: ParametersT.args, **kwargs: ParametersT.kwargs) -> ResultT:
         bound = inspect.signature(function).bind(*args, **kwargs)
         bound.apply_defaults()
         script = Path(inspect.getfile(function)).resolve()

@@ -5,16 +5,11 @@ import pkgutil
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Generic, TypeVar
 
 from quorum.core.errors import InputError, suggest_name
 from quorum.core.extensions import find_extensions
 from quorum.core.paths import PACKAGE
 from quorum.core.settings import Settings
-
-Plugin = TypeVar("Plugin")
-Config = TypeVar("Config", bound=Settings)
-_Subclass = TypeVar("_Subclass", bound=type)
 
 
 class UnknownPlugin(InputError):
@@ -22,7 +17,7 @@ class UnknownPlugin(InputError):
 
 
 @dataclass
-class Registry(Generic[Plugin]):
+class Registry[PluginT]:
     """All plugins of one kind.
 
     A plugin is a class decorated with `register`. Its name is that of its module or package, which
@@ -41,15 +36,15 @@ class Registry(Generic[Plugin]):
     noun: str
     parent: str
     subpackage: str
-    _plugins: dict[str, type[Plugin]] = field(default_factory=dict, init=False, repr=False)
+    _plugins: dict[str, type[PluginT]] = field(default_factory=dict, init=False, repr=False)
 
-    def register(self, plugin: _Subclass) -> _Subclass:
+    def register[SubclassT: type](self, plugin: SubclassT) -> SubclassT:
         """Register a class under the name of its module. Use it as a decorator."""
         name = plugin.__module__.rpartition(".")[2]
         self._plugins[name] = plugin
         return plugin
 
-    def get(self, name: str) -> type[Plugin]:
+    def get(self, name: str) -> type[PluginT]:
         """Return the plugin of this name.
 
         Raises:
@@ -69,7 +64,7 @@ class Registry(Generic[Plugin]):
             )
         return self._plugins[name]
 
-    def all(self) -> dict[str, type[Plugin]]:
+    def all(self) -> dict[str, type[PluginT]]:
         """Import all plugins, and return them by name in alphabetical order."""
         for module in self.modules().values():
             importlib.import_module(module)
@@ -115,7 +110,7 @@ class Registry(Generic[Plugin]):
 
 
 @dataclass
-class ConfigRegistry(Registry[Config]):
+class ConfigRegistry[ConfigT: Settings](Registry[ConfigT]):
     """Plugins that are `Settings`: a block of YAML selects one and sets its fields.
 
     Attributes:
@@ -124,7 +119,7 @@ class ConfigRegistry(Registry[Config]):
 
     key: str = "name"
 
-    def parse(self, block: object) -> Config:
+    def parse(self, block: object) -> ConfigT:
         """Return the plugin that a block such as `{name: strided_unet, dropout: 0.1}` describes.
 
         Raises:

@@ -8,7 +8,6 @@ import json
 from collections.abc import Callable
 from pathlib import Path
 from threading import Event
-from typing import TypeVar
 
 from quorum.core.files import sha256_text, write_private_cache
 
@@ -17,15 +16,13 @@ IN_JOB = Event()
 
 _FOLDER = Path(".snakemake", "listings")
 
-_Json = TypeVar("_Json")
 
-
-def saved_for_jobs(key: str, compute: Callable[[], _Json]) -> _Json:
+def saved_for_jobs[JsonT](key: str, compute: Callable[[], JsonT]) -> JsonT:
     """Return `compute()`, and save it as JSON. A job gets what was last saved under this key."""
     path = _FOLDER / f"{sha256_text(ascii(key))[:16]}.json"
     if IN_JOB.is_set():
         with contextlib.suppress(OSError, ValueError):
-            saved: _Json = json.loads(path.read_bytes())
+            saved: JsonT = json.loads(path.read_bytes())
             return saved
     result = compute()
     write_private_cache(path, json.dumps(result))

@@ -10,15 +10,13 @@ import textwrap
 import typing
 from collections.abc import Hashable, Mapping
 from pathlib import Path
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 import yaml
 from pydantic import BaseModel, ConfigDict, ValidationError, model_validator
 
 from quorum.core.errors import InputError, reading, suggest_name
 from quorum.core.yaml_files import Block, load_yaml
-
-_Items = TypeVar("_Items", bound=tuple[Hashable, ...])
 
 # Snakemake reads every value inside `--config block={key: null}` as text.
 _NULL_SPELLINGS = ("null", "~", "")
@@ -117,7 +115,7 @@ class Settings(BaseModel):
         return values
 
 
-def unique(items: _Items) -> _Items:
+def unique[ItemsT: tuple[Hashable, ...]](items: ItemsT) -> ItemsT:
     """Refuse a list that holds a value twice. Use it as `AfterValidator(unique)`."""
     if len(set(items)) < len(items):
         raise ValueError("each value may appear only once")
@@ -182,7 +180,7 @@ def _class_body(owner: type) -> list[ast.stmt]:
     """Return a class's statements; none if it has no source, as in a notebook."""
     try:
         (definition,) = ast.parse(textwrap.dedent(inspect.getsource(owner))).body
-    except (OSError, TypeError, SyntaxError):
+    except OSError, TypeError, SyntaxError:
         return []
     return definition.body if isinstance(definition, ast.ClassDef) else []
 

@@ -164,7 +164,7 @@ class FolderCase:
         return list(dict.fromkeys(mask.path for mask in self.masks if mask.path))
 
     @property
-    def target_case(self) -> "FolderCase":
+    def target_case(self) -> FolderCase:
         """Its `target_image` as a case of its own, which can be read like any image."""
         assert self.target_image
         return FolderCase(
@@ -185,14 +185,14 @@ class FolderCase:
         answers = (self.labels.get(name) for name in names)
         return [answer if isinstance(answer, float) else math.nan for answer in answers]
 
-    def without_labels(self, findings: Sequence[str]) -> "FolderCase":
+    def without_labels(self, findings: Sequence[str]) -> FolderCase:
         """Return the case with an unknown class, and unknown findings."""
         unknown: dict[str, CaseLabel] = dict.fromkeys(findings, math.nan)
         if self.category:
             unknown["class"] = ""
         return replace(self, category=None, labels=self.labels | unknown)
 
-    def without_file(self, path: str, fault: Dropped) -> "FolderCase":
+    def without_file(self, path: str, fault: Dropped) -> FolderCase:
         """Return the case with a mask file moved from `masks` to `unusable`."""
         unusable = dict.fromkeys(
             UnusableMask(path, mask.reading, mask.structure, fault.reason, fault.detail)

@@ -190,7 +190,7 @@ class FolderDescription:
         cases = [with_acquisition(case, self.surveys[case.name]) for case in self.cases]
         return find_shortcuts(cases, self.duplicates)
 
-    def scaled_like(self, earlier: Sequence[Channel]) -> "FolderDescription":
+    def scaled_like(self, earlier: Sequence[Channel]) -> FolderDescription:
         """Return it with the scaling of an earlier study's channels, unless the user gave units."""
         if not earlier or any((self.settings.channels or {}).values()):
             return self

@@ -274,7 +274,7 @@ class FolderSettings(_FolderSettingsBase):
         """Return settings with only these patterns, such as `images`."""
         return cls.parse(patterns, "the list of patterns")
 
-    def overridden_by(self, overrides: "FolderSettings") -> Self:
+    def overridden_by(self, overrides: FolderSettings) -> Self:
         """Return these settings with those that are set in others."""
         keys = set(FolderSettings.model_fields)
         return self.replace(**overrides.model_dump(include=keys, exclude_none=True))

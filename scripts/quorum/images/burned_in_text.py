@@ -195,7 +195,7 @@ class _Shapes(NamedTuple):
     def height(self) -> IntArray:
         return self.bottom - self.top
 
-    def transposed(self) -> "_Shapes":
+    def transposed(self) -> _Shapes:
         return self._replace(
             top=self.left,
             bottom=self.right,
@@ -205,7 +205,7 @@ class _Shapes(NamedTuple):
             num_column_runs=self.num_runs,
         )
 
-    def select(self, chosen: Array) -> "_Shapes":
+    def select(self, chosen: Array) -> _Shapes:
         return _Shapes(*(column[chosen] for column in self))
 
 
@@ -221,11 +221,11 @@ class _Ink:
     shapes: _Shapes
 
     @staticmethod
-    def of(levels: Array, relief: Array, is_ink: BoolArray) -> "_Ink":
+    def of(levels: Array, relief: Array, is_ink: BoolArray) -> _Ink:
         labels, _ = scipy.ndimage.label(is_ink, np.ones((3, 3)))
         return _Ink(levels, relief, labels, _sharp_shapes(levels, relief, labels, is_ink))
 
-    def transposed(self) -> "_Ink":
+    def transposed(self) -> _Ink:
         return _Ink(self.levels.T, self.relief.T, self.labels.T, self.shapes.transposed())
 
 

@@ -108,7 +108,7 @@ class _Tissue(NamedTuple):
     around: FloatArray
 
     @staticmethod
-    def of(image: Array, mask: Mask) -> "_Tissue":
+    def of(image: Array, mask: Mask) -> _Tissue:
         z = mask.box[0].start + int(mask.inside.sum(axis=(1, 2)).argmax())
         box = [slice(z, z + 1)]
         for side, length in zip(mask.box[1:], mask.shape[1:], strict=True):

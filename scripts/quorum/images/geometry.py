@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import reduce
 from itertools import permutations
-from typing import TYPE_CHECKING, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, TypeAlias
 
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
@@ -44,8 +44,6 @@ _MAX_EVEN_DEVIATION = 0.15
 _WRITTEN_PRECISION_MM = 0.01
 # Between unit vectors: 0.01 mm over 100 mm.
 _MAX_DIRECTION_DEVIATION = 1e-4
-_Item = TypeVar("_Item")
-_Scalar = TypeVar("_Scalar", bound=np.generic)
 
 
 @dataclass(frozen=True, eq=False)
@@ -65,7 +63,7 @@ class GridAxis:
     spacing_mm: float
 
     @classmethod
-    def regular(cls, length: int, spacing_mm: float, *, first_mm: float = 0.0) -> "GridAxis":
+    def regular(cls, length: int, spacing_mm: float, *, first_mm: float = 0.0) -> GridAxis:
         """Return `length` equally spaced voxels, the first one centred on `first_mm`.
 
         Raises:
@@ -81,7 +79,7 @@ class GridAxis:
         return cls(centers, centers - spacing_mm / 2, centers + spacing_mm / 2, float(spacing_mm))
 
     @classmethod
-    def uneven(cls, centers_mm: ArrayLike, spacing_mm: float | None = None) -> "GridAxis":
+    def uneven(cls, centers_mm: ArrayLike, spacing_mm: float | None = None) -> GridAxis:
         """Return voxels with these centres; each extends half-way to its neighbours.
 
         At both ends, and into a gap, a voxel extends as far as on its other side.
@@ -140,14 +138,14 @@ class GridAxis:
     def __len__(self) -> int:
         return len(self.centers_mm)
 
-    def part(self, start: int, stop: int) -> "GridAxis":
+    def part(self, start: int, stop: int) -> GridAxis:
         """Return the voxels start <= index < stop, at the same positions."""
         kept = slice(start, stop)
         return GridAxis(
             self.centers_mm[kept], self.lower_mm[kept], self.upper_mm[kept], self.spacing_mm
         )
 
-    def continued(self, first: int, length: int) -> "GridAxis":
+    def continued(self, first: int, length: int) -> GridAxis:
         """Return a regular axis of `length` voxels that starts at this axis' index `first`.
 
         It has the same spacing, and may reach beyond either end: `first` can be negative.
@@ -155,7 +153,7 @@ class GridAxis:
         first_mm = self.centers_mm[0] + first * self.spacing_mm
         return GridAxis.regular(int(length), self.spacing_mm, first_mm=float(first_mm))
 
-    def flipped(self) -> "GridAxis":
+    def flipped(self) -> GridAxis:
         """Return the voxels in reverse order, measured backwards from the last one's centre."""
         last_mm = self.centers_mm[-1]
         return GridAxis(
@@ -220,7 +218,7 @@ class Geometry:
     axes: tuple[GridAxis, GridAxis, GridAxis]
     origin_lps_mm: FloatArray
     direction: FloatArray
-    nifti: "NiftiForms | None" = field(default=None, init=False, repr=False)
+    nifti: NiftiForms | None = field(default=None, init=False, repr=False)
 
     @classmethod
     def regular(
@@ -229,7 +227,7 @@ class Geometry:
         spacing_mm: Iterable[float],
         origin_lps_mm: ArrayLike = (0, 0, 0),
         direction: FloatArray | None = None,
-    ) -> "Geometry":
+    ) -> Geometry:
         """Return the geometry of a regular grid.
 
         Args:
@@ -287,7 +285,7 @@ class Geometry:
         """Whether that `conflict` changes a result; see `NiftiForms.is_in_doubt`."""
         return self.nifti is not None and self.nifti.is_in_doubt
 
-    def with_nifti(self, forms: "NiftiForms | None") -> "Geometry":
+    def with_nifti(self, forms: NiftiForms | None) -> Geometry:
         """Return a copy with this `nifti`. It isn't an argument, so that `replace` drops it."""
         copy = replace(self)
         object.__setattr__(copy, "nifti", forms)
@@ -322,13 +320,13 @@ class Geometry:
         pairs = zip(self.axes, self.along_axes_mm(lps_mm), strict=True)
         return all(axis.lower_mm[0] <= mm <= axis.upper_mm[-1] for axis, mm in pairs)
 
-    def part(self, box: Box) -> "Geometry":
+    def part(self, box: Box) -> Geometry:
         """Return the geometry of a box of the array, at the same position."""
         pairs = zip(self.axes, box, strict=True)
         axes = _triple(axis.part(start, stop) for axis, (start, stop) in pairs)
         return Geometry(axes, self.origin_lps_mm, self.direction)
 
-    def continued(self, first: Iterable[int], shape: Iterable[int]) -> "Geometry":
+    def continued(self, first: Iterable[int], shape: Iterable[int]) -> Geometry:
         """Return a box of this regular grid that may reach beyond its ends, unlike `part`.
 
         The box starts at the index `first` (z, y, x), which can be negative, and has `shape`.
@@ -365,12 +363,12 @@ class Geometry:
         cosines_zyx = self.direction.diagonal()[::-1]
         return _triple(bool(cosine < 0) for cosine in cosines_zyx)
 
-    def transposed(self, order: Sequence[int]) -> "Geometry":
+    def transposed(self, order: Sequence[int]) -> Geometry:
         """Return the geometry of the array whose axes z, y and x are these axes of this one."""
         direction = np.column_stack([self.vector(axis) for axis in reversed(order)])
         return Geometry(_triple(self.axes[axis] for axis in order), self.origin_lps_mm, direction)
 
-    def flipped(self, flips: Flips) -> "Geometry":
+    def flipped(self, flips: Flips) -> Geometry:
         """Return the geometry of the array with these axes reversed; see `flip_array`."""
         axes = list(self.axes)
         origin = self.origin_lps_mm
@@ -383,11 +381,11 @@ class Geometry:
                 axes[axis] = self.axes[axis].flipped()
         return Geometry(_triple(axes), origin, direction)
 
-    def canonical(self) -> "Geometry":
+    def canonical(self) -> Geometry:
         """Return the geometry with all axes towards +z, +y, +x."""
         return self.flipped(self.canonical_flips())
 
-    def positions_of(self, grid: "Geometry") -> tuple[FloatArray, FloatArray, FloatArray]:
+    def positions_of(self, grid: Geometry) -> tuple[FloatArray, FloatArray, FloatArray]:
         """Return the positions of a parallel grid's voxels along this geometry's axes z, y, x.
 
         Raises:
@@ -478,7 +476,7 @@ def near_boxes(boxes: ArrayLike, shape_vox: Sequence[int], margin_vox: int) -> B
     return is_near
 
 
-def flip_array(array: NDArray[_Scalar], flips: Flips) -> NDArray[_Scalar]:
+def flip_array[ScalarT: np.generic](array: NDArray[ScalarT], flips: Flips) -> NDArray[ScalarT]:
     """Return a view of an array (.., z, y, x) with these axes reversed."""
     axes = tuple(axis for axis, is_flipped in enumerate(flips, start=-len(flips)) if is_flipped)
     return np.flip(array, axes)
@@ -535,7 +533,7 @@ def _are_even(centers_mm: FloatArray) -> bool:
     return not (np.abs(centers_mm - even_mm) > _MAX_EVEN_DEVIATION * step_mm).any()
 
 
-def _triple(items: Iterable[_Item]) -> tuple[_Item, _Item, _Item]:
+def _triple[ItemT](items: Iterable[ItemT]) -> tuple[ItemT, ItemT, ItemT]:
     """Return exactly three items as a tuple whose length mypy knows."""
     z, y, x = items
     return z, y, x

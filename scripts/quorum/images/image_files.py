@@ -124,7 +124,7 @@ def write_raster_image(path: Path, image: Image.Image, *more_pages: Image.Image)
     path.write_bytes(content.getvalue())
 
 
-def as_itk(array: Array, geometry: Geometry) -> "SimpleITK.Image":
+def as_itk(array: Array, geometry: Geometry) -> SimpleITK.Image:
     """Return an array (z, y, x) as an image of SimpleITK."""
     image = import_itk().GetImageFromArray(array.astype(np.uint8) if array.dtype == bool else array)
     image.SetSpacing(geometry.spacing_mm[::-1])

@@ -31,12 +31,12 @@ class LabelMap:
     """(value, structure): bit k is set if reader k + 1 drew it. Row 0 is the background."""
 
     @staticmethod
-    def empty(shape: tuple[int, ...], num_structures: int = 1) -> "LabelMap":
+    def empty(shape: tuple[int, ...], num_structures: int = 1) -> LabelMap:
         """Return the map of an image (z, y, x) in which nothing is labelled."""
         return LabelMap(np.zeros(shape, np.uint8), np.zeros((1, num_structures), np.uint8))
 
     @staticmethod
-    def from_readers(readers: ReaderBits | BoolArray) -> "LabelMap":
+    def from_readers(readers: ReaderBits | BoolArray) -> LabelMap:
         """Return the map of masks (structure, z, y, x) with a bit per reader; bool for one."""
         bits = readers.astype(np.uint8) if readers.dtype == bool else readers
         builder = LabelMapBuilder(bits.shape[1:], len(bits), bits.dtype)
@@ -104,13 +104,13 @@ class LabelMap:
             )
         )
 
-    def without(self, is_erased: BoolArray) -> "LabelMap":
+    def without(self, is_erased: BoolArray) -> LabelMap:
         """Return the map with some voxels (z, y, x) turned into background."""
         if not is_erased.any():
             return self
         return _without_unused_rows(self.values * ~is_erased, self.table)
 
-    def resampled(self, geometry: Geometry, grid: Geometry) -> "LabelMap":
+    def resampled(self, geometry: Geometry, grid: Geometry) -> LabelMap:
         """Return the map, which has `geometry`, on a parallel grid.
 
         Each reader's labels are resampled alone, by `resample_labels`. Where structures overlap,

@@ -83,7 +83,7 @@ class FileIndex(NamedTuple):
     """The headers of the table's DICOM files, by their paths."""
 
     @classmethod
-    def of(cls, files: Iterable[ImageFile], unused: list[UnusedFile]) -> "FileIndex":
+    def of(cls, files: Iterable[ImageFile], unused: list[UnusedFile]) -> FileIndex:
         """Return the index of these files."""
         return cls(pd.DataFrame(map(vars, files), columns=column_names("files")), unused)
 

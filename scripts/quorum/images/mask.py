@@ -34,7 +34,7 @@ class Mask:
         return cls(shape, tuple(box), np.broadcast_to(True, [s.stop - s.start for s in box]))
 
     @classmethod
-    def merge(cls, shape: tuple[int, ...], masks: Iterable["Mask"]) -> Self:
+    def merge(cls, shape: tuple[int, ...], masks: Iterable[Mask]) -> Self:
         """Return the union of any number of masks on a grid of this shape."""
         filled = [mask for mask in masks if mask.num_voxels]
         if not filled:
@@ -82,7 +82,7 @@ class Mask:
             return self.merge(shape, ())
         return type(self)(shape, (slice(start, stop), *in_plane), inside).tightened()
 
-    def intersection(self, other: "Mask") -> Self:
+    def intersection(self, other: Mask) -> Self:
         """Return the voxels that are in both masks."""
         shared = self.inside & other.within(self.box)
         if not shared.any():
@@ -90,7 +90,7 @@ class Mask:
         box = tight_box(shared, margin=0)
         return self.part(box, shared[box])
 
-    def without(self, other: "Mask") -> Self:
+    def without(self, other: Mask) -> Self:
         """Return the voxels that aren't in another mask, in this mask's box."""
         return type(self)(self.shape, self.box, self.inside & ~other.within(self.box))
 
@@ -109,7 +109,7 @@ class Mask:
             array[relative_box(shared, box)] = self.inside[relative_box(shared, self.box)]
         return array
 
-    def num_shared(self, other: "Mask") -> int:
+    def num_shared(self, other: Mask) -> int:
         """Return the number of voxels that are in both masks."""
         sides = zip(self.box, other.box, strict=True)
         if any(first.stop <= second.start or second.stop <= first.start for first, second in sides):
@@ -135,12 +135,12 @@ class Mask:
             return False
         return bool((ndimage.binary_dilation(self.within(box)) & ~has_data).any())
 
-    def dice(self, other: "Mask") -> float:
+    def dice(self, other: Mask) -> float:
         """Return the Dice coefficient with another mask; 0 if both are empty."""
         num_total = self.num_voxels + other.num_voxels
         return float(dice_of_counts(self.num_shared(other), num_total, if_empty=0))
 
-    def containment(self, other: "Mask") -> float:
+    def containment(self, other: Mask) -> float:
         """Return the share of the smaller of two masks that is in the larger; 0 if it is empty."""
         return self.num_shared(other) / max(min(self.num_voxels, other.num_voxels), 1)
 

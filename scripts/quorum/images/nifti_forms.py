@@ -65,14 +65,14 @@ class NiftiForms:
         used: The form that counts, if any.
     """
 
-    header: "Nifti1Header"
+    header: Nifti1Header
     sform: FloatArray | None
     qform: FloatArray | None
     pixdim_mm: FloatArray
     used: Literal["sform", "qform"] | None
 
     @staticmethod
-    def of(header: "Nifti1Header") -> "NiftiForms":
+    def of(header: Nifti1Header) -> NiftiForms:
         """Apply the rule to a NIfTI-1 or NIfTI-2 header; raises BadFile if it places no voxel."""
         mm_per_unit = _MM_PER_UNIT.get(int(header["xyzt_units"]) & _SPACE_UNIT_BITS, 1.0)
         pixdim = header["pixdim"][1:4].astype(float)
@@ -168,7 +168,7 @@ class NiftiForms:
         lengths_mm, stated_mm = _lengths(self.affine), np.abs(self.pixdim_mm)
         return np.where(np.isclose(lengths_mm, stated_mm, rtol=_ROUNDING), stated_mm, lengths_mm)
 
-    def without_shear(self) -> "NiftiForms":
+    def without_shear(self) -> NiftiForms:
         """Return the forms for a grid with perpendicular axes: a sheared sform yields to the qform.
 
         Raises:
@@ -207,7 +207,7 @@ def direction_of(affine: FloatArray) -> FloatArray:
     return direction
 
 
-def _qform(header: "Nifti1Header", pixdim: FloatArray) -> FloatArray:
+def _qform(header: Nifti1Header, pixdim: FloatArray) -> FloatArray:
     """Return the qform (3, 4). Unlike `get_qform`, this forgives what nifti1_io.c does."""
     from nibabel.quaternions import quat2mat
 

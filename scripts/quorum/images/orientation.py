@@ -13,7 +13,6 @@ import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import permutations
-from typing import TypeVar
 
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
@@ -47,8 +46,6 @@ _MAX_COMPARED_IMAGES = 200
 # A slight twist of the reference, so that a tie at 45 degrees is decided by the patient's axes.
 _TIE_BREAKER = np.array([[2, 3, 5], [-7, 11, 13], [-17, -19, 23]]) * 1e-5
 
-_Scalar = TypeVar("_Scalar", bound=np.generic)
-
 
 @dataclass(frozen=True)
 class Orientation:
@@ -62,13 +59,13 @@ class Orientation:
     order: tuple[int, ...]
     flips: tuple[bool, ...]
 
-    def apply(self, array: NDArray[_Scalar]) -> NDArray[_Scalar]:
+    def apply[ScalarT: np.generic](self, array: NDArray[ScalarT]) -> NDArray[ScalarT]:
         """Return a reoriented view of an array (.., z, y, x)."""
         # Axes are counted from the end, because others, such as channels, may come first.
         moved = np.moveaxis(array, [axis - 3 for axis in self.order], [-3, -2, -1])
         return flip_array(moved, self.flips)
 
-    def undo(self, array: NDArray[_Scalar]) -> NDArray[_Scalar]:
+    def undo[ScalarT: np.generic](self, array: NDArray[ScalarT]) -> NDArray[ScalarT]:
         """Return a view of a reoriented array (.., z, y, x) with the stored axes."""
         unflipped = flip_array(array, self.flips)
         return np.moveaxis(unflipped, [-3, -2, -1], [axis - 3 for axis in self.order])

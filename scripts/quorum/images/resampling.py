@@ -323,7 +323,7 @@ def _overlap_weights(axis: GridAxis, new: GridAxis) -> FloatArray:
 
 
 def _multiply_along(
-    array: NDArray[np.float32], matrix: "scipy.sparse.csr_array | None", axis: int
+    array: NDArray[np.float32], matrix: scipy.sparse.csr_array | None, axis: int
 ) -> NDArray[np.float32]:
     """Return an array with one axis multiplied by a matrix. None stands for the identity."""
     if matrix is None:
@@ -364,7 +364,7 @@ def _is_identity(matrix: FloatArray) -> bool:
     return num_rows == num_columns and np.array_equal(matrix, np.eye(num_rows))
 
 
-def _as_sparse(weights: FloatArray) -> "scipy.sparse.csr_array":
+def _as_sparse(weights: FloatArray) -> scipy.sparse.csr_array:
     # SciPy's own search for the entries takes several times as long.
     entries = np.flatnonzero(weights != 0)
     rows, columns = np.unravel_index(entries, weights.shape)

@@ -191,7 +191,7 @@ class Scan:
         geometry = replace(self.geometry, axes=(GridAxis.uneven(positions_mm), axis_y, axis_x))
         return replace(self.raster, geometry=geometry)
 
-    def in_suv(self) -> "Scan":
+    def in_suv(self) -> Scan:
         """Return this PET with its values in SUV by body weight [g/ml].
 
         Raises:
@@ -206,7 +206,7 @@ class Scan:
         rescale = {column: self.rows[column] * factors for column in ("slope", "intercept")}
         return replace(self, rows=self.rows.assign(**rescale))
 
-    def in_memory(self) -> "Scan":
+    def in_memory(self) -> Scan:
         """Return this CT with all its `voxels`, so that each file is decoded only once."""
         shape = self.geometry.shape
         voxels = np.empty(shape, np.int16)

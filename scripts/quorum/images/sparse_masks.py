@@ -33,7 +33,7 @@ class SparseMasks(NamedTuple):
     label_map: LabelMap
     is_unlabelled: BoolArray
 
-    def resampled(self, geometry: Geometry, grid: Geometry) -> "SparseMasks":
+    def resampled(self, geometry: Geometry, grid: Geometry) -> SparseMasks:
         """Return the masks, which have `geometry`, on a parallel grid.
 
         Interpolation would erase thin scribbles and lone slices. Instead, a new voxel takes the
@@ -60,7 +60,7 @@ class SparseMasks(NamedTuple):
         values[box] = values[box][tuple(nearest)]
         return LabelMap(values, self.label_map.table)
 
-    def with_far_background(self, spacing_mm: tuple[float, ...]) -> "SparseMasks":
+    def with_far_background(self, spacing_mm: tuple[float, ...]) -> SparseMasks:
         """Return masks in which some scattered voxels far from the structures are background.
 
         Readers scribble near the structures, so a network would be free to guess anywhere else.

@@ -88,7 +88,7 @@ def read_volume_header(path: str | Path) -> Geometry:
     return geometry
 
 
-def nifti_geometry(header: "Nifti1Header", shape: Sequence[int]) -> Geometry:
+def nifti_geometry(header: Nifti1Header, shape: Sequence[int]) -> Geometry:
     """Return the geometry that a NIfTI header gives an array (z, y, x); raises BadFile."""
     forms = NiftiForms.of(header).without_shear()
     affine = forms.affine
@@ -180,7 +180,7 @@ def is_nifti(path: Path) -> bool:
     return path.name.lower().endswith(NIFTI_SUFFIXES)
 
 
-def read_nifti_header(path: Path) -> "Nifti1Header":
+def read_nifti_header(path: Path) -> Nifti1Header:
     """Return the header of a NIfTI-1 or NIfTI-2 file; raises BadFile."""
     with _open_nifti(path) as (header, _):
         return header
@@ -223,7 +223,7 @@ def read_nifti(path: Path, box: Box) -> Array:
 
 
 @contextlib.contextmanager
-def _open_nifti(path: Path) -> Iterator[tuple["Nifti1Header", BinaryIO]]:
+def _open_nifti(path: Path) -> Iterator[tuple[Nifti1Header, BinaryIO]]:
     """Yield a NIfTI file's header, and its decompressed bytes from the start; raises BadFile.
 
     The content decides, not the suffix: browsers may decompress a .nii.gz but keep its name.
@@ -238,7 +238,7 @@ def _open_nifti(path: Path) -> Iterator[tuple["Nifti1Header", BinaryIO]]:
         yield _parse_nifti_header(start), cast(BinaryIO, stream)
 
 
-def _parse_nifti_header(start: bytes) -> "Nifti1Header":
+def _parse_nifti_header(start: bytes) -> Nifti1Header:
     import nibabel
 
     for header_class in (nibabel.Nifti1Header, nibabel.Nifti2Header):
@@ -247,7 +247,7 @@ def _parse_nifti_header(start: bytes) -> "Nifti1Header":
     raise BadFile("unreadable", "it is not a NIfTI file")
 
 
-def _open_volume(path: Path) -> "sitk.ImageFileReader":
+def _open_volume(path: Path) -> sitk.ImageFileReader:
     """Return a reader that has read a volume's header."""
     if not is_nifti(path):
         _check_data_file(path)
@@ -287,7 +287,7 @@ def _copy_with_kinds(path: Path, destination: Path) -> None:
         shutil.copyfileobj(source, copy)
 
 
-def _describe(reader: "sitk.ImageFileReader", path: Path) -> ImageHeader:
+def _describe(reader: sitk.ImageFileReader, path: Path) -> ImageHeader:
     for axis, length in enumerate(reader.GetSize()[:3]):
         key = f"NRRD_kinds[{axis}]"
         if length > 1 and reader.HasMetaDataKey(key) and reader.GetMetaData(key) == "time":
@@ -299,7 +299,7 @@ def _describe(reader: "sitk.ImageFileReader", path: Path) -> ImageHeader:
     return ImageHeader(num_channels, geometry)
 
 
-def describe_itk(image: "sitk.Image | sitk.ImageFileReader", num_components: int) -> ImageHeader:
+def describe_itk(image: sitk.Image | sitk.ImageFileReader, num_components: int) -> ImageHeader:
     """Return the channels and the 3D geometry of an image with two to four axes; raises BadFile."""
     size = image.GetSize()
     num_axes = len(size)

@@ -2,7 +2,7 @@
 
 import math
 from dataclasses import replace
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -26,7 +26,6 @@ _MAX_DIVIDED_VOXELS = 1 << 28
 _NUM_PHASES = 8
 # Positions with one decimal, and the error of their difference.
 _MAX_ROUNDING_MM = 0.101
-_Scalar = TypeVar("_Scalar", bound=np.generic)
 
 
 class WholeSeries(NamedTuple):
@@ -108,7 +107,9 @@ def axial_geometry(geometry: Geometry) -> Geometry:
     return geometry if order == (0, 1, 2) else geometry.transposed(order)
 
 
-def axial_array(array: NDArray[_Scalar], geometry: Geometry) -> NDArray[_Scalar]:
+def axial_array[ScalarT: np.generic](
+    array: NDArray[ScalarT], geometry: Geometry
+) -> NDArray[ScalarT]:
     """Return a view of an array (.., z, y, x) of this geometry that fits `axial_geometry`."""
     # Axes are counted from the end, because others, such as channels, may come first.
     return np.moveaxis(array, [axis - 3 for axis in geometry.axial_order()], [-3, -2, -1])

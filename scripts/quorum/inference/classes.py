@@ -59,7 +59,7 @@ class ClassifierEnsemble(NamedTuple):
             model.classes, model.negative_class, model.is_exclusive, model.legend.positive_class
         )
 
-    def with_threshold(self, threshold: Threshold) -> "ClassifierEnsemble":
+    def with_threshold(self, threshold: Threshold) -> ClassifierEnsemble:
         """Return the classifier with other thresholds.
 
         Raises:

@@ -74,7 +74,7 @@ def from_itk(image: sitk.Image) -> InMemoryImage:
     return InMemoryImage(_as_numbers(values), geometry, Axes(is_2d=image.GetDimension() == 2))
 
 
-def from_nibabel(image: "SpatialImage") -> InMemoryImage:
+def from_nibabel(image: SpatialImage) -> InMemoryImage:
     """Return an image of nibabel, placed as its file would be. A fourth axis holds its channels.
 
     Raises:
@@ -174,7 +174,7 @@ def spacing_zyx_mm(spacing_mm: Sequence[float]) -> tuple[float, float, float]:
     return z_mm, y_mm, x_mm
 
 
-def _header_if_saved(image: "SpatialImage") -> "Nifti1Header":
+def _header_if_saved(image: SpatialImage) -> Nifti1Header:
     """Return the header that an image of nibabel would have in a NIfTI file."""
     from nibabel import Nifti1Image, Nifti1Pair
 

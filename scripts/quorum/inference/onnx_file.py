@@ -19,7 +19,7 @@ import json
 from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager
 from pathlib import Path
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 import numpy as np
 from google.protobuf.empty_pb2 import Empty
@@ -64,8 +64,6 @@ _GRAPH_NODES, _GRAPH_WEIGHTS, _GRAPH_SPARSE_WEIGHTS = 1, 5, 15
 _NODE_OPERATOR, _NODE_ATTRIBUTES, _NODE_DOMAIN = 4, 5, 7
 _ATTRIBUTE_TENSOR, _ATTRIBUTE_GRAPH, _ATTRIBUTE_SPARSE_TENSOR = 5, 6, 22
 _TENSOR_EXTERNAL_DATA = 13
-
-_Settings = TypeVar("_Settings", bound=Settings)
 
 
 class ModelMetadata(NamedTuple):
@@ -113,7 +111,7 @@ class OnnxFile:
             self.session = open_session(content, threads)
         require_requested_device(self.session)
 
-    def describe(self, kind: type[_Settings]) -> _Settings:
+    def describe[SettingsT: Settings](self, kind: type[SettingsT]) -> SettingsT:
         """Return its description, or raise an `InputError` if that doesn't fit this class."""
         with self.reading():
             return _validate(kind, self.metadata.description, self.metadata.name)
@@ -188,7 +186,7 @@ class _Message:
         """Return all values of a field of texts or messages."""
         return self._fields.get(number, [])
 
-    def messages(self, number: int) -> Iterator["_Message"]:
+    def messages(self, number: int) -> Iterator[_Message]:
         """Yield the messages in a field."""
         return map(_Message, self.values(number))
 
@@ -232,7 +230,7 @@ def _read_fields(entries: Mapping[bytes, bytes], graph: bytes, path: Path) -> di
     )
 
 
-def _validate(kind: type[_Settings], fields: object, name: str) -> _Settings:
+def _validate[SettingsT: Settings](kind: type[SettingsT], fields: object, name: str) -> SettingsT:
     try:
         return kind.model_validate(fields)
     except ValidationError as error:

@@ -31,7 +31,7 @@ class SizeUnit:
     """The volume of a voxel; None in 2D, or if the spacing is unknown."""
 
     @staticmethod
-    def of(geometry: Geometry, *, has_spacing: bool) -> "SizeUnit":
+    def of(geometry: Geometry, *, has_spacing: bool) -> SizeUnit:
         """Return the unit of a grid, whose spacing may not be the true one."""
         is_3d = 1 not in geometry.shape
         return SizeUnit(is_3d, math.prod(geometry.spacing_mm) if is_3d and has_spacing else None)

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from itertools import combinations
 from pathlib import Path
-from typing import IO, TYPE_CHECKING, Any, TypeAlias, TypeVar
+from typing import IO, TYPE_CHECKING, Any, TypeAlias
 
 import numpy as np
 import pandas as pd
@@ -62,7 +62,6 @@ if TYPE_CHECKING:
 
 AnyImage: TypeAlias = "str | os.PathLike[str] | sitk.Image | SpatialImage | Array"
 
-_Kind = TypeVar("_Kind")
 
 # Headers round their numbers.
 _SPACING_TOLERANCE = 1e-3
@@ -287,14 +286,14 @@ class Predictor:
         """The inferer that classifies whole images, if any."""
         return _find(ClassifierInferer, self.inferers)
 
-    def with_inferer(self, new: Inferer[Any]) -> "Predictor":
+    def with_inferer(self, new: Inferer[Any]) -> Predictor:
         """Return a predictor in which an inferer takes the place of the one of its class."""
         inferers = [new if type(old) is type(new) else old for old in self.inferers]
         return replace(self, inferers=inferers)
 
     def with_options(
         self, *, keep_all: bool = False, scale: Scale = "auto", threshold: Threshold | None = None
-    ) -> "Predictor":
+    ) -> Predictor:
         """Return a predictor with the same networks, and these options of `quorum predict`.
 
         Args:
@@ -541,7 +540,7 @@ def _require_spacing(path: Path, geometry: Geometry, spacing_mm: Sequence[float]
         )
 
 
-def _find(kind: type[_Kind], candidates: Iterable[object]) -> _Kind | None:
+def _find[KindT](kind: type[KindT], candidates: Iterable[object]) -> KindT | None:
     return next((each for each in candidates if isinstance(each, kind)), None)
 
 

@@ -45,12 +45,12 @@ class Records(NamedTuple):
     cases: dict[str, CaseRecord]
 
     @staticmethod
-    def read(folder: Path) -> "Records | None":
+    def read(folder: Path) -> Records | None:
         """Return a folder's records, or None if they are missing or damaged."""
         try:
             recipe, cases = json.loads(read_text(folder / RECORDS_NAME, _MAX_RECORDS_MB))
             return Records(dict(recipe), {name: _parse_record(cases[name]) for name in cases})
-        except (OSError, ValueError, LookupError, TypeError, RecursionError):
+        except OSError, ValueError, LookupError, TypeError, RecursionError:
             return None
 
     def write(self, folder: Path) -> None:

@@ -115,7 +115,7 @@ class CaseResult(NamedTuple):
     """Whether the models are known to have learned from it."""
 
     @staticmethod
-    def of(name: str, results: CasePredictions) -> "CaseResult":
+    def of(name: str, results: CasePredictions) -> CaseResult:
         """Return the record of an image's predictions, without pictures."""
         predictions = results.predictions
         rows: dict[str, list[Row]] = {}

@@ -146,7 +146,7 @@ class Segmenter(NamedTuple):
 
     def _segment_objects(
         self,
-        runs: "_RunsOnImage",
+        runs: _RunsOnImage,
         weights: Sequence[FloatArray],
         coverage: BoolArray,
         storage: IO[bytes] | None,
@@ -206,7 +206,7 @@ class Segmenter(NamedTuple):
 
     def _assemble(
         self, tiles: Iterable[Tile], coverage: BoolArray, storage: IO[bytes] | None
-    ) -> "_Assembly":
+    ) -> _Assembly:
         """Return what an image's tiles show, before post-processing."""
         backend = self.networks.backend
         shape = coverage.shape
@@ -233,7 +233,7 @@ class Segmenter(NamedTuple):
         return _Assembly(builder, lesions, sizes_vox, maps, confidence.by_structure())
 
     def _runners_up(
-        self, structure: int, tile: Tile, rule: "MaskRule"
+        self, structure: int, tile: Tile, rule: MaskRule
     ) -> Iterator[tuple[int, BoolArray]]:
         """Yield the masks that could take a structure's voxels, if it weren't there.
 
@@ -272,7 +272,7 @@ class MaskRule(NamedTuple):
     """Whether a voxel only goes to the most probable structure."""
 
     @staticmethod
-    def of(model: SegmenterDescription, run: int | None = None) -> "MaskRule":
+    def of(model: SegmenterDescription, run: int | None = None) -> MaskRule:
         """Return the rule of one run or, by default, of the ensemble, with the mean thresholds."""
         if model.thresholds is None:
             return MaskRule(None, is_exclusive=True)

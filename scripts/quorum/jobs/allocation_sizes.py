@@ -17,7 +17,7 @@ class AllocationSize(NamedTuple):
     processes_per_node: int = 1
 
     @classmethod
-    def of(cls, resources: _Resources) -> "AllocationSize":
+    def of(cls, resources: _Resources) -> AllocationSize:
         """Return the size that a job's resources ask for. Expressions count as absent."""
         numbers = {name: value for name, value in resources.items() if isinstance(value, int)}
         num_nodes = numbers.get("nodes") or 1

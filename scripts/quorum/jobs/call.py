@@ -62,7 +62,7 @@ class SnakemakeCall:
     @classmethod
     def build(
         cls, flags: Sequence[str], *, study: str | None = None, data: Path | None = None
-    ) -> "SnakemakeCall":
+    ) -> SnakemakeCall:
         """Return the call with the user's flags, plus those for a bundled study and for images.
 
         `study` names the bundled study, and `data` is a folder of images; the user's flags override
@@ -89,7 +89,7 @@ class SnakemakeCall:
                     flags = _with_first_values(flags, f"--{key}", *profile.entries(key))
         return cls(tuple(flags))
 
-    def with_source(self, settings: Block) -> "SnakemakeCall":
+    def with_source(self, settings: Block) -> SnakemakeCall:
         """Return the call with settings of `source` added to `--config`, except those of None.
 
         Where the flags already set the same setting, their value wins.
@@ -255,7 +255,7 @@ def snakemake_environment() -> dict[str, str]:
     variables = {STARTED_BY: "quorum", **os.environ}
     try:
         getpass.getuser()
-    except (KeyError, OSError):
+    except KeyError, OSError:
         # Snakemake asks for the user's name, and with `docker run --user`, there is none.
         variables["USER"] = str(os.getuid())
     is_clone = PACKAGE.is_relative_to(PROJECT)

@@ -161,7 +161,7 @@ def _has_own_lesions(results: Path) -> bool:
     path = results / "list_samples" / "description.json"
     try:
         return bool(json.loads(path.read_text(encoding="utf-8")).get("shape_vox"))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         # Only a word depends on it, which is no reason for a finished run to fail.
         return False
 

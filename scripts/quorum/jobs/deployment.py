@@ -27,7 +27,7 @@ _DEPLOYED_STUDY = Path("config", "config.yaml")
 _PACKAGED_FILES = ("folder.yaml", "datasets.yaml", "papers/*.yaml", "published/*.yaml")
 
 
-def adopt_deployment(workflow: "WorkflowExecutorInterface", config: Block) -> Path:
+def adopt_deployment(workflow: WorkflowExecutorInterface, config: Block) -> Path:
     """Let a deployed workflow run like a clone, and return the file of the default study.
 
     If it is deployed, `config` only keeps what `--configfile` and `--config` give.

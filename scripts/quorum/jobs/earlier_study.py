@@ -34,7 +34,7 @@ class EarlierStudy:
     runs: dict[Path, RunSpec]
 
     @classmethod
-    def read(cls, path: str, weights: str | None = None) -> "EarlierStudy":
+    def read(cls, path: str, weights: str | None = None) -> EarlierStudy:
         """Read a study's records: those of the run that has the file `weights`, or the first.
 
         Raises:

@@ -41,7 +41,7 @@ def count_gpus() -> int:
             ["nvidia-smi", "--list-gpus"], capture_output=True, text=True, timeout=_DRIVER_TIMEOUT_S
         )
         num_gpus = sum(line.startswith("GPU ") for line in listing.stdout.splitlines())
-    except (OSError, subprocess.TimeoutExpired):
+    except OSError, subprocess.TimeoutExpired:
         num_gpus = 0
     visible = os.environ.get("CUDA_VISIBLE_DEVICES")
     if visible is not None:

@@ -96,7 +96,7 @@ _STARTED_S = time.time()
 _READ_LOGS_EVERY_S = 5.0
 
 
-def load_study(workflow: "WorkflowExecutorInterface", config: Block) -> Study:
+def load_study(workflow: WorkflowExecutorInterface, config: Block) -> Study:
     """Validate Snakemake's `config`. If no study was given, config/config.yaml is added to it."""
     # Garbage collections then skip the packages that Snakemake has imported.
     gc.freeze()
@@ -127,13 +127,13 @@ def load_study(workflow: "WorkflowExecutorInterface", config: Block) -> Study:
     return study
 
 
-def load_site(workflow: "WorkflowExecutorInterface") -> ClusterSite:
+def load_site(workflow: WorkflowExecutorInterface) -> ClusterSite:
     """Return the cluster that the profile and the command line describe."""
     of_rule = functools.partial(rule_resources, workflow)
     return ClusterSite.parse(default_resources(workflow), of_rule)
 
 
-def study_warnings(workflow: "WorkflowExecutorInterface", study: Study) -> list[str]:
+def study_warnings(workflow: WorkflowExecutorInterface, study: Study) -> list[str]:
     """Return what to know before the first job: settings without effect, and outdated shards."""
     if not workflow.is_main_process:
         return []
@@ -146,7 +146,7 @@ def study_warnings(workflow: "WorkflowExecutorInterface", study: Study) -> list[
     return warnings
 
 
-def prepare_jobs(workflow: "WorkflowExecutorInterface", study: Study) -> None:
+def prepare_jobs(workflow: WorkflowExecutorInterface, study: Study) -> None:
     """Let the jobs find Python, Quorum and the user's classes; and let `--until` work."""
     mend_partial_runs(workflow)
     with one_line_errors():
@@ -160,7 +160,7 @@ def prepare_jobs(workflow: "WorkflowExecutorInterface", study: Study) -> None:
         shell.prefix(CONDA_SHELL_PREFIX)
 
 
-def start_run(workflow: "WorkflowExecutorInterface", study: Study) -> None:
+def start_run(workflow: WorkflowExecutorInterface, study: Study) -> None:
     """Claim the results folders before the first job, or stop if the run wouldn't be safe."""
     configs = [included.config for included in study.with_paper_studies()]
     executor = workflow.executor_plugin.name
@@ -188,7 +188,7 @@ def start_run(workflow: "WorkflowExecutorInterface", study: Study) -> None:
     end_on_sigterm()
 
 
-def finish_run(workflow: "WorkflowExecutorInterface", study: Study) -> list[str]:
+def finish_run(workflow: WorkflowExecutorInterface, study: Study) -> list[str]:
     """Remove leftover images, unless `--notemp` keeps them; return the lines on the outcome."""
     if not keeps_temporary_files(workflow):
         for included in study.with_paper_studies():
@@ -196,7 +196,7 @@ def finish_run(workflow: "WorkflowExecutorInterface", study: Study) -> list[str]
     return other_study_lines(study, Path()) + outcome_lines(study.config.results, _STARTED_S)
 
 
-def check_test_set_is_logged(workflow: "WorkflowExecutorInterface", study: Study) -> None:
+def check_test_set_is_logged(workflow: WorkflowExecutorInterface, study: Study) -> None:
     """Check that an access to the test set would be logged.
 
     Raises:
@@ -223,7 +223,7 @@ def end_on_sigterm() -> None:
     signal.signal(signal.SIGTERM, _terminate_jobs)
 
 
-def _request_gpus_per_node(workflow: "WorkflowExecutorInterface") -> None:
+def _request_gpus_per_node(workflow: WorkflowExecutorInterface) -> None:
     site = load_site(workflow)
     for rule in rules_with_param(workflow, hardware_flags):
         change_resources(workflow, rule, per_node_request(site.resources_of(rule)))
@@ -238,7 +238,7 @@ def _save_nnunets(results: Path) -> None:
             save_nnunet_outputs(results)
 
 
-def _check_reruns_are_noticed(workflow: "WorkflowExecutorInterface", study: Study) -> None:
+def _check_reruns_are_noticed(workflow: WorkflowExecutorInterface, study: Study) -> None:
     """Refuse results without Snakemake's records, and warn of a flag that ignores these."""
     if ignores_params(workflow) and not is_module(workflow):
         say(
@@ -274,7 +274,7 @@ def _terminate_jobs(signal_number: int, frame: FrameType | None) -> None:
     raise KeyboardInterrupt
 
 
-def _deployment_methods(workflow: "WorkflowExecutorInterface") -> set[str]:
+def _deployment_methods(workflow: WorkflowExecutorInterface) -> set[str]:
     return {method.name for method in workflow.deployment_settings.deployment_method}
 
 

@@ -12,7 +12,7 @@ from quorum.core.code_digest import Module, code_digest
 from quorum.core.errors import one_line_errors
 from quorum.core.extensions import find_script
 from quorum.core.paths import PROJECT, portable_path
-from quorum.core.registry import Plugin, Registry
+from quorum.core.registry import Registry
 from quorum.core.settings import Settings
 from quorum.jobs.allocation_sizes import AllocationSize
 from quorum.jobs.slurm import requested_gpus
@@ -28,7 +28,7 @@ _CODE_LABEL = "code_digest="
 _WHOLE_RESOURCE = 1000
 
 
-def file_flags(wildcards: "Wildcards", input: "InputFiles", output: "OutputFiles") -> str:
+def file_flags(wildcards: Wildcards, input: InputFiles, output: OutputFiles) -> str:
     """Return a flag for each named input and output of a job, quoted for the shell.
 
     The input `samples` becomes `--samples a.csv`, and the output `splits` `--out-splits b.csv`.
@@ -38,7 +38,7 @@ def file_flags(wildcards: "Wildcards", input: "InputFiles", output: "OutputFiles
     return format_flags(**{name: paths for name, paths in files.items() if paths})
 
 
-def scripts_beside(snakefile: str | Path) -> Callable[["Wildcards", "ResourceList"], str]:
+def scripts_beside(snakefile: str | Path) -> Callable[[Wildcards, ResourceList], str]:
     """Return a param with the folder `scripts` beside the Snakefile or an extension's rules.smk.
 
     Like `untracked_flags`, it reruns nothing if Quorum is installed in another place.
@@ -55,7 +55,7 @@ def project_file(path: str | Path) -> str:
     return portable_path(PROJECT / path)
 
 
-def step_code(rule: str, *plugins: str) -> Callable[["Wildcards"], str]:
+def step_code(rule: str, *plugins: str) -> Callable[[Wildcards], str]:
     """Return a param with the digest of a step's code. It reruns the rule when the code changes.
 
     The digest is only computed if the rule has a job.
@@ -75,7 +75,7 @@ def module_code(*modules: Module) -> str:
         return _CODE_LABEL + code_digest(*modules)
 
 
-def plugin_modules(registry: Registry[Plugin]) -> list[str]:
+def plugin_modules[PluginT](registry: Registry[PluginT]) -> list[str]:
     """Return the modules of all plugins of one kind, for `step_code`."""
     return list(registry.modules().values())
 
@@ -94,7 +94,7 @@ def files_digest(*folders: Path) -> str:
     return _CODE_LABEL + digest.hexdigest()[:16]
 
 
-def as_flags(settings: Settings | None = None, /, **values: object) -> Callable[["Wildcards"], str]:
+def as_flags(settings: Settings | None = None, /, **values: object) -> Callable[[Wildcards], str]:
     """Return a param with one flag per setting and value, quoted for the shell.
 
     `num_folds=5` becomes `--num-folds 5`. Nested settings become JSON. The param is a function,
@@ -113,12 +113,12 @@ def format_flags(settings: Settings | None = None, /, **values: object) -> str:
     return shlex.join(argv)
 
 
-def untracked_flags(**values: object) -> Callable[["Wildcards", "ResourceList"], str]:
+def untracked_flags(**values: object) -> Callable[[Wildcards, ResourceList], str]:
     """Return flags whose change reruns nothing, such as another server with the same files."""
     return untracked(as_flags(**values))
 
 
-def python(wildcards: "Wildcards", resources: "ResourceList", threads: int) -> str:
+def python(wildcards: Wildcards, resources: ResourceList, threads: int) -> str:
     """Return the shell command that starts Python in a job that can use GPUs.
 
     If the job requests a GPU, the command sets QUORUM_DEVICE to cuda, unless the user has set it,
@@ -140,7 +140,7 @@ def python(wildcards: "Wildcards", resources: "ResourceList", threads: int) -> s
     return " ".join([*argv, "python"])
 
 
-def hardware_flags(wildcards: "Wildcards", resources: "ResourceList", threads: int) -> str:
+def hardware_flags(wildcards: Wildcards, resources: ResourceList, threads: int) -> str:
     """Return the flags that tell a training its threads per process, devices, nodes and memory."""
     size = AllocationSize.of(dict(resources.items()))
     return format_flags(
@@ -151,7 +151,7 @@ def hardware_flags(wildcards: "Wildcards", resources: "ResourceList", threads: i
     )
 
 
-def per_attempt(amount: int) -> Callable[["Wildcards", int], int]:
+def per_attempt(amount: int) -> Callable[[Wildcards, int], int]:
     """Return a job's memory, which grows by `amount` each time that it is retried."""
     return lambda wildcards, attempt: amount * attempt
 

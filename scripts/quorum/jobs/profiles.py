@@ -65,7 +65,7 @@ class ClusterSite:
     @classmethod
     def parse(
         cls, entries: Iterable[str], rule_entries: Callable[[str], Iterable[str]] = lambda rule: ()
-    ) -> "ClusterSite":
+    ) -> ClusterSite:
         """Return the site for entries such as `gpu_partition=a100`."""
         return cls(dict(map(_parse_assignment, entries)), rule_entries)
 
@@ -180,7 +180,7 @@ class Profile:
     content: Block
 
     @classmethod
-    def find(cls, location: Path) -> "Profile | None":
+    def find(cls, location: Path) -> Profile | None:
         """Return the profile in a file or a folder; None if there is none.
 
         Raises:

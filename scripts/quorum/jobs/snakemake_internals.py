@@ -29,7 +29,7 @@ _NEWEST_TESTED = Version("9.27.2")
 _TRIAL = WORKFLOW / "rerun_trial.smk"
 
 
-def untracked(param: Callable[["Wildcards"], str]) -> Callable[["Wildcards", "ResourceList"], str]:
+def untracked(param: Callable[[Wildcards], str]) -> Callable[[Wildcards, ResourceList], str]:
     """Return a param whose changes rerun nothing.
 
     Snakemake has `ancient` for inputs, but nothing for params. It just doesn't track those that
@@ -200,7 +200,7 @@ def become_main_snakefile(workflow: Any) -> None:
     workflow.config.update(copy.deepcopy(workflow.config_settings.overwrite_config))
 
 
-def in_module_folders(workflow: Any, study: "Study") -> "Study":
+def in_module_folders(workflow: Any, study: Study) -> Study:
     """Return a module's study, with the folders that its `pathvars` and its `prefix` give.
 
     Snakemake would add the prefix to inputs and outputs, but not to the paths in params, such as
@@ -216,7 +216,7 @@ def in_module_folders(workflow: Any, study: "Study") -> "Study":
     return study
 
 
-def use_folders(workflow: Any, study: "Study") -> None:
+def use_folders(workflow: Any, study: Study) -> None:
     """Give the rules a study's folders. The directive `pathvars` would yield to a config file's."""
     from snakemake.pathvars import Pathvars
 

@@ -48,7 +48,7 @@ class PaperStudies:
         left_out: For the others, which files are missing. `papers: all` skips them.
     """
 
-    ready: dict[str, "Study"]
+    ready: dict[str, Study]
     left_out: dict[str, str]
 
 
@@ -69,7 +69,7 @@ class Study:
     _experiments: dict[str, Experiment] = field(default_factory=dict, repr=False)
 
     @classmethod
-    def from_config(cls, content: Block, *, name: str = "") -> "Study":
+    def from_config(cls, content: Block, *, name: str = "") -> Study:
         """Validate Snakemake's `config`, with all its experiments and its papers' studies.
 
         Args:
@@ -133,7 +133,7 @@ class Study:
             return self.all_folds
         return self.config.trained_folds
 
-    def with_paper_studies(self) -> list["Study"]:
+    def with_paper_studies(self) -> list[Study]:
         """Return this study, followed by those of its papers."""
         return [self, *self.paper_studies.ready.values()]
 
@@ -239,7 +239,7 @@ class Study:
         sides = zip(samples.fixed_shape_vox, samples.spacing_mm, strict=True)
         return tuple(side_vox * spacing_mm for side_vox, spacing_mm in sides)
 
-    def with_folders(self, folders: PathVariables, relocate: Callable[[str], str]) -> "Study":
+    def with_folders(self, folders: PathVariables, relocate: Callable[[str], str]) -> Study:
         """Return the study with other output folders. `relocate` moves them, and its papers'."""
         moved = {name: relocate(folders.resolve(path)) for name, path in folders}
         papers = {

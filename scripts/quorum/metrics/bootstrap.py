@@ -62,7 +62,7 @@ class Estimate:
     high: float
 
     @staticmethod
-    def from_resamples(values: FloatArray) -> "Estimate":
+    def from_resamples(values: FloatArray) -> Estimate:
         """Return the estimate from a statistic's value for each row of `Bootstrap.weights`.
 
         Args:
@@ -75,7 +75,7 @@ class Estimate:
         low, high = np.nanpercentile(resampled, INTERVAL)
         return Estimate(observed, float(low), float(high))
 
-    def scaled(self, factor: float) -> "Estimate":
+    def scaled(self, factor: float) -> Estimate:
         """Return the value and its interval times a positive factor, such as 100 for percent."""
         return Estimate(factor * self.value, factor * self.low, factor * self.high)
 
@@ -99,14 +99,14 @@ class Difference(Estimate):
     p_value: float
 
     @staticmethod
-    def from_resamples(values: FloatArray) -> "Difference":
+    def from_resamples(values: FloatArray) -> Difference:
         """Return the difference from its value for each row of `Bootstrap.weights`."""
         estimate = Estimate.from_resamples(values)
         return Difference(estimate.value, estimate.low, estimate.high, two_sided_p(values))
 
     def allowing_for_failures(
         self, values: FloatArray, num_patients: int, bounds: Bounds = DIFFERENCE
-    ) -> "Difference":
+    ) -> Difference:
         """Return it with an interval and a p value at least as large as with an unseen patient.
 
         Args:

@@ -48,7 +48,7 @@ class GridPoints:
         """Return each point's value in an array of the grid's shape: (points,)."""
         return array.take(self._flat_indices)
 
-    def distances_mm(self, other: "GridPoints", reach_mm: float = np.inf) -> FloatArray:
+    def distances_mm(self, other: GridPoints, reach_mm: float = np.inf) -> FloatArray:
         """Return each point's distance to the nearest of other points on its grid: (points,).
 
         From `reach_mm` on, it is infinite.
@@ -61,7 +61,7 @@ class GridPoints:
         return distances_mm
 
     @functools.cached_property
-    def _tree(self) -> "cKDTree":
+    def _tree(self) -> cKDTree:
         from scipy.spatial import cKDTree
 
         # On a grid, a balanced tree takes longer to build and is no quicker to search.
@@ -151,7 +151,7 @@ class GridMask:
         return self.surface_points.positions_mm
 
     @functools.cached_property
-    def surface_elements(self) -> "_SurfaceElements":
+    def surface_elements(self) -> _SurfaceElements:
         """The elements of its surface, or of its contour in 2D, at the corners between voxels."""
         flat_axes = (self.slice_axis,) if self.is_2d else ()
         spacing_mm = np.delete(self.spacing_mm, flat_axes)
@@ -193,7 +193,7 @@ class MaskPair:
     """The typical distance between two readers' surfaces, if known."""
 
     @property
-    def swapped(self) -> "MaskPair":
+    def swapped(self) -> MaskPair:
         """The same masks, with the subject as the reference."""
         return MaskPair(self.reference, self.subject, self.readers_distance_mm)
 

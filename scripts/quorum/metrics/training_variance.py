@@ -21,7 +21,7 @@ class Variance(NamedTuple):
     degrees_of_freedom: float
 
     @staticmethod
-    def between_seeds(scores: ArrayLike) -> "Variance | None":
+    def between_seeds(scores: ArrayLike) -> Variance | None:
         """Return that of a method's mean score, given each seed's; None for a single seed."""
         values = np.asarray(scores, float)
         if len(values) < 2:
@@ -29,7 +29,7 @@ class Variance(NamedTuple):
         return Variance(float(values.var(ddof=1)) / len(values), len(values) - 1)
 
     @staticmethod
-    def between_folds(differences: pd.Series, sizes: pd.Series) -> "Variance | None":
+    def between_folds(differences: pd.Series, sizes: pd.Series) -> Variance | None:
         """Return the jackknife variance of a pooled difference; None for a single fold.
 
         Both series are indexed by fold: its mean difference, or nan, and its number of samples.
@@ -45,7 +45,7 @@ class Variance(NamedTuple):
         return Variance((len(sums) - 1) * float(without_each.var(ddof=0)), num_effective - 1)
 
     @staticmethod
-    def between_patients(values: FloatArray, patients: ArrayLike) -> "Variance":
+    def between_patients(values: FloatArray, patients: ArrayLike) -> Variance:
         """Return the cluster-robust variance of the mean of (samples,) of several patients."""
         residuals = sum_by_patient(values - values.mean(), patients) / len(values)
         return Variance(len(residuals) * float(residuals.var(ddof=1)), len(residuals) - 1)

@@ -32,7 +32,7 @@ class Bounds(NamedTuple):
     highest: float
 
     @property
-    def of_difference(self) -> "Bounds":
+    def of_difference(self) -> Bounds:
         """Those of the difference between two such values."""
         return Bounds(self.lowest - self.highest, self.highest - self.lowest)
 

@@ -15,7 +15,7 @@ def predates_consensus_files(results: Path) -> bool:
     try:
         marker = json.loads((results / "source.json").read_bytes())
         stated = marker.get("results_format")
-    except (OSError, ValueError, AttributeError):
+    except OSError, ValueError, AttributeError:
         # Scripts that are called by hand write no marker.
         return False
     return RESULTS_FORMAT.checked_version(stated, results) == RESULTS_FORMAT.first_version

@@ -39,7 +39,7 @@ class Grid:
     """Figures and small tables, side by side as far as they fit."""
 
     macro: ClassVar = "grid"
-    figures: Sequence["RenderedChart"] = ()
+    figures: Sequence[RenderedChart] = ()
     tables: Sequence[Table] = ()
 
 

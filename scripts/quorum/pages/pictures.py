@@ -67,9 +67,7 @@ class PictureView:
     zoom_zyx: Sequence[float] = (1, 1, 1)
 
     @staticmethod
-    def around(
-        center_zyx: Sequence[int], side_px: int, spacing_mm: Sequence[float]
-    ) -> "PictureView":
+    def around(center_zyx: Sequence[int], side_px: int, spacing_mm: Sequence[float]) -> PictureView:
         """Return the planes through a voxel, in a window centred on it."""
         zoom = np.divide(spacing_mm, min(spacing_mm))
         start = (np.add(center_zyx, 0.5) * zoom).astype(int) - side_px // 2

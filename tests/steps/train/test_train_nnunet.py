@@ -498,7 +498,7 @@ def has_ended(process_id: str) -> bool:
     try:
         # Z is the state of a zombie.
         return "\tZ" in Path("/proc", process_id, "status").read_text()
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return True
 
 

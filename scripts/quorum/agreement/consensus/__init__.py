@@ -91,7 +91,7 @@ class ConsensusMethod(ABC):
         """
         return num_readers // 2 + 1
 
-    def for_readers(self, max_readers: int) -> "ConsensusMethod":
+    def for_readers(self, max_readers: int) -> ConsensusMethod:
         """Return the method as reports describe it, if no case has more readers than these."""
         return self
 

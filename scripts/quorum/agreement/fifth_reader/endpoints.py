@@ -92,7 +92,7 @@ class CaseVotes:
     structure: str
     votes: Votes
 
-    def select(self, readers: Sequence[str], models: Sequence[str] = ()) -> "CaseVotes":
+    def select(self, readers: Sequence[str], models: Sequence[str] = ()) -> CaseVotes:
         """Return it with only these masks, as `Votes.select` does."""
         return replace(self, votes=self.votes.select(readers, models))
 
@@ -132,7 +132,7 @@ class Criteria:
         """Return how well every two masks of a case agree: (masks, masks)."""
         return votes.pair_f1 if self.objects_iou else votes.pair_dice
 
-    def with_declared_lesions(self, names: Sequence[str] | None) -> "Criteria":
+    def with_declared_lesions(self, names: Sequence[str] | None) -> Criteria:
         """Return criteria that follow a folder's setting `lesions`, in place of `auto`."""
         if names is None or tuple(self.lesions) != ("auto",):
             return self
@@ -278,7 +278,7 @@ class ScoredCases:
     terms: FloatArray
 
     @staticmethod
-    def of(cases: Iterable[CaseVotes]) -> "ScoredCases":
+    def of(cases: Iterable[CaseVotes]) -> ScoredCases:
         """Score those of the cases that are testable."""
         testable = [case for case in cases if is_testable(case.votes)]
         num_readers = np.array([len(case.votes.readers) for case in testable])
@@ -294,7 +294,7 @@ class ScoredCases:
             names, patients, means.to_numpy(copy=True).reshape(-1, len(QUESTIONS), 3)
         )
 
-    def only(self, names: Iterable[str]) -> "ScoredCases":
+    def only(self, names: Iterable[str]) -> ScoredCases:
         """Return those with one of these names."""
         is_kept = self.names.isin(list(names))
         return ScoredCases(self.names[is_kept], self.patients[is_kept], self.terms[is_kept])
@@ -336,7 +336,7 @@ class ScoredCases:
             )
         return results
 
-    def p_inferior(self, endpoint: EndpointName, margin: float, study: "ScoredCases") -> float:
+    def p_inferior(self, endpoint: EndpointName, margin: float, study: ScoredCases) -> float:
         """Return the p value of a one-sided t test that these cases are beyond the margin.
 
         They are a subgroup of the `study`, whose variance between patients lets even a single

@@ -83,7 +83,7 @@ class _Subgroups:
     @staticmethod
     def test(
         subgroups: Mapping[str, Collection[str]], scored: ScoredCases, criteria: Criteria
-    ) -> "_Subgroups":
+    ) -> _Subgroups:
         """Test each subgroup, given by the names of its cases."""
         margins = criteria.margins.items()
         # Bonferroni's correction: among many subgroups, one looks bad by chance.

@@ -68,7 +68,7 @@ class ReaderDiagnostics:
     notes: tuple[str, ...]
 
     @staticmethod
-    def examine(all_cases: Sequence[CaseVotes], criteria: Criteria) -> "ReaderDiagnostics":
+    def examine(all_cases: Sequence[CaseVotes], criteria: Criteria) -> ReaderDiagnostics:
         """Examine the readers of these cases."""
         cases = readers_only(all_cases)
         num_read = Counter(name for case in cases for name in case.votes.readers)
@@ -130,7 +130,7 @@ class FailedCases:
     readers_share: float
 
     @staticmethod
-    def count(cases: Sequence[CaseVotes]) -> "FailedCases":
+    def count(cases: Sequence[CaseVotes]) -> FailedCases:
         """Count them. A case with several runs has failed if any of them has."""
         scored = [case for case in cases if case.votes.models and case.votes.sizes.any()]
         failed = [case for case in scored if _is_apart(case.votes)[-1, :-1].mean() > 0.5]
@@ -186,7 +186,7 @@ class CopiedMasks:
     problem: str | None
 
     @staticmethod
-    def find(cases: Sequence[CaseVotes], owner: str = "its") -> "CopiedMasks":
+    def find(cases: Sequence[CaseVotes], owner: str = "its") -> CopiedMasks:
         """Find them for the model of each case, which may be a reader in that role.
 
         `owner` is how the sentence says whose masks they are.

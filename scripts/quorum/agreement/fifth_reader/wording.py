@@ -84,7 +84,7 @@ class Statement:
     lacks_patients: bool
 
     @staticmethod
-    def of(model: str, rows: Sequence[Record]) -> "Statement":
+    def of(model: str, rows: Sequence[Record]) -> Statement:
         """Word a test's rows of the table `fifth_reader`, one per endpoint."""
         first = rows[0]
         answers = []
@@ -101,7 +101,7 @@ class Statement:
         return Statement(first["verdict"], _headline(model, rows), answers, remarks, lacks_patients)
 
     @staticmethod
-    def by_structure(model: str, rows: Sequence[Record]) -> dict[str, "Statement"]:
+    def by_structure(model: str, rows: Sequence[Record]) -> dict[str, Statement]:
         """Word a model's rows for any number of structures."""
         groups = groupby(rows, lambda row: row["structure"])
         return {structure: Statement.of(model, list(group)) for structure, group in groups}

@@ -46,12 +46,12 @@ class LesionScores:
     lesions: pd.DataFrame
     counts: pd.DataFrame
 
-    def where(self, column: str, values: Collection[object]) -> "LesionScores":
+    def where(self, column: str, values: Collection[object]) -> LesionScores:
         """Return the rows with some values in a column, such as those of one structure."""
         lesions, counts = (rows[rows[column].isin(values)] for rows in (self.lesions, self.counts))
         return LesionScores(lesions, counts)
 
-    def by_structure(self) -> dict[str, "LesionScores"]:
+    def by_structure(self) -> dict[str, LesionScores]:
         """Return each structure's scores by its name. Many are pooled, to keep a page short."""
         names = self.counts["structure"].unique()
         if len(names) > _MAX_NAMED_STRUCTURES:

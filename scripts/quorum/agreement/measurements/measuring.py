@@ -4,7 +4,6 @@ import math
 import statistics
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import TypeVar
 
 import numpy as np
 
@@ -20,8 +19,6 @@ from quorum.images.lesions import find_lesions
 from quorum.images.mask import Mask
 from quorum.images.settings import MIN_LESION, MinLesionSize
 from quorum.metrics.scale import UM_PER_MM, is_microscopic, pixel_size_mm
-
-_Marked = TypeVar("_Marked")
 
 
 @dataclass(frozen=True, eq=False)
@@ -118,9 +115,9 @@ def source_columns(name: str, kind: SourceType) -> Row:
     return {"source": name, "source_type": kind}
 
 
-def _sources(
-    readers: Mapping[str, _Marked], consensus: _Marked | None, models: Mapping[str, _Marked]
-) -> list[tuple[Row, _Marked]]:
+def _sources[MarkedT](
+    readers: Mapping[str, MarkedT], consensus: MarkedT | None, models: Mapping[str, MarkedT]
+) -> list[tuple[Row, MarkedT]]:
     """Return what each source has marked, after its columns. One reader has no consensus."""
     sources = [(source_columns(name, "reader"), each) for name, each in readers.items()]
     if consensus is not None and len(readers) > 1:

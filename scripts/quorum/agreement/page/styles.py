@@ -33,7 +33,7 @@ class Units:
     size_factor: float = 1.0
 
     @staticmethod
-    def of(unit: str, typical_mm3: float, *, is_2d: bool, pixel_mm: float = 1.0) -> "Units":
+    def of(unit: str, typical_mm3: float, *, is_2d: bool, pixel_mm: float = 1.0) -> Units:
         """Return the units for a structure of some size, given the column `unit` of its rows."""
         size_noun, power, num_axes = ("area", "²", 2) if is_2d else ("volume", "³", 3)
         if unit != "mm":

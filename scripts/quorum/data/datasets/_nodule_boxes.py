@@ -30,12 +30,12 @@ class NoduleBoxes(NamedTuple):
     texture: FloatArray
 
     @staticmethod
-    def without_readers(boxes: ArrayLike, texture: ArrayLike = np.nan) -> "NoduleBoxes":
+    def without_readers(boxes: ArrayLike, texture: ArrayLike = np.nan) -> NoduleBoxes:
         """Return nodules known without readers, such as pasted ones: `marked_by` is nan."""
         nodules = np.asarray(boxes, float).reshape(-1, 6)
         return NoduleBoxes(nodules, np.full(len(nodules), np.nan), np.full(len(nodules), texture))
 
-    def followed_by(self, other: "NoduleBoxes") -> "NoduleBoxes":
+    def followed_by(self, other: NoduleBoxes) -> NoduleBoxes:
         """Return these nodules, and then the others."""
         return NoduleBoxes(*(np.concatenate(pair) for pair in zip(self, other, strict=True)))
 

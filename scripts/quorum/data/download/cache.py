@@ -4,7 +4,7 @@ import os
 import tempfile
 from collections.abc import Callable
 from pathlib import Path, PurePosixPath
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import urlsplit
 
 import pooch
@@ -15,12 +15,10 @@ from quorum.core.http import HttpClient, TransferError
 
 _STALL_S = 60.0
 
-_Content = TypeVar("_Content")
 
-
-def read_published(
-    url: str, read: Callable[[Path], _Content], *, key: str | None, limit: int, fix: str
-) -> _Content:
+def read_published[ContentT](
+    url: str, read: Callable[[Path], ContentT], *, key: str | None, limit: int, fix: str
+) -> ContentT:
     """Return what `read` makes of a published file. It is downloaded unless the cache has it.
 
     Args:
@@ -59,7 +57,7 @@ def read_published(
         return cache.fetch(name, read_or_replace, download)
 
     try:
-        content: _Content = cache.fetch(name, read_or_replace, download)
+        content: ContentT = cache.fetch(name, read_or_replace, download)
     except OSError as error:
         raise InputError(
             f"the folder for cached downloads, {cache.abspath}, can't be written ({error})",

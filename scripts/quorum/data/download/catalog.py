@@ -122,7 +122,7 @@ def idc_collection(path: str | Path, name: str) -> IdcCollection:
     return entry
 
 
-def read_series_list(path: str | Path, name: str) -> "pd.DataFrame":
+def read_series_list(path: str | Path, name: str) -> pd.DataFrame:
     """Return the `series_list` of a catalogue's collection, with one row per series.
 
     Raises:

@@ -45,7 +45,7 @@ class DiskEstimate:
 
 
 def estimate_disk(
-    shards: "pd.DataFrame", *, concurrent: int, done: Iterable[str] = (), present_gb: float = 0.0
+    shards: pd.DataFrame, *, concurrent: int, done: Iterable[str] = (), present_gb: float = 0.0
 ) -> DiskEstimate:
     """Return how much disk space a download takes, and how much it still needs.
 

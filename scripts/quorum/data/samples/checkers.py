@@ -2,10 +2,10 @@
 
 import math
 from dataclasses import dataclass, field
+from typing import override
 
 import numpy as np
 import pandas as pd
-from typing import override
 
 from quorum.core.arrays import Array, BoolArray
 from quorum.core.tables import Row

@@ -38,7 +38,7 @@ class DataSetSize(Settings):
     @staticmethod
     def of(
         sizes: Collection[ImageSize], description: DataSetDescription, num_classes: int
-    ) -> "DataSetSize":
+    ) -> DataSetSize:
         """Return the size of a data set, given those of its images."""
         voxel_mm3 = math.prod(description.spacing_mm)
         files_vox = [math.prod(size.shape_vox) for size in sizes]
@@ -60,11 +60,11 @@ class DataSetSize(Settings):
         )
 
     @staticmethod
-    def read_if_known(path: Path) -> "DataSetSize":
+    def read_if_known(path: Path) -> DataSetSize:
         """Read the file; without a complete one, nothing is known."""
         try:
             return DataSetSize.model_validate_json(path.read_bytes())
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return DataSetSize()
 
 

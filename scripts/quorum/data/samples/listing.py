@@ -38,7 +38,7 @@ def has_samples(path: Path, samples: Iterable[ListedSample]) -> bool:
     """Return whether a file is a table `listed_samples` of exactly these samples."""
     try:
         return list(map(_to_row, read_listing(path))) == list(map(_to_row, samples))
-    except (InputError, KeyError):
+    except InputError, KeyError:
         return False
 
 

@@ -3,12 +3,11 @@
 Data sets import this module in dry runs, so it imports nothing slow.
 """
 
-
 import functools
 from collections.abc import Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeAlias, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeAlias, cast
 
 from pydantic import TypeAdapter
 
@@ -37,8 +36,6 @@ WHOLE_SCAN = "whole scan: "
 Covariate: TypeAlias = str | float | bool | None
 
 _NODULE_INFIX = "_nodule"
-
-_Recipe = TypeVar("_Recipe")
 
 
 class ImageSize(NamedTuple):
@@ -113,12 +110,12 @@ class ListedSample:
         """Whether it has masks that can score a model, as far as is known."""
         return not (self.is_sparse or self.is_unsegmented or self.dropped)
 
-    def recipe_as(self, recipe_type: type[_Recipe]) -> _Recipe:
+    def recipe_as[RecipeT](self, recipe_type: type[RecipeT]) -> RecipeT:
         """Return the recipe as the class that the data set listed it with."""
         if type(self.recipe) is recipe_type:
             return self.recipe
         # After a round trip through JSON, it is plain values, from which the class is rebuilt.
-        return cast(_Recipe, _type_adapter(cast(type, recipe_type)).validate_python(self.recipe))
+        return cast(RecipeT, _type_adapter(cast(type, recipe_type)).validate_python(self.recipe))
 
 
 @dataclass(frozen=True, eq=False)

@@ -327,7 +327,7 @@ class _ErrorKeepingFile(io.FileIO):
 
     _error: OSError | None = None
 
-    def write(self, content: "ReadableBuffer", /) -> int:
+    def write(self, content: ReadableBuffer, /) -> int:
         """Write all bytes unless an error has occurred, and always claim to have written them."""
         content_bytes = memoryview(content).cast("B")
         num_written = 0

@@ -70,7 +70,7 @@ CONSENSUS_VALUES = "consensus_values"
 
 def open_shards(
     paths: str | Path | Iterable[str | Path], consensus_files: Sequence[str | Path] = ()
-) -> "SampleSet":
+) -> SampleSet:
     """Return the samples of one or several shards, in the order of the paths.
 
     Args:
@@ -85,7 +85,7 @@ def open_shards(
     return SampleSet([paths] if isinstance(paths, str | Path) else paths, consensus_files)
 
 
-def digest_study(samples: "SampleSet", splits: Path) -> str:
+def digest_study(samples: SampleSet, splits: Path) -> str:
     """Return a SHA-256 of a study's samples, their labels and the table `splits`."""
     digest = hashlib.sha256(splits.read_bytes())
     contents = {**samples.attributes, **samples.columns}
@@ -534,7 +534,7 @@ class SampleSet:
         """Return whether `keep_in_memory` has been given these arrays of these samples."""
         return all(key in self._cache for key in itertools.product(names, indices))
 
-    def table(self) -> "pd.DataFrame":
+    def table(self) -> pd.DataFrame:
         """Return one row per sample: the columns that hold one value each, and its `shard`."""
         import pandas as pd
 

@@ -243,7 +243,7 @@ class SourceConfig(Settings):
     def prepare_listing(self, threads: int) -> None:
         """Read what `list_samples` will need, in parallel. Calling it is optional."""
 
-    def list_samples(self, tables: Mapping[str, Path]) -> "list[ListedSample]":
+    def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
         """Return all samples, with unique ids, including those that are known to be unusable.
 
         Args:
@@ -255,11 +255,11 @@ class SourceConfig(Settings):
         """
         raise NotImplementedError
 
-    def list_shard(self) -> "list[ListedSample]":
+    def list_shard(self) -> list[ListedSample]:
         """Return the samples in `root`, which holds only one shard of a downloaded collection."""
         return self.list_samples({})
 
-    def read_sample(self, listed: "ListedSample", context: "ReadContext") -> "Sample":
+    def read_sample(self, listed: ListedSample, context: ReadContext) -> Sample:
         """Return a whole image with its masks and labels, on its own grid.
 
         Raises:
@@ -267,7 +267,7 @@ class SourceConfig(Settings):
         """
         raise NotImplementedError
 
-    def read_lesion(self, listed: "ListedSample", context: "ReadContext") -> "AnnotatedLesion":
+    def read_lesion(self, listed: ListedSample, context: ReadContext) -> AnnotatedLesion:
         """Return the scan, the readers' masks and the centre of a lesion to cut a cube around.
 
         LIDC-IDRI's implementation is in `quorum.data.datasets.lidc.source`.
@@ -285,7 +285,7 @@ class SourceConfig(Settings):
             "null}'",
         )
 
-    def editable_files(self, listed: "ListedSample") -> list[Path]:
+    def editable_files(self, listed: ListedSample) -> list[Path]:
         """Return the files that a sample is made from, if users may correct or replace them.
 
         If their content changes, the sample's shard is made again. They must be in the
@@ -294,7 +294,7 @@ class SourceConfig(Settings):
         """
         return []
 
-    def image_files(self, listed: "ListedSample") -> list[Path]:
+    def image_files(self, listed: ListedSample) -> list[Path]:
         """Return those `editable_files` that hold the sample's image.
 
         By their content, a renamed sample keeps its part of the split. Without any, only its
@@ -302,7 +302,7 @@ class SourceConfig(Settings):
         """
         return []
 
-    def measure(self, listed: "ListedSample") -> "ImageSize":
+    def measure(self, listed: ListedSample) -> ImageSize:
         """Return an image's size and spacing, from its header if possible.
 
         The voxel size of the samples is chosen from these, unless the study sets it.
@@ -336,7 +336,7 @@ class SourceConfig(Settings):
         """Return the signs that some of the user's files have the wrong role, without paths."""
         return ()
 
-    def shortcuts(self, listed: "Sequence[ListedSample]") -> ShortcutBaseline | None:
+    def shortcuts(self, listed: Sequence[ListedSample]) -> ShortcutBaseline | None:
         """Return how well some samples' labels can be predicted without anatomy, if known."""
         return None
 
@@ -344,7 +344,7 @@ class SourceConfig(Settings):
         """Return the channels' units, the structures' labels and the readers' names, if known."""
         return Legend()
 
-    def sample_fields(self) -> "tuple[SampleField, ...]":
+    def sample_fields(self) -> tuple[SampleField, ...]:
         """Return a field for each value in the samples' `labels`."""
         return ()
 
@@ -352,7 +352,7 @@ class SourceConfig(Settings):
         """Return what else a shard's HDF5 attributes should say of how its samples were made."""
         return {}
 
-    def private_files(self, listed: "ListedSample") -> list[str]:
+    def private_files(self, listed: ListedSample) -> list[str]:
         """Return the files of a sample that `is_private`. No table may name them."""
         return []
 

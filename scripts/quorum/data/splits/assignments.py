@@ -45,15 +45,15 @@ class Assignments(BaseModel):
     parts: dict[str, _Part] = {}
     published_test: list[str] = []
     cases: dict[str, RecordedCase] = {}
-    ancestors: list["Assignments"] = []
+    ancestors: list[Assignments] = []
 
     @property
-    def lineage(self) -> list["Assignments"]:
+    def lineage(self) -> list[Assignments]:
         """This record and its ancestors, each without ancestors of its own."""
         return [self.model_copy(update={"ancestors": []}), *self.ancestors]
 
     @classmethod
-    def read(cls, path: Path) -> "Assignments":
+    def read(cls, path: Path) -> Assignments:
         """Read a file.
 
         Raises:
@@ -128,7 +128,7 @@ class Assignments(BaseModel):
             if (parts := {self.parts[earlier_id] for earlier_id in ids if earlier_id in self.parts})
         }
 
-    def binding_under(self, config: SplitConfig) -> "Assignments":
+    def binding_under(self, config: SplitConfig) -> Assignments:
         """Return the assignments that a split with these settings must keep.
 
         Another seed or number of folds resets the folds, but never the test set. A published
@@ -147,8 +147,8 @@ class Assignments(BaseModel):
         self,
         samples: Sequence[ListedSample],
         part_of: Mapping[str, str],
-        ancestors: Sequence["Assignments"],
-    ) -> "Assignments":
+        ancestors: Sequence[Assignments],
+    ) -> Assignments:
         """Return the record with the samples' patients in these parts, and these ancestors."""
         cases = {
             sample.sample_id: RecordedCase(sample.patient_id, sample.image_digest)

@@ -60,7 +60,7 @@ class DicomImage:
         for row in self.rows:
             row.reason, row.detail = reason, detail
 
-    def single_frames(self) -> list["DicomImage"]:
+    def single_frames(self) -> list[DicomImage]:
         """Return each frame of a loop as an image."""
         return [
             DicomImage(each, self.series, [_row_of_2d(self.first, each)])

@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from itertools import accumulate, product
-from typing import Generic, Self, TypeAlias, TypeVar
+from typing import Self, TypeAlias
 
 import pandas as pd
 
@@ -24,7 +24,6 @@ LinesByCase: TypeAlias = dict[str, frozenset[int]]
 
 LETTER = re.compile(r"[^\W\d_]")
 
-_Owner = TypeVar("_Owner", str, int)
 # Such as `left` in `left7`, or `l` in `p7l`; but not the letters of a hash.
 _NON_HEX_WORD = re.compile(r"(?![a-f]+(?:\d|_|\b))[^\W\d_]+")
 _CAMEL_CASE_GAP = re.compile(r"(?<=[a-z]{2})(?=[A-Z][a-z]{2})")
@@ -34,12 +33,12 @@ _SIDES = {"left": "l", "right": "r"}
 
 
 @dataclass(frozen=True, eq=False)
-class Names(Generic[_Owner]):
+class Names[OwnerT: (str, int)]:
     """What each case is called in one place, or each line of a table in one column."""
 
     source: str
     """The column, or a place such as `folder 2`."""
-    texts: Mapping[_Owner, str]
+    texts: Mapping[OwnerT, str]
     piece: str = ""
     """Such as `word 2` or `date`, unless the names are whole."""
 
@@ -47,7 +46,7 @@ class Names(Generic[_Owner]):
         return f"{self.piece} of {self.source}" if self.piece else self.source
 
     @functools.cached_property
-    def owners(self) -> dict[str, list[_Owner]]:
+    def owners(self) -> dict[str, list[OwnerT]]:
         """The cases or lines that have each name, in lower case and without an extension."""
         owners = defaultdict(list)
         for owner, text in self.texts.items():
@@ -64,7 +63,7 @@ class Names(Generic[_Owner]):
 
     def pieces(self) -> list[Self]:
         """Return each piece of these names, such as the first number in each."""
-        texts: dict[str, dict[_Owner, str]] = defaultdict(dict)
+        texts: dict[str, dict[OwnerT, str]] = defaultdict(dict)
         for name, owners in self.owners.items():
             for piece, text in _pieces(name):
                 texts[piece].update(dict.fromkeys(owners, text))

@@ -117,7 +117,7 @@ class CaseMasks:
         is_segmented = Mask.merge(drawn.geometry.shape, everything).to_array()
         return is_sparse(is_segmented & ~drawn.ignored, drawn.ignored)
 
-    def as_drawn(self) -> "CaseMasks":
+    def as_drawn(self) -> CaseMasks:
         """Return the structures on the slices that readers saw, without instances or a scan.
 
         Whatever counts slices must use these: a slice of an uneven series fills several even ones.
@@ -135,7 +135,7 @@ class CaseMasks:
             self.scan.geometry, by_structure, ignored, self.file_format, None, self.unusable
         )
 
-    def without(self, readers: Collection[str]) -> "CaseMasks":
+    def without(self, readers: Collection[str]) -> CaseMasks:
         """Return the masks of all but some readers or models."""
         by_structure = {
             structure: {reader: mask for reader, mask in masks.items() if reader not in readers}

@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from itertools import groupby, pairwise
 from pathlib import Path
-from typing import Self, TypeVar
+from typing import Self
 
 import numpy as np
 from pydicom.dataset import Dataset
@@ -65,9 +65,6 @@ from quorum.images.skipped_slices import POSSIBLE_KEY_SLICE_WIDTH, key_slices, s
 from quorum.images.usable_files import read_usable_image
 from quorum.images.volume_files import is_nifti
 from quorum.images.whole_series import uneven_slices
-
-_Item = TypeVar("_Item")
-_Result = TypeVar("_Result")
 
 # ASSUME: an image with a thousandth of its values below -500 is a CT that shows air (choice).
 _AIR_HU = -500
@@ -432,9 +429,9 @@ def mask_values(surveys: Iterable[CaseSurvey]) -> dict[str, MaskValues]:
     return {path: file for survey in surveys for path, file in survey.masks.items()}
 
 
-def _map(
-    work: Callable[[_Item], _Result], items: Sequence[_Item], threads: int, label: str
-) -> list[_Result]:
+def _map[ItemT, ResultT](
+    work: Callable[[ItemT], ResultT], items: Sequence[ItemT], threads: int, label: str
+) -> list[ResultT]:
     with ThreadPoolExecutor(threads) as pool:
         return list(progress(pool.map(work, items), label, len(items)))
 

@@ -33,7 +33,7 @@ class NewMask(NamedTuple):
     start: IntArray
 
     @staticmethod
-    def of(structure: Structure, mask: Mask) -> "NewMask":
+    def of(structure: Structure, mask: Mask) -> NewMask:
         """Return a mask whose voxels are all certain."""
         certain = np.broadcast_to(np.float32(1), mask.inside.shape)
         return NewMask(structure, mask.inside, certain, np.array([side.start for side in mask.box]))

@@ -25,7 +25,7 @@ class Volume(NamedTuple):
     values: Array
     geometry: Geometry
 
-    def averaged_for(self, grid: Geometry) -> "Volume":
+    def averaged_for(self, grid: Geometry) -> Volume:
         """Return the values averaged over voxels as large as a grid's, if those are larger."""
         return Volume(*average_to_voxel_size(self.values, self.geometry, grid))
 

@@ -7,7 +7,7 @@ their time. Each split counts only if its parts really repeat each other's posit
 import math
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterator, Sequence
-from typing import NamedTuple, TypeAlias, TypeVar
+from typing import NamedTuple, TypeAlias
 
 import numpy as np
 
@@ -23,7 +23,6 @@ from quorum.images.dicom.files import SliceHeader
 from quorum.images.limits import BadFile
 
 _Slices: TypeAlias = list[SliceHeader]
-_Label = TypeVar("_Label", bound=Hashable)
 
 CARDIAC_PHASE = "cardiac phase"
 RESPIRATORY_PHASE = "respiratory phase"
@@ -229,9 +228,9 @@ def _by_acquisition(slices: _Slices, digest: PixelDigest) -> list[_Slices]:
     return sorted([*volumes, rest], key=_first_number) if volumes else []
 
 
-def _repetitions(
-    slices: _Slices, label_of: Callable[[SliceHeader], _Label]
-) -> dict[_Label, _Slices]:
+def _repetitions[LabelT: Hashable](
+    slices: _Slices, label_of: Callable[[SliceHeader], LabelT]
+) -> dict[LabelT, _Slices]:
     """Return the slices by their labels, if these are several, and each repeats the largest."""
     groups = _group(slices, label_of)
     if len(groups) == 1:
@@ -271,7 +270,9 @@ def _numbered(word: str, volumes: Sequence[_Slices]) -> list[NamedVolume]:
     return [NamedVolume(f"{word} {number}", slices) for number, slices in enumerate(volumes, 1)]
 
 
-def _group(slices: _Slices, label_of: Callable[[SliceHeader], _Label]) -> dict[_Label, _Slices]:
+def _group[LabelT: Hashable](
+    slices: _Slices, label_of: Callable[[SliceHeader], LabelT]
+) -> dict[LabelT, _Slices]:
     groups = defaultdict(list)
     for header in slices:
         groups[label_of(header)].append(header)

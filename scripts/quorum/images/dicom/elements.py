@@ -77,7 +77,7 @@ def as_number(value: Any, default: float = math.nan) -> float:
     """Return a value as a finite number, or else the default."""
     try:
         number = float(value)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return default
     return number if math.isfinite(number) else default
 

@@ -91,7 +91,7 @@ class FrameSet:
         own_names = (self.name, _CYCLE.sub("phase", self.name))
         return bool(name) and name.casefold() in map(str.casefold, own_names)
 
-    def single_frames(self) -> list["FrameSet"]:
+    def single_frames(self) -> list[FrameSet]:
         """Return each frame of a loop as an image."""
         return [
             replace(self, frames=(frame,), name=f"frame {number}")

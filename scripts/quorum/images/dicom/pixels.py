@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 import numpy as np
 import pandas as pd
@@ -45,9 +45,6 @@ class _SliceRow(Protocol):
     intercept: float
     padding_value: int | None
     padding_limit: int | None
-
-
-_Slice = TypeVar("_Slice", _SliceRow, SliceHeader)
 
 
 def read_slices_hu(
@@ -258,9 +255,9 @@ def _reading_pixels(path: str | Path) -> AbstractContextManager[None]:
     return reading(f"the pixels of {path}", "a complete DICOM file", FETCH_AGAIN, BadFile)
 
 
-def _read_file(
-    path: Path, pixels: StoredPixels, rows: list[_Slice]
-) -> Iterator[tuple[_Slice, Array, BoolArray]]:
+def _read_file[SliceT: (_SliceRow, SliceHeader)](
+    path: Path, pixels: StoredPixels, rows: list[SliceT]
+) -> Iterator[tuple[SliceT, Array, BoolArray]]:
     """Yield slices of a file: the row, its stored values, and which are padding; raises BadFile."""
     shape = (rows[0].num_rows, rows[0].num_columns)
     tiles_per_side = pixels.shape[0] // shape[0] if pixels.is_mosaic else 1

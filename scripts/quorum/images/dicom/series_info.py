@@ -109,7 +109,7 @@ def names_contrast_agent(text: str) -> bool:
     return re.search(NO_AGENT_TEXTS, text.strip().upper()) is None
 
 
-def series_info(header: "Dataset") -> SeriesInfo:
+def series_info(header: Dataset) -> SeriesInfo:
     """Return what a header's `INFO_KEYWORDS` say. The fields about the slices stay empty."""
     number = _text(header, "SeriesNumber")
     study_date = _first_date(header, ["StudyDate", "SeriesDate", "AcquisitionDate"])
@@ -236,14 +236,14 @@ def _plain_name(info: SeriesInfo) -> str:
     return re.sub(r"[\W_]", "", unicodedata.normalize("NFKD", name)).upper()
 
 
-def _text(header: "Dataset", keyword: str) -> str:
+def _text(header: Dataset, keyword: str) -> str:
     try:
         return str(header.get(keyword) or "").strip()
     except ValueError:
         return ""
 
 
-def _first_date(header: "Dataset", keywords: Sequence[str]) -> datetime.date | None:
+def _first_date(header: Dataset, keywords: Sequence[str]) -> datetime.date | None:
     """Return the first valid date among some DICOM elements, as YYYYMMDD or YYYY.MM.DD."""
     for keyword in keywords:
         digits = re.sub(r"\D", "", _text(header, keyword))

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from functools import cache, lru_cache, partial
 from itertools import compress
 from pathlib import Path
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from markupsafe import Markup
 
@@ -58,8 +58,6 @@ HEAT_MAP_SCORES = "heat_map_scores"
 """These rows become a table once all masks are known, by `with_fixed_point`."""
 VOTES = "votes"
 """These rows only serve the fifth-reader test, and get no file."""
-
-_Object = TypeVar("_Object", bound=Instance)
 
 
 class _ScoredMasks(NamedTuple):
@@ -399,9 +397,9 @@ def _first_readings(case: FolderCase, readings: Iterable[str]) -> list[str]:
     return list(map(legend.reader_name, legend.first_readings(map(legend.readers.index, readings))))
 
 
-def _as_scored(
-    objects: Iterable[_Object], classes: Mapping[str, Sequence[str]], kind: ObjectKind
-) -> list[_Object]:
+def _as_scored[ObjectT: Instance](
+    objects: Iterable[ObjectT], classes: Mapping[str, Sequence[str]], kind: ObjectKind
+) -> list[ObjectT]:
     """Return objects under the names that their classes are scored by; for boxes, as boxes."""
     scored = []
     for each in objects:

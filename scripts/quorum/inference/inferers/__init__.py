@@ -7,7 +7,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import IO, Any, ClassVar, Generic, NamedTuple, Self, TypeVar
+from typing import IO, Any, ClassVar, NamedTuple, Self
 
 from quorum.core.errors import InputError
 from quorum.core.registry import Registry
@@ -22,9 +22,6 @@ from quorum.inference.page import ShownEnsemble
 from quorum.inference.preparation import NewImage, read_new_image
 from quorum.inference.scale import Scale
 
-_Image = TypeVar("_Image")
-_Model = TypeVar("_Model", bound=ModelDescription)
-
 
 class Options(NamedTuple):
     """The arguments of `Predictor.with_options`."""
@@ -34,7 +31,7 @@ class Options(NamedTuple):
     threshold: Threshold | None = None
 
 
-class Inferer(ABC, Generic[_Image]):
+class Inferer[ImageT](ABC):
     """Applies some ensembles to new images. Threads may share it."""
 
     @property
@@ -72,7 +69,7 @@ class Inferer(ABC, Generic[_Image]):
         return self
 
     @abstractmethod
-    def read(self, case: FolderCase, root: Path) -> _Image:
+    def read(self, case: FolderCase, root: Path) -> ImageT:
         """Read an image of `list_images`. This runs in another thread, ahead of `apply`.
 
         Raises:
@@ -80,7 +77,7 @@ class Inferer(ABC, Generic[_Image]):
         """
 
     @abstractmethod
-    def apply(self, image: _Image, storage: IO[bytes] | None) -> ImageResult:
+    def apply(self, image: ImageT, storage: IO[bytes] | None) -> ImageResult:
         """Return the result for an image.
 
         Args:
@@ -93,10 +90,10 @@ class Inferer(ABC, Generic[_Image]):
 
 
 @dataclass(frozen=True)
-class EnsembleInferer(Inferer[_Image], Generic[_Model, _Image]):
+class EnsembleInferer[ModelT: ModelDescription, ImageT](Inferer[ImageT]):
     """The inferer of one ensemble, whose networks run in torch or in ONNX Runtime."""
 
-    model: _Model
+    model: ModelT
     networks: Networks
     card: ModelCard
 
@@ -124,7 +121,7 @@ class EnsembleInferer(Inferer[_Image], Generic[_Model, _Image]):
             ShownEnsemble(model.name, card.title, self.kind, model.num_runs, card.ranking, scale)
         ]
 
-    def with_model(self, model: _Model) -> Self:
+    def with_model(self, model: ModelT) -> Self:
         """Return the inferer with another description of the same networks."""
         return replace(self, model=model)
 
@@ -133,7 +130,7 @@ class EnsembleInferer(Inferer[_Image], Generic[_Model, _Image]):
         return clinical_constants(clinical_columns(case, self.model), self.model)
 
 
-class WholeImageInferer(EnsembleInferer[_Model, NewImage]):
+class WholeImageInferer[ModelT: ModelDescription](EnsembleInferer[ModelT, NewImage]):
     """The base class for a task that sees whole images, prepared as in training."""
 
     def with_options(self, options: Options) -> Self:

@@ -38,7 +38,7 @@ class ImageWithGeometry:
     """(channel, z, y, x). Uncovered voxels repeat the nearest covered one."""
     geometry: Geometry
 
-    def crop(self, grid: Geometry) -> "ImageWithGeometry":
+    def crop(self, grid: Geometry) -> ImageWithGeometry:
         """Return the voxels whose centres are inside the extent of a parallel grid.
 
         Along an axis on which no centre does, the voxel nearest to the grid's middle is kept.

@@ -8,7 +8,6 @@ all its trainers, one of which needs torchvision, whose wheel doesn't work with 
 That is why the trainer is created here.
 """
 
-
 import json
 import os
 import sys

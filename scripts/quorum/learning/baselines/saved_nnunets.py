@@ -58,7 +58,7 @@ class NnunetKey(Settings):
         nnunet: NnUNetConfig,
         prediction: PredictionConfig,
         crop_vox: Sequence[int] | None,
-    ) -> "NnunetKey":
+    ) -> NnunetKey:
         """Return the key of a run, without its `code`. No image is read."""
         _, schedule = NNUNET_VARIANTS[variant]
         budget = [nnunet.epochs, nnunet.iterations_per_epoch, nnunet.batch_size]
@@ -84,7 +84,7 @@ class NnunetFiles(NamedTuple):
     record: Path
 
     @classmethod
-    def in_folder(cls, folder: Path) -> "NnunetFiles":
+    def in_folder(cls, folder: Path) -> NnunetFiles:
         """Return them as a saved run names them."""
         return cls(folder / "predictions.h5", folder / "record.json")
 
@@ -97,7 +97,7 @@ class NnunetFiles(NamedTuple):
         """Write the record."""
         write_text(self.record, json.dumps(record, indent=1, sort_keys=True) + "\n")
 
-    def copy_to(self, other: "NnunetFiles") -> None:
+    def copy_to(self, other: NnunetFiles) -> None:
         """Copy both."""
         for source, target in zip(self, other, strict=True):
             with atomic_file(target) as temporary:

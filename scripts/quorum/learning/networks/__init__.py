@@ -26,7 +26,6 @@ inputs are those of `forward`: (batch, channel, z, y, x), with z = 1 in 2D. An i
 with `blocks.added_inputs.prepare_inputs`.
 """
 
-
 from abc import abstractmethod
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Protocol, TypeAlias, runtime_checkable

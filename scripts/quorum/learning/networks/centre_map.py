@@ -1,8 +1,6 @@
 """A detector that maps where nodules are centred."""
 
-from typing import TYPE_CHECKING
-
-from typing import override
+from typing import TYPE_CHECKING, override
 
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.learning.networks.blocks.settings import Channels
@@ -34,7 +32,7 @@ class CentreMapConfig(NetworkConfig):
         return 2 ** len(self.channels)
 
     @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+    def make_module(self, num_inputs: int, num_outputs: int) -> nn.Module:
         from torch import nn
 
         from quorum.learning.networks.compact_unet.model import CompactUNet

@@ -1,8 +1,6 @@
 """A small classifier with a built-in explanation."""
 
-from typing import TYPE_CHECKING
-
-from typing import override
+from typing import TYPE_CHECKING, override
 
 from quorum.config.network import NETWORKS
 from quorum.learning.networks.blocks.stack_settings import StackConfig
@@ -20,7 +18,7 @@ class ClassMapConfig(StackConfig):
     kind = "classifier"
 
     @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+    def make_module(self, num_inputs: int, num_outputs: int) -> nn.Module:
         from quorum.learning.networks.blocks.stack import stack_classifier
 
         return stack_classifier(self, num_inputs, num_outputs)

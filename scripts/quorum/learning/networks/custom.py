@@ -37,7 +37,7 @@ class CustomNetworkConfig(UserClass, NetworkConfig):
     has_deep_supervision: bool = True
     """Whether the loss also gets its other segmentations, if it returns several."""
 
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+    def make_module(self, num_inputs: int, num_outputs: int) -> nn.Module:
         """Return an instance of the class, adapted to return Quorum's logits."""
         network = self.build_module(**self.offered_arguments(num_inputs, num_outputs))
         network.register_forward_hook(self.adapter(num_outputs))
@@ -51,7 +51,7 @@ class CustomNetworkConfig(UserClass, NetworkConfig):
             "out_channels": num_outputs,
         }
 
-    def adapter(self, num_outputs: int) -> "NetworkAdapter":
+    def adapter(self, num_outputs: int) -> NetworkAdapter:
         """Return the forward hook that turns the class's outputs into Quorum's logits."""
         from quorum.learning.networks.blocks.adapter import NetworkAdapter
 

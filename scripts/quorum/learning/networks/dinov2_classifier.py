@@ -1,8 +1,6 @@
 """A linear head on DINOv2."""
 
-from typing import TYPE_CHECKING
-
-from typing import override
+from typing import TYPE_CHECKING, override
 
 from quorum.config.network import NETWORKS
 from quorum.learning.networks.blocks.settings import Dinov2Config
@@ -24,7 +22,7 @@ class Dinov2ClassifierConfig(Dinov2Config):
     has_heat_maps = False
 
     @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+    def make_module(self, num_inputs: int, num_outputs: int) -> nn.Module:
         from quorum.learning.networks.blocks.dinov2 import NUM_FEATURES, Dinov2
         from quorum.learning.networks.blocks.heads import AveragingClassifier
 

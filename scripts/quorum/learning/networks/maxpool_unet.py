@@ -1,9 +1,8 @@
 """U-Net with max-pooling: MONAI's BasicUNet."""
 
-from typing import TYPE_CHECKING, Annotated, ClassVar
+from typing import TYPE_CHECKING, Annotated, ClassVar, override
 
 from pydantic import Field
-from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig, Sizes
 from quorum.learning.networks.blocks.settings import Channels, Dropout
@@ -33,7 +32,7 @@ class MaxPoolUNetConfig(NetworkConfig):
         return 16  # four poolings by two
 
     @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+    def make_module(self, num_inputs: int, num_outputs: int) -> nn.Module:
         from monai.networks.nets import BasicUNet
 
         return BasicUNet(

@@ -1,9 +1,8 @@
 """SegResNet: MONAI's implementation, without the paper's autoencoder."""
 
-from typing import TYPE_CHECKING, Annotated, ClassVar
+from typing import TYPE_CHECKING, Annotated, ClassVar, override
 
 from pydantic import Field, PositiveInt
-from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig, Sizes
 from quorum.learning.networks.blocks.settings import Dropout
@@ -40,7 +39,7 @@ class SegResNetConfig(NetworkConfig):
         return 2 ** (len(self.blocks_down) - 1)
 
     @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+    def make_module(self, num_inputs: int, num_outputs: int) -> nn.Module:
         from monai.networks.nets import SegResNet
 
         return SegResNet(

@@ -1,9 +1,8 @@
 """U-Net with strided convolutions and residual units: MONAI's UNet."""
 
-from typing import TYPE_CHECKING, ClassVar, Literal
+from typing import TYPE_CHECKING, ClassVar, Literal, override
 
 from pydantic import NonNegativeInt
-from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig, Sizes
 from quorum.config.types import Shape
@@ -49,7 +48,7 @@ class StridedUNetConfig(NetworkConfig):
         return multiply_strides(self.strides)
 
     @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+    def make_module(self, num_inputs: int, num_outputs: int) -> nn.Module:
         from monai.networks.nets import UNet
 
         return UNet(

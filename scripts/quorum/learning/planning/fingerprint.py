@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from itertools import combinations, cycle
 from statistics import fmean
-from typing import TYPE_CHECKING, NamedTuple, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 import numpy as np
 from pydantic import Field
@@ -42,7 +42,6 @@ if TYPE_CHECKING:
 Triple: TypeAlias = tuple[float, float, float]
 """Values along z, y and x."""
 
-_Case = TypeVar("_Case")
 
 EIGHT_BIT_WINDOW = (0.0, 255.0)
 
@@ -210,7 +209,7 @@ class Fingerprint(Settings):
         counts = (each.lesions.num_per_case for each in self.structures if each.lesions)
         return not self.object_kind and max(counts, default=0) >= _MIN_SEVERAL_LESIONS
 
-    def by_scale(self) -> list["Fingerprint"]:
+    def by_scale(self) -> list[Fingerprint]:
         """Return it once for each channel, as if that were alone, unless they share one scale."""
         is_shared = are_colours(self.channels) or self.window == EIGHT_BIT_WINDOW
         if is_shared or len(self.channels) < 2:
@@ -235,9 +234,7 @@ class _Measurement(NamedTuple):
     lesion_diameters_mm: list[float]
 
 
-def extract_fingerprint(
-    samples: "SampleSet", indices: Sequence[int], window: Windows
-) -> Fingerprint:
+def extract_fingerprint(samples: SampleSet, indices: Sequence[int], window: Windows) -> Fingerprint:
     """Return the fingerprint of some samples.
 
     Args:
@@ -272,7 +269,7 @@ def extract_fingerprint(
     return with_masks(of_images, samples, indices)
 
 
-def has_both_kinds(samples: "SampleSet", indices: list[int]) -> BoolArray:
+def has_both_kinds(samples: SampleSet, indices: list[int]) -> BoolArray:
     """Return whether enough of some samples have each structure, and lack it: (structure,)."""
     num_present = samples.is_present[indices].sum(axis=0)
     num_absent = samples.is_absent[indices].sum(axis=0)
@@ -280,9 +277,7 @@ def has_both_kinds(samples: "SampleSet", indices: list[int]) -> BoolArray:
     return are_enough
 
 
-def _median_intensities(
-    samples: "SampleSet", indices: Sequence[int]
-) -> dict[str, tuple[float, ...]]:
+def _median_intensities(samples: SampleSet, indices: Sequence[int]) -> dict[str, tuple[float, ...]]:
     medians = defaultdict(list)
     for index in spread_out([index for index in indices if samples.num_readers[index]]):
         image = samples.image(index)
@@ -294,7 +289,7 @@ def _median_intensities(
     return {name: tuple(np.median(rows, axis=0).tolist()) for name, rows in medians.items()}
 
 
-def _is_bright_colour(samples: "SampleSet", indices: Sequence[int]) -> bool:
+def _is_bright_colour(samples: SampleSet, indices: Sequence[int]) -> bool:
     if not are_colours(samples.channels):
         return False
     images = map(samples.image, spread_out(indices))
@@ -303,9 +298,7 @@ def _is_bright_colour(samples: "SampleSet", indices: Sequence[int]) -> bool:
     return bool(chroma >= _MIN_CHROMA and brightness >= _MIN_BRIGHTNESS)
 
 
-def _with_lesion_sizes(
-    data: Fingerprint, cubes: "SampleSet", indices: Sequence[int]
-) -> Fingerprint:
+def _with_lesion_sizes(data: Fingerprint, cubes: SampleSet, indices: Sequence[int]) -> Fingerprint:
     if not cubes.legend.lesions:
         return data.replace(are_cubes=True)
     lesions_vox = [Mask.of(cubes.label_map(index).values > 0).inside.shape for index in indices]
@@ -316,7 +309,7 @@ def _with_lesion_sizes(
     )
 
 
-def _with_structures(data: Fingerprint, images: "SampleSet", indices: Sequence[int]) -> Fingerprint:
+def _with_structures(data: Fingerprint, images: SampleSet, indices: Sequence[int]) -> Fingerprint:
     legend = images.legend
     segmented = [index for index in indices if images.num_readers[index]]
     fully_labelled = [index for index in segmented if not images.is_sparse[index]]
@@ -342,7 +335,7 @@ def _left_right_axis(plane: Plane) -> Axis:
     return axes[int(np.abs(plane)[:, 0].argmax())]
 
 
-def spread_out(cases: Sequence[_Case], limit: int = _MAX_MEASURED_CASES) -> list[_Case]:
+def spread_out[CaseT](cases: Sequence[CaseT], limit: int = _MAX_MEASURED_CASES) -> list[CaseT]:
     """Return at most `limit` cases, evenly spread from the first to the last."""
     positions = np.linspace(0, len(cases) - 1, min(len(cases), limit)).astype(int)
     return [cases[position] for position in positions]
@@ -386,7 +379,7 @@ def measure_structures(
     )
 
 
-def _find_left_right_pair(samples: "SampleSet", indices: Sequence[int]) -> tuple[str, str] | None:
+def _find_left_right_pair(samples: SampleSet, indices: Sequence[int]) -> tuple[str, str] | None:
     """Return the first two structures that may differ only in their laterality."""
     if not indices:
         return None
@@ -431,7 +424,7 @@ def _are_mirrored(boxes_mm: FloatArray, leftwards: FloatArray) -> bool:
     return bool((are_alike & are_level & are_apart).mean() > 0.5)
 
 
-def _completed_masks(samples: "SampleSet", index: int) -> LabelMap:
+def _completed_masks(samples: SampleSet, index: int) -> LabelMap:
     """Return a sample's masks. Sparse ones are completed, or they would seem thin and broken."""
     label_map = samples.label_map(index)
     if not samples.is_sparse[index] or samples.legend.object_kind:

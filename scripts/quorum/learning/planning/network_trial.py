@@ -3,7 +3,6 @@
 import contextlib
 import copy
 import functools
-import inspect
 import math
 from collections.abc import Sequence
 
@@ -12,6 +11,7 @@ from torch import Tensor, nn
 
 from quorum.config.training import TrainingConfig
 from quorum.config.types import Shape
+from quorum.config.user_class import parameters_of
 from quorum.core.errors import InputError, errors_of
 from quorum.core.logs import LOG
 from quorum.core.yaml_files import Block
@@ -117,17 +117,17 @@ class NetworkTrial:
             return True
         return False
 
-    def _variant(self, **changes: object) -> "NetworkTrial":
+    def _variant(self, **changes: object) -> NetworkTrial:
         return NetworkTrial(self._config.replace(**changes), self._num_inputs, self._num_outputs)
 
     def _arguments(self) -> Block:
-        parameters = inspect.signature(type(self._on_cpu)).parameters
+        parameters = parameters_of(type(self._on_cpu))
         defaults = {name: parameter.default for name, parameter in parameters.items()}
         return defaults | self._config.arguments(**self._offered)
 
     def _find_crop(
         self, refused_vox: Shape, max_vox: Shape | None
-    ) -> "tuple[NetworkTrial, Shape] | None":
+    ) -> tuple[NetworkTrial, Shape] | None:
         """Return the most similar crop that works. A 2D network can segment a volume's slices."""
         crops = self._likely_crops(refused_vox)
         crops.sort(key=lambda crop: math.dist(crop, refused_vox))

@@ -10,7 +10,7 @@ from torch.nn.functional import softplus
 from torch.optim import Adam, Optimizer
 
 from quorum.learning.networks.class_map import ClassMapConfig
-from quorum.learning.training.task import BatchT, CalibrationT, StepLosses, Task, TrainingContext
+from quorum.learning.training.task import Calibration, StepLosses, Task, TrainingContext
 
 # The critic is a submodule of the generator, so that checkpoints and model files hold both.
 _CRITIC = "critic"
@@ -18,7 +18,7 @@ _CRITIC = "critic"
 _ADAM_BETAS = (0.5, 0.999)
 
 
-class TaskWithCritic(Task[BatchT, CalibrationT]):
+class TaskWithCritic[BatchT, CalibrationT: Calibration](Task[BatchT, CalibrationT]):
     """A base class that comes before a generator's own task, and adds the critic to it.
 
     A subclass supplies `critic_inputs`, and adds `adversarial_loss` to its `loss`.

@@ -3,7 +3,7 @@
 import contextlib
 import os
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any, TypeAlias, TypeVar
+from typing import Any, TypeAlias
 
 import torch
 from torch import Tensor
@@ -15,7 +15,6 @@ from quorum.core.errors import InputError
 
 _REFUSAL = " does not have a deterministic implementation"
 _Sizes: TypeAlias = int | Sequence[int]
-_Number = TypeVar("_Number", int, float)
 
 
 def set_determinism(settings: TrainingConfig) -> None:
@@ -126,7 +125,9 @@ def _multiply_axes(maps: Tensor, matrices: Sequence[Tensor]) -> Tensor:
     return product.to(maps.dtype).contiguous()
 
 
-def _repeat(numbers: _Number | Sequence[_Number], num_axes: int) -> Sequence[_Number]:
+def _repeat[NumberT: (int, float)](
+    numbers: NumberT | Sequence[NumberT], num_axes: int
+) -> Sequence[NumberT]:
     return numbers if isinstance(numbers, Sequence) else [numbers] * num_axes
 
 

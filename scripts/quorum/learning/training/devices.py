@@ -28,7 +28,7 @@ CPU = torch.device("cpu")
 GPU = torch.device("cuda")
 APPLE_GPU = torch.device("mps")
 INSTALL_GUIDE = "https://pytorch.org/get-started/locally/"
-PINNED_TORCH = "torch==2.16.0"
+PINNED_TORCH = "torch==2.15.0"
 GPU_REMEDY = (
     f"uninstall torch, and install {PINNED_TORCH} in a build that fits the GPU and its driver "
     f"({INSTALL_GUIDE})"
@@ -299,7 +299,7 @@ def _driver_version() -> str | None:
         output = subprocess.check_output(
             argv, stderr=subprocess.DEVNULL, encoding="utf-8", timeout=_DRIVER_TIMEOUT_S
         )
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return None
     return next(iter(output.split()), None)
 

@@ -36,7 +36,7 @@ from quorum.learning.training.records import CompileTrial
 from quorum.learning.training.state import Checkpoint, TrainerState
 from quorum.learning.training.step_sequence import Steps, TrainingStep
 from quorum.learning.training.store import Store, Stores
-from quorum.learning.training.task import AnyTask, BatchT, Metrics, StepLosses, TrainingContext
+from quorum.learning.training.task import AnyTask, Metrics, StepLosses, TrainingContext
 from quorum.learning.training.transfer import initially_frozen_layers, set_trainable
 from quorum.learning.training.weight_average import WeightAverage
 
@@ -233,7 +233,7 @@ class Trainer:
             _seed_dropout(key.torch_seed(Stream.DROPOUT), self.device)
             yield batch
 
-    def backward(
+    def backward[BatchT](
         self, loss: Callable[[TrainingContext, BatchT], Tensor], batches: Iterable[BatchT]
     ) -> Tensor:
         """Compute the gradients of a loss for `update`, and return its mean over the batches."""

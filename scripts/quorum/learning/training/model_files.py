@@ -10,7 +10,7 @@ import textwrap
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TypeAlias, TypeVar
+from typing import TypeAlias
 
 import torch
 from pydantic import Field, InstanceOf
@@ -60,8 +60,6 @@ _PREDICTION_FIELDS = (
 )
 _PREDICTION_SETTINGS = ("method", "task", "network", "inputs", "crop_vox", "intensity_window")
 _MAX_MESSAGE_LENGTH = 300
-
-_Calibration = TypeVar("_Calibration", bound=Calibration)
 
 
 @dataclass(frozen=True)
@@ -127,7 +125,7 @@ class TrainedModel:
             ) from error
         return network.to(device).eval()
 
-    def calibration_as(self, kind: type[_Calibration]) -> _Calibration:
+    def calibration_as[CalibrationT: Calibration](self, kind: type[CalibrationT]) -> CalibrationT:
         """Return the calibration, typed as the class that the caller needs.
 
         Raises:

@@ -121,7 +121,7 @@ def _git_status(folder: Path, *flags: str) -> GitState | None:
             encoding="utf-8",
             timeout=_GIT_TIMEOUT_S,
         )
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return None
     # First `# branch.oid <commit>`, then other headers, then one line per changed file.
     commit_line, *other_lines = status.splitlines()

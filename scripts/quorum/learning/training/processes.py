@@ -10,7 +10,7 @@ import warnings
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from datetime import timedelta
-from typing import TYPE_CHECKING, TypeVar, cast
+from typing import TYPE_CHECKING, cast
 
 import torch
 from torch import Tensor, nn
@@ -31,7 +31,6 @@ WORKER_TIMEOUT_S = 900.0
 PEER_TIMEOUT = timedelta(minutes=30)
 
 _BACKEND_NAMES = ("gloo", "NCCL", "c10d")
-_Value = TypeVar("_Value")
 
 
 @dataclass(frozen=True)
@@ -44,7 +43,7 @@ class ProcessGroup:
     """
 
     device: torch.device
-    fabric: "Fabric | None" = None
+    fabric: Fabric | None = None
 
     @property
     def rank(self) -> int:
@@ -61,7 +60,7 @@ class ProcessGroup:
         """Whether this is the first process, which writes all files."""
         return self.rank == 0
 
-    def broadcast(self, value: _Value) -> _Value:
+    def broadcast[ValueT](self, value: ValueT) -> ValueT:
         """Return the first process's value."""
         return self.fabric.broadcast(value) if self.fabric else value
 

@@ -162,18 +162,18 @@ class ModelKey(Settings):
         """Return what counts, by dotted keys."""
         return self.run.effective_values() | self.digests.to_dict()
 
-    def differences(self, new: "ModelKey") -> list[str]:
+    def differences(self, new: ModelKey) -> list[str]:
         """Return the names of the `entries` that differ."""
         return differing_keys(self.entries(), new.entries())
 
-    def differs_only_in_code(self, new: "ModelKey") -> bool:
+    def differs_only_in_code(self, new: ModelKey) -> bool:
         """Return whether Quorum's code, which includes its planner, explains all differences."""
         if self.run.experiment.given_differences(new.run.experiment):
             return False
         settings = self.run.settings.effective_values() | new.run.settings.effective_values()
         return set(self.differences(new)) <= {"code", *settings}
 
-    def describe_changes(self, new: "ModelKey") -> str:
+    def describe_changes(self, new: ModelKey) -> str:
         """Return the `differences` in words, such as "max_steps was 400 and is 800"."""
         before, after = self.entries(), new.entries()
         names = self.differences(new)
@@ -215,7 +215,7 @@ class RunRecord(Settings):
     made_by: dict[str, JsonValue]
     """The step's `quorum.core.provenance.Provenance`."""
     digests: RunDigests | None = None
-    """Empty for a baseline, a linear probe up to 3.1, or a model that several sites trained together."""
+    """Empty for a baseline, a probe up to 3.1, or a model that several sites trained together."""
     study_digest: str | None = None
     """Of all the study's samples and its split, when the run was last trained or restored.
 
@@ -232,7 +232,7 @@ class RunRecord(Settings):
         """Time of all jobs of the run [s], the interrupted ones up to their last checkpoints."""
         return self.duration_s + self.training.earlier_sessions_s
 
-    def describe_mismatch(self, other: "RunRecord") -> str:
+    def describe_mismatch(self, other: RunRecord) -> str:
         """Return what changed between this run and another of its experiment; "" if nothing did."""
         if self.study_digest != other.study_digest:
             return _DIGEST_CHANGES["data"]

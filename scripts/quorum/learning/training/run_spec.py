@@ -166,7 +166,7 @@ class RunSpec(Settings):
             values["min_lesion"] = self.experiment.min_lesion.to_dict()
         return flatten(values) | self.settings.effective_values()
 
-    def with_settings(self, **changes: object) -> "RunSpec":
+    def with_settings(self, **changes: object) -> RunSpec:
         """Return the same run with some of its experiment's settings replaced."""
         experiment = self.experiment.replace(settings=self.settings.replace(**changes))
         return self.replace(experiment=experiment)

@@ -44,12 +44,12 @@ class RunFiles(NamedTuple):
     tensorboard: Path | None
 
     @classmethod
-    def in_folder(cls, folder: Path) -> "RunFiles":
+    def in_folder(cls, folder: Path) -> RunFiles:
         """Return them as the rule names them."""
         names = ("model.pt", "history.csv", "record.json", "tensorboard")
         return cls(*(folder / name for name in names))
 
-    def copy_to(self, other: "RunFiles") -> None:
+    def copy_to(self, other: RunFiles) -> None:
         """Copy those that exist. With hard links, overwriting one file would destroy both."""
         targets = {
             self.history: other.history,
@@ -102,7 +102,7 @@ class SavedModel:
         try:
             record = json.loads(read_text(self.files.record, _MAX_RECORD_MB))
             return str(Version(record["made_by"]["versions"]["quorum"]))
-        except (OSError, ValueError, LookupError, TypeError):
+        except OSError, ValueError, LookupError, TypeError:
             return "0"
 
     def read_keys(self) -> list[ModelKey]:
@@ -124,7 +124,7 @@ class SavedModel:
         try:
             has_same_size = self.files.model.stat().st_size == files.model.stat().st_size
             return has_same_size and _record_text(self.files.record) == _record_text(files.record)
-        except (FileNotFoundError, InputError, TypeError, ValueError):
+        except FileNotFoundError, InputError, TypeError, ValueError:
             return False
 
     def is_intact(self) -> bool:

@@ -61,7 +61,7 @@ class TrainerState:
     """Time up to the last checkpoint [s]."""
 
     @staticmethod
-    def from_state_dict(fields: StateDict) -> "TrainerState":
+    def from_state_dict(fields: StateDict) -> TrainerState:
         """Return the state whose `state_dict` this is."""
         return TrainerState(**fields | {"history": json.loads(fields["history"])})
 

@@ -76,12 +76,12 @@ class LabelCrops(NamedTuple):
     """Bit k is set if reader k + 1 drew it: (batch, value, structure), on the CPU."""
 
     @staticmethod
-    def of(masks: Mapping[str, Tensor]) -> "LabelCrops":
+    def of(masks: Mapping[str, Tensor]) -> LabelCrops:
         """Return the label maps among the `masks` of some crops."""
         return LabelCrops(masks["label_map"], masks["label_table"])
 
     @staticmethod
-    def of_consensus(masks: Mapping[str, Tensor], tables: Tensor) -> "LabelCrops":
+    def of_consensus(masks: Mapping[str, Tensor], tables: Tensor) -> LabelCrops:
         """Return the consensus of some crops, given their `Store.consensus_tables`."""
         return LabelCrops(masks.get(CONSENSUS_VALUES, masks["label_map"]), tables)
 
@@ -152,11 +152,11 @@ class Store(ABC):
         return self.columns[name][rows] > 0
 
     @abstractmethod
-    def to(self, device: Device) -> "Store":
+    def to(self, device: Device) -> Store:
         """Return the store with its arrays on another device."""
 
     @abstractmethod
-    def part(self, first: int, stop: int) -> "Store":
+    def part(self, first: int, stop: int) -> Store:
         """Return the samples from `first` to before `stop`."""
 
 
@@ -194,7 +194,7 @@ class MemoryStore(Store):
             defaults["reader_bits"] = (1 << self.columns["num_readers"].int()) - 1
         self.columns = defaults | self.columns
 
-    def to(self, device: Device) -> "MemoryStore":
+    def to(self, device: Device) -> MemoryStore:
         """Return the store with its arrays on another device."""
         # A batch has been pinned as it was read, and all samples would be too many to pin.
         is_async = copies_asynchronously(device)
@@ -203,12 +203,12 @@ class MemoryStore(Store):
         }
         return replace(self, arrays=arrays)
 
-    def pin_memory(self) -> "MemoryStore":
+    def pin_memory(self) -> MemoryStore:
         """Return the store in page-locked memory, so that copies to a GPU run asynchronously."""
         arrays = {name: array.pin_memory() for name, array in self.arrays.items()}
         return replace(self, arrays=arrays)
 
-    def part(self, first: int, stop: int) -> "MemoryStore":
+    def part(self, first: int, stop: int) -> MemoryStore:
         """Return the samples from `first` to before `stop`."""
         arrays = {name: array[first:stop] for name, array in self.arrays.items()}
         columns = {name: column[first:stop] for name, column in self.columns.items()}
@@ -262,7 +262,7 @@ class StreamedStore(Store):
                     # A copy, because each tensor in shared memory keeps a file open.
                     self.samples.keep_in_memory(name, index, array.numpy().copy())
 
-    def to(self, device: Device) -> "StreamedStore":
+    def to(self, device: Device) -> StreamedStore:
         """Return a store that loads its samples to another device."""
         return self._streamed(self.indices, device)
 
@@ -298,7 +298,7 @@ class StreamedStore(Store):
         sample_ids = [self.sample_id[row] for row in rows.tolist()]
         return MemoryStore(sample_ids, arrays, columns, self.shape_vox)
 
-    def _streamed(self, indices: Sequence[int], device: Device) -> "StreamedStore":
+    def _streamed(self, indices: Sequence[int], device: Device) -> StreamedStore:
         return StreamedStore(
             self.samples,
             indices,

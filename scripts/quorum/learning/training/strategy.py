@@ -23,11 +23,11 @@ class Strategy(StrategyConfig):
 
     def train(
         self,
-        task: "AnyTask",
-        data: "TrainingData",
-        hardware: "Hardware",
-        folders: "RunFolders",
-    ) -> "TrainingResult | None":
+        task: AnyTask,
+        data: TrainingData,
+        hardware: Hardware,
+        folders: RunFolders,
+    ) -> TrainingResult | None:
         """Train the task's network. Arguments, result and errors are those of `fit.train`."""
         raise NotImplementedError
 

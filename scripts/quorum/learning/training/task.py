@@ -6,13 +6,11 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import (
     TYPE_CHECKING,
     Any,
-    Generic,
     Literal,
     NamedTuple,
     Protocol,
     Self,
     TypeAlias,
-    TypeVar,
 )
 
 import numpy as np
@@ -77,10 +75,6 @@ class Calibration(Settings):
         return CalibrationSummary()
 
 
-BatchT = TypeVar("BatchT")
-CalibrationT = TypeVar("CalibrationT", bound=Calibration)
-
-
 class TrainingContext(Protocol):
     """What a task may use of the training loop during a step.
 
@@ -113,8 +107,8 @@ class TrainingContext(Protocol):
         sequence again.
         """
 
-    def backward(
-        self, loss: Callable[["TrainingContext", BatchT], Tensor], batches: Iterable[BatchT]
+    def backward[BatchT](
+        self, loss: Callable[[TrainingContext, BatchT], Tensor], batches: Iterable[BatchT]
     ) -> Tensor:
         """Compute the gradients of a loss for `update`, and return its mean over the batches.
 
@@ -137,7 +131,7 @@ class TrainingContext(Protocol):
         """
 
 
-class Task(Generic[BatchT, CalibrationT]):
+class Task[BatchT, CalibrationT: Calibration]:
     """What a network learns: its batches, its loss, and how it is validated and scored.
 
     A subclass names the types of its batch and of its calibration, and overrides at least
@@ -294,11 +288,11 @@ class Task(Generic[BatchT, CalibrationT]):
         """Return what the model needs besides its weights; by default, nothing."""
         return self.calibration_type()()  # type: ignore[return-value]
 
-    def score(self, predict: Predict, store: Store, calibration: CalibrationT) -> "pd.DataFrame":
+    def score(self, predict: Predict, store: Store, calibration: CalibrationT) -> pd.DataFrame:
         """Return the task's rows, with `sample_id`, for the samples of a held-out fold."""
         raise NotImplementedError
 
-    def outputs_to_explain(self, scores: "pd.DataFrame") -> dict[str, int]:
+    def outputs_to_explain(self, scores: pd.DataFrame) -> dict[str, int]:
         """Return, by sample id, the index of the output to explain, for the positive samples.
 
         Args:
@@ -307,8 +301,8 @@ class Task(Generic[BatchT, CalibrationT]):
         raise NotImplementedError
 
     def summarize(
-        self, scores: "pd.DataFrame", *, resamples: int, seed: int
-    ) -> dict[str, "pd.DataFrame"]:
+        self, scores: pd.DataFrame, *, resamples: int, seed: int
+    ) -> dict[str, pd.DataFrame]:
         """Return the task's result tables by the names of their schemas.
 
         Args:

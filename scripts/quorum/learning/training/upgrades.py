@@ -8,7 +8,6 @@ import hashlib
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Generic, TypeVar
 
 from packaging.version import Version
 
@@ -19,11 +18,9 @@ from quorum.core.paths import PACKAGE, SCRIPTS, WORKFLOW
 from quorum.images.legend import Channel
 from quorum.learning.training.run_spec import RunSpec
 
-_Training = TypeVar("_Training")
-
 
 @dataclass(frozen=True)
-class Fault(Generic[_Training]):
+class Fault[TrainingT]:
     """A mended fault, because of which some models are trained again, whatever `keep_models` says.
 
     Attributes:
@@ -34,7 +31,7 @@ class Fault(Generic[_Training]):
 
     last_release: str
     what: str
-    affects: Callable[[_Training], bool]
+    affects: Callable[[TrainingT], bool]
 
 
 def _has_several_units(channels: Sequence[Channel]) -> bool:
@@ -55,7 +52,9 @@ NNUNET_FAULTS: list[Fault[Sequence[Channel]]] = [
 ]
 
 
-def describe_fault(faults: Iterable[Fault[_Training]], release: str, training: _Training) -> str:
+def describe_fault[TrainingT](
+    faults: Iterable[Fault[TrainingT]], release: str, training: TrainingT
+) -> str:
     """Return what was wrong with a training by some release; "" if nothing is known."""
     for fault in faults:
         if Version(release) <= Version(fault.last_release) and fault.affects(training):

@@ -7,7 +7,6 @@ import tempfile
 import traceback
 from collections.abc import Callable, Iterator, Sequence
 from multiprocessing.reduction import ForkingPickler
-from typing import TypeVar
 
 import torch
 from torch import Tensor
@@ -16,23 +15,20 @@ from torch.utils.data import DataLoader, get_worker_info
 
 from quorum.learning.training import processes
 
-_Item = TypeVar("_Item")
-_Result = TypeVar("_Result")
-
 # Socket paths have at most 103 bytes (macOS; Linux: 107), minus what multiprocessing appends.
 _MAX_SOCKET_FOLDER_BYTES = 103 - len("/pymp-12345678/listener-12345678")
 # Smaller tensors are copied, which is quicker than sharing their memory.
 _MIN_SHARED_BYTES = 1 << 20
 
 
-def map_in_workers(
-    function: Callable[[_Item], _Result],
-    items: Sequence[_Item],
+def map_in_workers[ItemT, ResultT](
+    function: Callable[[ItemT], ResultT],
+    items: Sequence[ItemT],
     num_workers: int,
     *,
     prefetch_factor: int | None = None,
     pin_memory: bool = False,
-) -> Iterator[_Result]:
+) -> Iterator[ResultT]:
     """Yield `function(item)` for each item, in order. Its errors are raised as they are.
 
     Args:
@@ -44,7 +40,7 @@ def map_in_workers(
     """
     has_workers = num_workers > 0
     # Without batching, DataLoader calls `collate_fn` on each single item, in a worker.
-    loader: DataLoader[_Item] = DataLoader(
+    loader: DataLoader[ItemT] = DataLoader(
         items,  # type: ignore[arg-type]
         batch_size=None,
         collate_fn=functools.partial(_result_or_error, function),
@@ -61,7 +57,9 @@ def map_in_workers(
         yield result
 
 
-def _result_or_error(function: Callable[[_Item], _Result], item: _Item) -> _Result | Exception:
+def _result_or_error[ItemT, ResultT](
+    function: Callable[[ItemT], ResultT], item: ItemT
+) -> ResultT | Exception:
     """Return `function(item)`. In a worker process, return its error instead of raising it.
 
     DataLoader would change a raised error's type and message. `map_in_workers` raises it again.

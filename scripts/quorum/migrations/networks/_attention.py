@@ -1,7 +1,6 @@
 """Attention over volumes: tokens, positions and transformer layers."""
 
 from collections.abc import Sequence
-from typing import TypeVar
 
 import torch
 from torch import Tensor, nn
@@ -10,8 +9,6 @@ from torch.nn import functional
 # Both as in Vaswani 2017 (arXiv 1706.03762).
 _MAX_WAVELENGTH = 1e4
 _FEED_FORWARD_FACTOR = 4
-
-_Layer = TypeVar("_Layer", nn.TransformerEncoderLayer, nn.TransformerDecoderLayer)
 
 
 def to_tokens(features: Tensor) -> Tensor:
@@ -66,7 +63,9 @@ def transformer_decoder(width: int, *, depth: int, num_heads: int) -> nn.Transfo
     return nn.TransformerDecoder(_make_layer(nn.TransformerDecoderLayer, width, num_heads), depth)
 
 
-def _make_layer(layer_class: type[_Layer], width: int, num_heads: int) -> _Layer:
+def _make_layer[LayerT: (nn.TransformerEncoderLayer, nn.TransformerDecoderLayer)](
+    layer_class: type[LayerT], width: int, num_heads: int
+) -> LayerT:
     return layer_class(
         width,
         num_heads,

@@ -51,7 +51,7 @@ class StructureTest:
     @staticmethod
     def all_of(
         votes: pd.DataFrame, plan: AnalysisPlan, *, has_objects: bool = False
-    ) -> Iterator["StructureTest"]:
+    ) -> Iterator[StructureTest]:
         """Yield the tests of one experiment's and part's `votes`, wherever two readers drew."""
         for structure, rows in votes.groupby("structure", sort=False):
             whole = untruncated(rows)

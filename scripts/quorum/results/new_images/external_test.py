@@ -63,7 +63,7 @@ class ModelsUnderTest(NamedTuple):
     """A predictor with its runs, unless it was read from exported files."""
 
     predictor: Predictor
-    ensembles: "Sequence[Ensemble]" = ()
+    ensembles: Sequence[Ensemble] = ()
 
     @property
     def at_points(self) -> PointInferer | None:
@@ -329,7 +329,7 @@ def _without_training_cases(
     cases: list[FolderCase],
     folder: FolderDescription,
     predictor: Predictor,
-    ensembles: "Sequence[Ensemble]",
+    ensembles: Sequence[Ensemble],
     threads: int,
 ) -> tuple[list[FolderCase], list[str]]:
     """Return the cases, of which the training's are `dropped`, and what remains in doubt."""

@@ -64,7 +64,7 @@ def load_any_predictor(locations: Sequence[Path], threads: int) -> Predictor:
 
 
 def open_any_predictor(
-    files: Sequence[Path], ensembles: "Sequence[Ensemble]", threads: int
+    files: Sequence[Path], ensembles: Sequence[Ensemble], threads: int
 ) -> Predictor:
     """Return `load_any_predictor` for the models of `find_models`."""
     if ensembles and ensembles[0].reads_chest_cts:
@@ -72,7 +72,7 @@ def open_any_predictor(
     return open_predictor(files, ensembles, threads)
 
 
-def find_models(locations: Sequence[Path], threads: int) -> tuple[list[Path], "list[Ensemble]"]:
+def find_models(locations: Sequence[Path], threads: int) -> tuple[list[Path], list[Ensemble]]:
     """Return the files of a command's models and, unless these are exported, their ensembles.
 
     Raises:
@@ -89,9 +89,7 @@ def find_models(locations: Sequence[Path], threads: int) -> tuple[list[Path], "l
     return files, ensembles
 
 
-def open_predictor(
-    files: Sequence[Path], ensembles: "Sequence[Ensemble]", threads: int
-) -> Predictor:
+def open_predictor(files: Sequence[Path], ensembles: Sequence[Ensemble], threads: int) -> Predictor:
     """Return the predictor of the models of `find_models`: for whole images, or at points.
 
     Raises:
@@ -154,7 +152,7 @@ def exported_files(locations: Sequence[Path]) -> list[Path]:
     return [file for files in by_location for file in files]
 
 
-def _read_models(locations: Sequence[Path]) -> tuple[list[Path], "list[Ensemble]"]:
+def _read_models(locations: Sequence[Path]) -> tuple[list[Path], list[Ensemble]]:
     if files := exported_files(locations):
         return files, []
     from quorum.results.prediction.ensembles import load_ensembles

@@ -313,7 +313,7 @@ def _file_hashes(
             case = replace(case, images=tuple(str(start / path) for path in case.images))
         try:
             return {name: ImageSurveyor(start / root).survey(case).perceptual_hash}
-        except (Dropped, InputError, OSError):
+        except Dropped, InputError, OSError:
             return {}
 
     hashes: _Hashes = {}

@@ -1,7 +1,7 @@
 """Trained models as the networks of `quorum.inference`. Their export traces the same modules."""
 
 from collections.abc import Iterator, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
 import torch
@@ -16,12 +16,10 @@ from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.precision import choose_speed
 from quorum.results.prediction.graphs import RunGraph
 
-_Model = TypeVar("_Model", bound=ModelDescription)
 
-
-def load_networks(
-    graph: type[RunGraph[_Model]], models: Sequence[TrainedModel]
-) -> tuple[_Model, Networks]:
+def load_networks[ModelT: ModelDescription](
+    graph: type[RunGraph[ModelT]], models: Sequence[TrainedModel]
+) -> tuple[ModelT, Networks]:
     """Return the description of some runs of an experiment, and their graphs on the device."""
     description = graph.describe(models)
     return description, TorchNetworks(

@@ -79,7 +79,7 @@ class CubePredictions:
             by_click.append(PredictedMask(crop.click, crop.box, mask, probability))
         writer.put_cube(row, by_click)
 
-    def _crops(self, index: int) -> list["_Crop"]:
+    def _crops(self, index: int) -> list[_Crop]:
         clicks = click_points(self._samples, index, offsets_mm=self.offsets_mm)
         starts = crop_starts(clicks, self._crop_vox, self._samples.shape_vox)
         boxes = np.concatenate([starts, starts + self._crop_vox], axis=1)
@@ -129,7 +129,7 @@ class _Crop(NamedTuple):
         """Return the part of a sample's grid that is in the box z0 y0 x0 z1 y1 x1."""
         return sample.part(list(zip(self.box[:3], self.box[3:], strict=True)))
 
-    def with_context(self, shape_vox: tuple[int, int, int]) -> "_Crop":
+    def with_context(self, shape_vox: tuple[int, int, int]) -> _Crop:
         """Return the largest crop with the same centre that a cube of this shape holds."""
         starts, stops = self.box[:3], self.box[3:]
         margins = np.minimum(starts, shape_vox - stops)

@@ -30,8 +30,8 @@ NO_SCORE_LINES = "no_score.txt"
 TWO_READERS_LINES = "two_readers.txt"
 """The file in `ASSETS` with the very first line, on how two readers' masks were combined."""
 
-SECTIONS: "Registry[Section]" = Registry("section", "quorum.results", "report.sections")
-SUMMARIES: "Registry[Summary]" = Registry("summary", "quorum.results", "report.summaries")
+SECTIONS: Registry[Section] = Registry("section", "quorum.results", "report.sections")
+SUMMARIES: Registry[Summary] = Registry("summary", "quorum.results", "report.summaries")
 
 CARDS = ("model_card", "data_card", "methods")
 CHECKLISTS = ("claim", "tripod_ai", "dome")

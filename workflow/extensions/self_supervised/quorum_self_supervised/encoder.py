@@ -1,11 +1,11 @@
 """The base class of the convolutional encoders."""
 
 from abc import abstractmethod
+from typing import override
 
 import torch
 from torch import Tensor, nn
 from torch.nn import functional
-from typing import override
 
 from quorum.learning.networks.blocks.encoder import Encoder
 from quorum.learning.networks.blocks.tensors import spatial_mean

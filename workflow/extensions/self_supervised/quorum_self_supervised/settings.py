@@ -1,7 +1,8 @@
 """The settings that the encoders share."""
 
-from pydantic import PositiveInt
 from typing import override
+
+from pydantic import PositiveInt
 
 from quorum.config.network import NetworkConfig
 from quorum.learning.networks import FeatureSourceConfig

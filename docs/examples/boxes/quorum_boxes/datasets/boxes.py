@@ -51,7 +51,7 @@ class BoxesSource(SourceConfig):
             for number in range(2 * self.num_patients)
         ]
 
-    def read_sample(self, listed: ListedSample, context: "ReadContext") -> Sample:
+    def read_sample(self, listed: ListedSample, context: ReadContext) -> Sample:
         """Return a box with its label."""
         import numpy as np
 

@@ -28,7 +28,7 @@ class CorrectedScansConfig(LungScansConfig):
 
         return list_scans(self.require_root())
 
-    def read_sample(self, listed: ListedSample, context: "ReadContext") -> Sample:
+    def read_sample(self, listed: ListedSample, context: ReadContext) -> Sample:
         """Return a scan's lungs with their nodules."""
         from quorum.data.datasets.corrected_scans.scans import ScanWithMask, read_scan
 

@@ -1,6 +1,5 @@
 """A folder of your own images. Its files decide how it is read; see `quorum.folders`."""
 
-
 import functools
 import os
 from collections.abc import Mapping, Sequence

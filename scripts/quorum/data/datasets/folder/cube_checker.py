@@ -1,9 +1,9 @@
 """Check the cubes that were cut from a user's folder."""
 
 from dataclasses import dataclass
+from typing import override
 
 import numpy as np
-from typing import override
 
 from quorum.core.logs import LOG
 from quorum.data.datasets.folder import FolderSource

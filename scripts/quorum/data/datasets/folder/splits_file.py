@@ -46,7 +46,7 @@ class SplitsFile:
     part_of: dict[str, str]
 
     @classmethod
-    def read(cls, path: Path) -> "SplitsFile":
+    def read(cls, path: Path) -> SplitsFile:
         """Read a file, and check that each fold trains on exactly the cases outside its `val`.
 
         Raises:

@@ -5,7 +5,7 @@ import json
 import os
 from collections.abc import Callable, Iterable
 from pathlib import Path
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from quorum.config.cohort import SplitConfig
 from quorum.config.samples import MAX_SHARDS
@@ -35,8 +35,6 @@ _NUM_FOLDS = SplitConfig().num_folds
 # ASSUME: a fold is only worth holding out if its score gets an interval (choice).
 _MIN_PATIENTS_TO_HOLD_OUT = MIN_PATIENTS * _NUM_FOLDS
 _COUNTS_FOLDER = Path(".snakemake", "patient_counts")
-
-_Result = TypeVar("_Result")
 
 
 class UsedFiles(NamedTuple):
@@ -158,7 +156,9 @@ def _may_be_sparse(query: _Query) -> bool:
     return bool(ignored) or query.settings.empty_slices == "not_drawn"
 
 
-def _cached(compute: Callable[..., _Result], query: _Query, *sets: frozenset[str]) -> _Result:
+def _cached[ResultT](
+    compute: Callable[..., ResultT], query: _Query, *sets: frozenset[str]
+) -> ResultT:
     """Return `compute(query, *sets)`, which is kept until a file or a setting changes.
 
     It is needed whenever Snakemake starts, but has to read all DICOM headers, or all masks.
@@ -167,7 +167,7 @@ def _cached(compute: Callable[..., _Result], query: _Query, *sets: frozenset[str
     cache = _COUNTS_FOLDER / sha256_text(json.dumps([state, *map(sorted, sets)]))
     if not cache.is_file():
         write_text(cache, json.dumps(compute(query, *sets)))
-    result: _Result = json.loads(cache.read_text(encoding="utf-8"))
+    result: ResultT = json.loads(cache.read_text(encoding="utf-8"))
     return result
 
 

@@ -78,7 +78,7 @@ class SeriesGroups:
     is_unresolved: list[bool] = field(default_factory=list)
     decisions: list[Decision] = field(default_factory=list)
 
-    def extend(self, other: "SeriesGroups") -> None:
+    def extend(self, other: SeriesGroups) -> None:
         """Append the nodules and decisions of another part of the series."""
         self.nodules += other.nodules
         self.is_unresolved += other.is_unresolved

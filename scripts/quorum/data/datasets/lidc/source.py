@@ -69,7 +69,7 @@ class LidcNodulesConfig(SourceConfig):
 
         return list_selected_nodules(tables["nodules"], tables["contours"], tables["series"])
 
-    def read_lesion(self, listed: ListedSample, context: "ReadContext") -> "AnnotatedLesion":
+    def read_lesion(self, listed: ListedSample, context: ReadContext) -> AnnotatedLesion:
         """Return a nodule in its scan, with its readers' contours as masks."""
         from quorum.data.datasets.lidc.cubes import annotate_nodule
         from quorum.data.datasets.lidc.nodules import Nodule

@@ -117,7 +117,7 @@ class LidcScansConfig(LungScansConfig):
         listed = self.replace(known={}, ignore_regions={}).list_samples({})
         return [sample for sample in listed if sample.dropped != _NOT_IN_ROOT]
 
-    def read_sample(self, listed: ListedSample, context: "ReadContext") -> Sample:
+    def read_sample(self, listed: ListedSample, context: ReadContext) -> Sample:
         """Return a scan's lungs with their nodules; the coverage excludes `ignore_regions`."""
         from quorum.data.datasets.lidc_scans.scans import read_lung_scan
 

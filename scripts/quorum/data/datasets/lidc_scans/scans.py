@@ -58,7 +58,7 @@ class LungScan:
         """Its shape and spacing."""
         return ImageSize(self.image_hu.shape, tuple(self.geometry.spacing_mm))
 
-    def with_nodules(self, balls: Sequence[Ball]) -> "LungScan":
+    def with_nodules(self, balls: Sequence[Ball]) -> LungScan:
         """Return this scan with its nodules replaced by the balls; unchanged without balls."""
         return replace(self, nodules=balls_on_grid(balls, self.geometry)) if balls else self
 

@@ -37,7 +37,7 @@ class Luna16Config(LungScansConfig):
 
         return list_scans(self.require_root())
 
-    def read_sample(self, listed: ListedSample, context: "ReadContext") -> Sample:
+    def read_sample(self, listed: ListedSample, context: ReadContext) -> Sample:
         """Return a scan's lungs with their nodules."""
         from quorum.data.datasets.luna16.scans import Luna16Recipe, read_scan
 

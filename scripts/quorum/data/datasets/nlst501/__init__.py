@@ -49,7 +49,7 @@ class Nlst501Config(SourceConfig):
             return list_index(tables[INDEX_TABLE])
         return list_nodules(self.require_root())
 
-    def read_lesion(self, listed: ListedSample, context: "ReadContext") -> "AnnotatedLesion":
+    def read_lesion(self, listed: ListedSample, context: ReadContext) -> AnnotatedLesion:
         """Return a nodule in its scan, with the masks of its four reads."""
         from quorum.data.datasets.nlst501.nodules import read_nodule
 

@@ -58,7 +58,7 @@ class Node21Config(LidcNodulesConfig):
         samples = with_cubes(super().list_samples(tables), tables, folder)
         return with_benchmark_parts(samples) if self.published_split else samples
 
-    def read_lesion(self, listed: ListedSample, context: "ReadContext") -> "AnnotatedLesion":
+    def read_lesion(self, listed: ListedSample, context: ReadContext) -> AnnotatedLesion:
         """Return a nodule with its readers' masks. Its scan is NODE21's cube."""
         from quorum.data.datasets.node21.cubes import NoduleInCube, read_nodule
 

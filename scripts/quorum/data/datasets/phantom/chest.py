@@ -91,7 +91,7 @@ class Chest:
         """The distance from the lowest to the highest slice."""
         return self.top_mm - self.bottom_mm
 
-    def with_site(self, site: NoduleSite) -> "Chest":
+    def with_site(self, site: NoduleSite) -> Chest:
         """Return this chest with one more nodule."""
         return replace(self, sites=(*self.sites, site))
 

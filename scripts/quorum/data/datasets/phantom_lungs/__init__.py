@@ -40,7 +40,7 @@ class PhantomLungsConfig(LungScansConfig):
         names = [f"lungs{number:04d}" for number in range(self.num_scans)]
         return [ListedSample(sample_id=name, patient_id=name) for name in names]
 
-    def read_sample(self, listed: ListedSample, context: "ReadContext") -> Sample:
+    def read_sample(self, listed: ListedSample, context: ReadContext) -> Sample:
         """Return a phantom's lungs, with little of the chest wall."""
         from quorum.data.datasets.phantom_lungs.simulation import simulate_lungs
 

@@ -130,7 +130,7 @@ def refuse_chosen_labels(cases: Sequence[FolderCase], structures: Sequence[Struc
     )
 
 
-def _find_tables(query: FolderQuery, index: "_FileIndex") -> dict[Spreadsheet, _Listing]:
+def _find_tables(query: FolderQuery, index: _FileIndex) -> dict[Spreadsheet, _Listing]:
     """Return the tables that list images."""
     tables = {}
     for file in query.spreadsheets:
@@ -215,7 +215,7 @@ def _has_labels(table: pd.DataFrame, settings: FolderSettings) -> bool:
     return len(find_findings(columns)) > 1
 
 
-def _join_tables(tables: dict[Spreadsheet, pd.DataFrame], index: "_FileIndex") -> pd.DataFrame:
+def _join_tables(tables: dict[Spreadsheet, pd.DataFrame], index: _FileIndex) -> pd.DataFrame:
     """Return the only table, or train.csv and test.csv as one, indexed by their lines."""
     file, *other_files = tables
     table = tables[file]

@@ -3,11 +3,10 @@
 from abc import abstractmethod
 from collections.abc import Callable, Sequence
 from itertools import pairwise
-from typing import Literal, TypeAlias
+from typing import Literal, TypeAlias, override
 
 import torch
 from torch import Tensor, nn
-from typing import override
 
 from quorum.learning.networks.blocks.settings import Activation
 from quorum.learning.networks.blocks.tensors import resize_to

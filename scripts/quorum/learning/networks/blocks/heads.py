@@ -1,7 +1,5 @@
 """A classifier's head: global average pooling, with a class activation map."""
 
-from typing import Generic, TypeVar
-
 from torch import Tensor, nn
 
 from quorum.core.depth_axis import add_depth
@@ -9,10 +7,8 @@ from quorum.learning.networks.blocks.added_inputs import prepare_inputs
 from quorum.learning.networks.blocks.convolution import Layers
 from quorum.learning.networks.blocks.tensors import resize_to, spatial_mean
 
-_Features = TypeVar("_Features", bound=nn.Module)
 
-
-class AveragingClassifier(nn.Module, Generic[_Features]):
+class AveragingClassifier[FeaturesT: nn.Module](nn.Module):
     """Features, a linear layer at each position, and global average pooling.
 
     The linear layer comes before the pooling, so that its map explains the logit (Zhou 2016, arXiv
@@ -25,7 +21,7 @@ class AveragingClassifier(nn.Module, Generic[_Features]):
         dimensions: 2 or 3.
     """
 
-    def __init__(self, features: _Features, width: int, num_outputs: int, dimensions: int) -> None:
+    def __init__(self, features: FeaturesT, width: int, num_outputs: int, dimensions: int) -> None:
         super().__init__()
         self.dimensions = dimensions
         self.features = features

@@ -1,10 +1,9 @@
 """The inception block (Szegedy 2015, arXiv 1409.4842)."""
 
-from typing import NamedTuple
+from typing import NamedTuple, override
 
 import torch
 from torch import Tensor, nn
-from typing import override
 
 from quorum.learning.networks.blocks.convolution import Layers, make_activation
 from quorum.learning.networks.blocks.settings import Activation
@@ -21,7 +20,7 @@ class InceptionWidths(NamedTuple):
     after_pooling: int
 
     @classmethod
-    def sharing(cls, num_out: int) -> "InceptionWidths":
+    def sharing(cls, num_out: int) -> InceptionWidths:
         """Return widths that divide `num_out` output channels among the block's four paths.
 
         Kernel 3 gets a quarter, kernel 5 and pooling an eighth each, and kernel 1 the rest.

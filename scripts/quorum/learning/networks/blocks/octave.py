@@ -1,10 +1,9 @@
 """Octave convolution: channels at high and low resolution (Chen 2019, arXiv 1904.05049)."""
 
-from typing import NamedTuple
+from typing import NamedTuple, override
 
 import torch
 from torch import Tensor, nn
-from typing import override
 
 from quorum.learning.networks.blocks.convolution import Layers, Norm, make_activation
 from quorum.learning.networks.blocks.settings import Activation

@@ -1,10 +1,10 @@
 """A stack of blocks of one kind, which small classifiers and encoders begin with."""
 
 from itertools import pairwise
+from typing import override
 
 from monai.networks.blocks import Convolution, ResidualSELayer, ResidualUnit
 from torch import Tensor, nn
-from typing import override
 
 from quorum.learning.networks.blocks.convolution import ACTIVATIONS, Backbone, Layers
 from quorum.learning.networks.blocks.heads import AveragingClassifier

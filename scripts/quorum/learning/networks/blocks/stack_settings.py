@@ -1,9 +1,7 @@
 """The settings of networks that begin with a stack of similar blocks, and can share weights."""
 
 from math import prod
-from typing import TYPE_CHECKING
-
-from typing import override
+from typing import TYPE_CHECKING, override
 
 from quorum.learning.networks.blocks.settings import check_strides
 from quorum.learning.networks.blocks.stack_layout import StackLayout
@@ -22,7 +20,7 @@ class StackConfig(StackLayout):
         check_strides(self.name, self.channels, self.strides, between_levels=False)
         return prod(self.strides)
 
-    def make_backbone(self, num_inputs: int) -> "Backbone":
+    def make_backbone(self, num_inputs: int) -> Backbone:
         """Return the stack of blocks."""
         from quorum.learning.networks.blocks.stack import stack_classifier
 

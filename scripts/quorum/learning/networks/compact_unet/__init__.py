@@ -1,8 +1,6 @@
 """A U-Net that is quick on a CPU."""
 
-from typing import TYPE_CHECKING, ClassVar
-
-from typing import override
+from typing import TYPE_CHECKING, ClassVar, override
 
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.config.types import Shape
@@ -78,7 +76,7 @@ class CompactUNetConfig(FeatureSourceConfig):
         return multiply_strides(self._strides())
 
     @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+    def make_module(self, num_inputs: int, num_outputs: int) -> nn.Module:
         from quorum.learning.networks.compact_unet.model import CompactUNet
 
         strides = self._axis_strides()
@@ -87,7 +85,7 @@ class CompactUNetConfig(FeatureSourceConfig):
         )
 
     @override
-    def make_backbone(self, num_inputs: int) -> "Backbone":
+    def make_backbone(self, num_inputs: int) -> Backbone:
         from quorum.learning.networks.compact_unet.model import CompactUNet
 
         return CompactUNet(

@@ -4,12 +4,11 @@ import math
 from collections.abc import Sequence
 from functools import partial
 from itertools import chain, pairwise
-from typing import TypeAlias
+from typing import TypeAlias, override
 
 import torch
 from torch import Tensor, nn
 from torch.nn import functional
-from typing import override
 
 from quorum.learning.networks.blocks.convolution import (
     Backbone,

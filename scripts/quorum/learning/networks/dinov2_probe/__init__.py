@@ -1,9 +1,8 @@
 """A linear probe on frozen DINOv2 features, for 2D images and volumes."""
 
-from typing import Annotated, TypeAlias
+from typing import Annotated, TypeAlias, override
 
 from pydantic import Field, PositiveInt
-from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.config.types import Shape

@@ -1,9 +1,8 @@
 """nnU-Net's U-Net."""
 
-from typing import Annotated, ClassVar
+from typing import Annotated, ClassVar, override
 
 from pydantic import Field
-from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig, Sizes
 from quorum.config.types import Shape

@@ -1,7 +1,8 @@
 """A detector that scores each position from a small receptive field."""
 
-from pydantic import PositiveInt
 from typing import override
+
+from pydantic import PositiveInt
 
 from quorum.config.network import NETWORKS, NetworkConfig
 

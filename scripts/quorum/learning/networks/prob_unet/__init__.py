@@ -1,9 +1,8 @@
 """The probabilistic U-Net."""
 
-from typing import ClassVar
+from typing import ClassVar, override
 
 from pydantic import NonNegativeFloat, NonNegativeInt, PositiveInt
-from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.core.yaml_files import Block

@@ -92,7 +92,7 @@ class _Gaussian(nn.Module):
         self.encoder = _compact_unet(config, config.latent_channels, num_inputs, 1).features
         self.head = nn.Linear(config.latent_channels[-1], 2 * config.num_latents)
 
-    def forward(self, image: Tensor) -> "Independent[Normal]":
+    def forward(self, image: Tensor) -> Independent[Normal]:
         """Return the distribution of (batch, latent) for images (batch, channel, z, y, x)."""
         deepest = self.encoder.levels(image)[-1]
         # In 16 bits, the divergence of two narrow distributions would be rounding error.

@@ -1,9 +1,8 @@
 """RetinaNet."""
 
-from typing import Annotated
+from typing import Annotated, override
 
 from pydantic import Field, PositiveFloat, PositiveInt
-from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
 

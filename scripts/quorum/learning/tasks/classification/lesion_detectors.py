@@ -49,7 +49,7 @@ class Bags:
         """Return the bags of each image's patches (patch, feature)."""
         return cls(np.concatenate(images), np.array([len(image) for image in images]))
 
-    def select(self, is_kept: BoolArray) -> "Bags":
+    def select(self, is_kept: BoolArray) -> Bags:
         """Return some of the images."""
         return Bags(self.patches[is_kept.repeat(self.sizes)], self.sizes[is_kept])
 

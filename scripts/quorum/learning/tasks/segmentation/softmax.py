@@ -41,9 +41,7 @@ class ClassLabels(NamedTuple):
     """Whether a reader has looked for the structure: bool (batch, structure), on the CPU."""
 
     @staticmethod
-    def of(
-        crops: LabelCrops, targets: Tensor, has_reader: Tensor, is_valid: Tensor
-    ) -> "ClassLabels":
+    def of(crops: LabelCrops, targets: Tensor, has_reader: Tensor, is_valid: Tensor) -> ClassLabels:
         """Return the labels of some crops. Each head of a crop becomes a row of the batch.
 
         Args:
@@ -160,7 +158,7 @@ class SoftmaxOutput:
         return torch.where(is_counted, log_odds, _MIN_LOG_SHARE), target, is_counted.float()
 
     @functools.cached_property
-    def _summary(self) -> "_Summary":
+    def _summary(self) -> _Summary:
         slabs = self._slabs()
         if len(slabs) == 1 and not self._is_compiled:
             # Other loss terms may need the same probabilities.
@@ -179,7 +177,7 @@ class SoftmaxOutput:
         likelihoods, squares = zip(*by_slab, strict=True)
         return _Summary(torch.cat(likelihoods, _SLAB_AXIS), torch.stack(squares).sum(0))
 
-    def _slabs(self) -> list["_Maps"]:
+    def _slabs(self) -> list[_Maps]:
         """Return the logits with their labels, in several parts if they are many."""
         if self._maps.logits.numel() <= _MAX_WHOLE_VALUES:
             return [self._maps]

@@ -45,7 +45,7 @@ from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.store import LabelCrops, Store, Stores, consensus_column
 from quorum.learning.training.task import (
     AnyTask,
-    CalibrationT,
+    Calibration,
     Metrics,
     Monitor,
     Task,
@@ -93,11 +93,11 @@ class SegmentationBatch(NamedTuple):
         target = self.target * self.counted
         return torch.stack([predicted * target, predicted + target]).sum((1, 3, 4, 5))
 
-    def at(self, points: SampledPoints) -> "SegmentationBatch":
+    def at(self, points: SampledPoints) -> SegmentationBatch:
         """Return the batch with only the targets of some voxels."""
         return self._replace(target=points.select(self.target), counted=points.select(self.counted))
 
-    def by_sample(self) -> list["SegmentationBatch"]:
+    def by_sample(self) -> list[SegmentationBatch]:
         """Return a batch for each crop."""
         return list(map(SegmentationBatch, *(tensor.split(1) for tensor in self)))
 
@@ -151,13 +151,13 @@ class CategoricalBatch(NamedTuple):
         total = output.sum_by_class(shares) + in_masks
         return torch.stack([shared, total]).sum(1)[:, 1:]
 
-    def at(self, points: SampledPoints) -> "CategoricalBatch":
+    def at(self, points: SampledPoints) -> CategoricalBatch:
         """Return the batch with only the labels of some voxels."""
         classes, shares, is_labelled = self.labels
         labels = ClassLabels(points.select(classes), points.select(shares), is_labelled)
         return CategoricalBatch(self.inputs, labels, points.voxels_per_block)
 
-    def by_sample(self) -> list["CategoricalBatch"]:
+    def by_sample(self) -> list[CategoricalBatch]:
         """Return a batch for each crop."""
         labels = map(ClassLabels, *(tensor.chunk(len(self.inputs)) for tensor in self.labels))
         return list(map(CategoricalBatch, self.inputs.split(1), labels))
@@ -166,7 +166,7 @@ class CategoricalBatch(NamedTuple):
 AnySegmentationBatch: TypeAlias = SegmentationBatch | CategoricalBatch
 
 
-class SegmentationTask(Task[AnySegmentationBatch, CalibrationT]):
+class SegmentationTask[CalibrationT: Calibration](Task[AnySegmentationBatch, CalibrationT]):
     """What nodules and whole images share: the targets and the loss."""
 
     monitor = Monitor("dice", "max")

@@ -1,9 +1,8 @@
 """The network that version 3.0 called `bixnas`."""
 
-from typing import Literal, NamedTuple, TypeAlias
+from typing import Literal, NamedTuple, TypeAlias, override
 
 from pydantic import NonNegativeInt
-from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.learning.networks.blocks.settings import UNetChannels

@@ -1,9 +1,9 @@
 """The layers of BiX-Net."""
 
 from itertools import pairwise
+from typing import override
 
 from torch import Tensor, nn
-from typing import override
 
 from quorum.learning.networks.blocks.convolution import Layers, chain_blocks
 from quorum.learning.networks.blocks.tensors import resize_to

@@ -1,7 +1,8 @@
 """The network that version 3.0 called `mctrans`."""
 
-from pydantic import PositiveInt
 from typing import override
+
+from pydantic import PositiveInt
 
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.learning.networks.blocks.settings import UNetChannels

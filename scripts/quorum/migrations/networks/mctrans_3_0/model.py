@@ -2,10 +2,10 @@
 
 from collections.abc import Sequence
 from itertools import pairwise
+from typing import override
 
 import torch
 from torch import Tensor, nn
-from typing import override
 
 from quorum.learning.networks.blocks.convolution import Decoder, EncoderStages, Layers
 from quorum.migrations.networks._attention import (

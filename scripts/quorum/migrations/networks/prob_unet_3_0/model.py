@@ -105,7 +105,7 @@ class _Gaussian(nn.Module):
         self.encoder = nn.Sequential(*chain_blocks(block, widths, stride=2))
         self.head = nn.Linear(widths[-1], 2 * config.num_latents)
 
-    def forward(self, image: Tensor) -> "Independent[Normal]":
+    def forward(self, image: Tensor) -> Independent[Normal]:
         """Return the distribution of (batch, latent) for images (batch, channel, z, y, x)."""
         mean, log_sd = self.head(spatial_mean(self.encoder(image))).chunk(2, dim=1)
         sd = log_sd.clamp(_MIN_LOG_SD, _MAX_LOG_SD).exp()

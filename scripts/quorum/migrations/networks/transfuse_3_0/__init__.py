@@ -1,9 +1,9 @@
 """The network that version 3.0 called `transfuse`."""
 
 from math import lcm
+from typing import override
 
 from pydantic import PositiveInt
-from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.learning.networks.blocks.settings import Channels

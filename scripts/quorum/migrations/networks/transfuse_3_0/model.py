@@ -1,8 +1,9 @@
 """The layers of TransFuse."""
 
+from typing import override
+
 import torch
 from torch import Tensor, nn
-from typing import override
 
 from quorum.learning.networks.blocks.convolution import Decoder, EncoderStages, Layers, chain_blocks
 from quorum.learning.networks.blocks.tensors import resize_to

@@ -4,7 +4,6 @@ To add one, register a subclass of `PaperProtocol` in a module of this package, 
 `papers.protocols` of an extension. The Snakefile imports it, so `measure` imports what is slow.
 """
 
-
 import abc
 from typing import TYPE_CHECKING, ClassVar
 

@@ -1,9 +1,6 @@
 """Count the nodules that a study's inclusion criteria select."""
 
-
-from typing import TYPE_CHECKING
-
-from typing import override
+from typing import TYPE_CHECKING, override
 
 from quorum.config.cohort import CohortConfig
 from quorum.results.papers.protocols import PROTOCOLS, PaperProtocol

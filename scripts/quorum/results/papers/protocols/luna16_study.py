@@ -1,9 +1,6 @@
 """Train a detector on LUNA16's folds, and score its pooled candidates by the challenge's rules."""
 
-
-from typing import TYPE_CHECKING
-
-from typing import override
+from typing import TYPE_CHECKING, override
 
 from quorum.results.papers.protocols import PROTOCOLS, StudyProtocol
 

@@ -1,9 +1,6 @@
 """Count LIDC-IDRI's nodules by the number of readers who marked them."""
 
-
-from typing import TYPE_CHECKING, Literal
-
-from typing import override
+from typing import TYPE_CHECKING, Literal, override
 
 from quorum.results.papers.protocols import PROTOCOLS, PaperProtocol
 

@@ -1,9 +1,6 @@
 """How much the masks of two readers of the same nodule overlap."""
 
-
-from typing import TYPE_CHECKING, Literal
-
-from typing import override
+from typing import TYPE_CHECKING, Literal, override
 
 from quorum.results.papers.protocols import PROTOCOLS, PaperProtocol
 

@@ -1,9 +1,6 @@
 """Take a paper's figures from a study that segments."""
 
-
-from typing import TYPE_CHECKING
-
-from typing import override
+from typing import TYPE_CHECKING, override
 
 from quorum.results.papers.protocols import PROTOCOLS, StudyProtocol
 

@@ -5,7 +5,7 @@ Prediction with torch calls them, and the export to ONNX traces them.
 
 from collections.abc import Sequence
 from itertools import cycle
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 import torch
 from torch import Tensor, nn
@@ -20,10 +20,8 @@ from quorum.learning.training.devices import CPU
 from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.run_spec import CategoricalColumn
 
-_Model = TypeVar("_Model", bound=ModelDescription)
 
-
-class RunGraph(nn.Module, Generic[_Model]):
+class RunGraph[ModelT: ModelDescription](nn.Module):
     """One run, from crops of `NetworkImage.crop` (batch, channel, z, y, x) to its output.
 
     Args:
@@ -44,7 +42,7 @@ class RunGraph(nn.Module, Generic[_Model]):
         self._categories = ensemble.clinical
 
     @staticmethod
-    def describe(models: Sequence[TrainedModel]) -> _Model:
+    def describe(models: Sequence[TrainedModel]) -> ModelT:
         """Return all that the inferer needs to know of some runs of one experiment."""
         raise NotImplementedError
 

@@ -30,7 +30,7 @@ class Reconstruction(Settings):
     has_contrast_agent: bool = False
     """Whether the header names one."""
 
-    def is_like(self, other: "Reconstruction") -> bool:
+    def is_like(self, other: Reconstruction) -> bool:
         """Return whether slices, pixels, kernel and contrast agent are alike in both.
 
         Then a nodule's volumes can be compared without first matching the images' resolution.
@@ -42,7 +42,7 @@ class Reconstruction(Settings):
             and self.has_contrast_agent == other.has_contrast_agent
         )
 
-    def resampled(self, source: Geometry, grid: Geometry) -> "Reconstruction":
+    def resampled(self, source: Geometry, grid: Geometry) -> Reconstruction:
         """Return the reconstruction of an image that was resampled from `source` to `grid`."""
         thickness_mm = self.slice_thickness_mm
         if grid.spacing_mm[0] != source.spacing_mm[0]:
@@ -76,7 +76,7 @@ class Volume:
             return False
         return bool((self.image_hu[tuple(voxels.T)] != OUTSIDE_HU).all())
 
-    def between(self, first_lps_mm: ArrayLike, last_lps_mm: ArrayLike) -> "Volume":
+    def between(self, first_lps_mm: ArrayLike, last_lps_mm: ArrayLike) -> Volume:
         """Return the part of the volume between two corners; the first has the lower indices."""
         first_voxel = np.floor(self.geometry.lps_to_index(first_lps_mm)).astype(int)
         last_voxel = np.ceil(self.geometry.lps_to_index(last_lps_mm)).astype(int)
@@ -90,13 +90,13 @@ class Volume:
         )
         return replace(self, image_hu=image_hu, geometry=geometry)
 
-    def cube(self, center_lps_mm: ArrayLike, side_mm: float) -> "Volume":
+    def cube(self, center_lps_mm: ArrayLike, side_mm: float) -> Volume:
         """Return the part of the volume in a cube, cut off at the volume's borders."""
         half_diagonal_mm = self.geometry.direction @ np.full(3, side_mm / 2)
         center = np.asarray(center_lps_mm)
         return self.between(center - half_diagonal_mm, center + half_diagonal_mm)
 
-    def no_finer_than(self, spacing_mm: float) -> "Volume":
+    def no_finer_than(self, spacing_mm: float) -> Volume:
         """Return the volume with every spacing below `spacing_mm` resampled to `spacing_mm`."""
         own_spacing_mm = np.array(self.geometry.spacing_mm)
         if (own_spacing_mm >= spacing_mm).all():

@@ -54,7 +54,7 @@ class RiskFactors(Settings):
     lobes: dict[int, Lobe] = Field(default_factory=dict)
     """The lobe of some findings, by their numbers."""
 
-    def completed(self, age_years: float | None, sex: str) -> "RiskFactors":
+    def completed(self, age_years: float | None, sex: str) -> RiskFactors:
         """Return these factors, with a header's age and sex where none was given."""
         header_sex = sex if sex in ("female", "male") else None
         known_age_years = age_years if self.age_years is None else self.age_years

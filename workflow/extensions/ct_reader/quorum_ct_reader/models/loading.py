@@ -2,7 +2,6 @@
 
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TypeVar
 
 from quorum.core.data_kinds import check_model_suits, label_of
 from quorum.core.errors import InputError
@@ -15,8 +14,6 @@ from quorum_ct_reader.models.metadata import (
 )
 from quorum_ct_reader.models.network import Network
 from quorum_ct_reader.paths import PRETRAINED
-
-_Metadata = TypeVar("_Metadata", bound=Metadata)
 
 
 @dataclass(frozen=True)
@@ -34,7 +31,7 @@ class ScreeningModels:
         networks = (self.segmentation, self.rating, self.detection, self.masses)
         return [network for network in networks if network]
 
-    def for_clicks(self) -> "ScreeningModels":
+    def for_clicks(self) -> ScreeningModels:
         """Return only the networks that look at one location, not those that search the lungs."""
         return ScreeningModels(self.segmentation, self.rating)
 
@@ -63,7 +60,9 @@ def load_models(folder: str | Path | None = None, threads: int = 0) -> Screening
     """
     own_folder = Path(folder or PRETRAINED)
 
-    def load(kind: type[_Metadata], location: Path) -> Network[_Metadata] | None:
+    def load[MetadataT: Metadata](
+        kind: type[MetadataT], location: Path
+    ) -> Network[MetadataT] | None:
         path = location / f"{kind.role}.onnx"
         return Network(path, kind, threads) if path.is_file() else None
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Generic, Self, TypeVar
+from typing import Self
 
 import numpy as np
 import onnxruntime
@@ -13,10 +13,8 @@ from quorum.images.geometry import Geometry
 from quorum.inference.onnx_file import OnnxFile
 from quorum_ct_reader.models.metadata import Metadata
 
-_Metadata = TypeVar("_Metadata", bound=Metadata, covariant=True)
 
-
-class Network(Generic[_Metadata]):
+class Network[MetadataT: Metadata]:
     """A model's ONNX file, ready to run.
 
     Args:
@@ -29,7 +27,7 @@ class Network(Generic[_Metadata]):
             no GPU can be used.
     """
 
-    def __init__(self, path: Path, kind: type[_Metadata], threads: int = 0) -> None:
+    def __init__(self, path: Path, kind: type[MetadataT], threads: int = 0) -> None:
         self.path = path
         file = OnnxFile(path, threads)
         if file.metadata.name != kind.role:

@@ -3,7 +3,7 @@
 import copy
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import NamedTuple, Self, TypeVar
+from typing import NamedTuple, Self
 
 import numpy as np
 
@@ -37,8 +37,6 @@ from quorum_ct_reader.models.metadata import (
 from quorum_ct_reader.models.network import Network
 from quorum_ct_reader.reading import ScanReading
 
-_Metadata = TypeVar("_Metadata", bound=Metadata)
-
 
 class ChestRun(NamedTuple):
     """A run on the device that it runs on."""
@@ -50,7 +48,7 @@ class ChestRun(NamedTuple):
     networks: Networks
 
     @staticmethod
-    def of(path: Path, model: TrainedModel) -> "ChestRun":
+    def of(path: Path, model: TrainedModel) -> ChestRun:
         """Return the run of a model that was read from a file."""
         metadata = model_metadata(model)
         if segments_cubes(model):
@@ -60,7 +58,7 @@ class ChestRun(NamedTuple):
         return ChestRun(path, model, metadata, *load_networks(ScreeningGraph, [model]))
 
 
-class EnsembleNetwork(Network[_Metadata]):
+class EnsembleNetwork[MetadataT: Metadata](Network[MetadataT]):
     """The runs' mean output, at their mean threshold, computed by PyTorch.
 
     Segmenters are post-processed by their `joint_rule`.
@@ -72,7 +70,7 @@ class EnsembleNetwork(Network[_Metadata]):
     """
 
     def __init__(
-        self, runs: Sequence[ChestRun], kind: type[_Metadata], clinical: Mapping[str, Array]
+        self, runs: Sequence[ChestRun], kind: type[MetadataT], clinical: Mapping[str, Array]
     ) -> None:
         self.runs = runs
         self.clinical = clinical
@@ -133,7 +131,9 @@ def chest_models(
     If none of them finds lesions, or none segments them, the pretrained models do that.
     """
 
-    def join(kind: str, metadata: type[_Metadata]) -> Network[_Metadata] | None:
+    def join[MetadataT: Metadata](
+        kind: str, metadata: type[MetadataT]
+    ) -> Network[MetadataT] | None:
         return EnsembleNetwork(runs[kind], metadata, clinical) if kind in runs else None
 
     # A detector is shown with what it finds by itself.
@@ -146,7 +146,9 @@ def chest_models(
     )
 
 
-def several_runs(network: Network[_Metadata] | None) -> Sequence[Network[_Metadata]]:
+def several_runs[MetadataT: Metadata](
+    network: Network[MetadataT] | None,
+) -> Sequence[Network[MetadataT]]:
     """Return the runs of an ensemble; none if there aren't two to compare."""
     if isinstance(network, EnsembleNetwork) and len(network.runs) > 1:
         kind = type(network.metadata)

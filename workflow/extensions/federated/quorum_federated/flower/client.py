@@ -1,7 +1,7 @@
 """What a site does. It answers these messages in this order, and any other one ends it."""
 
 from collections.abc import Callable
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from flwr.app import RecordDict
 
@@ -35,16 +35,13 @@ class RoundTrainer(Protocol):
         """Return the weights after a round (from 0)."""
 
 
-_Trainer = TypeVar("_Trainer", bound=RoundTrainer)
-
-
-def take_part(
+def take_part[TrainerT: RoundTrainer](
     node: SuperNode,
     agreed: Assignment,
     greeting: Greeting,
     num_rounds: int,
-    start_training: Callable[[], _Trainer],
-) -> tuple[_Trainer, WeightVector]:
+    start_training: Callable[[], TrainerT],
+) -> tuple[TrainerT, WeightVector]:
     """Train in all rounds; return the trainer, and the final global weights.
 
     Raises:

@@ -11,7 +11,7 @@ A site that fails replies with Flower's `Error`, whose reason is a fixed text.
 
 import json
 from contextlib import AbstractContextManager
-from typing import Self, TypeVar
+from typing import Self
 
 import numpy as np
 from flwr.app import ArrayRecord, ConfigRecord, RecordDict
@@ -26,8 +26,6 @@ GREET = "query.greet"
 TRAIN = "train"
 FINISH = "evaluate"
 ABORT = "query.abort"
-
-_Document = TypeVar("_Document", bound=Settings)
 
 
 class Assignment(Settings):
@@ -85,7 +83,9 @@ def pack(document: Settings | None = None, weights: WeightVector | None = None) 
     return content
 
 
-def unpack_document(content: RecordDict, kind: type[_Document], sender: str) -> _Document:
+def unpack_document[DocumentT: Settings](
+    content: RecordDict, kind: type[DocumentT], sender: str
+) -> DocumentT:
     """Return a message's document; an InputError if it has none of this kind."""
     with reading_message(sender, Exception):
         document = json.loads(content.config_records["document"]["json"])

@@ -37,8 +37,8 @@ class FederatedConfig(FederatedSettings, Strategy):
             )
 
     def train(
-        self, task: "AnyTask", data: "TrainingData", hardware: "Hardware", folders: "RunFolders"
-    ) -> "TrainingResult":
+        self, task: AnyTask, data: TrainingData, hardware: Hardware, folders: RunFolders
+    ) -> TrainingResult:
         """Train at all sites, on this one machine."""
         from quorum_federated.sites import train_sites
 

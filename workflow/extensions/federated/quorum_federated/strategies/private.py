@@ -88,8 +88,8 @@ class PrivacyConfig(PrivacySettings, Strategy):
             )
 
     def train(
-        self, task: "AnyTask", data: "TrainingData", hardware: "Hardware", folders: "RunFolders"
-    ) -> "TrainingResult | None":
+        self, task: AnyTask, data: TrainingData, hardware: Hardware, folders: RunFolders
+    ) -> TrainingResult | None:
         """Train with clipped gradients and noise."""
         from quorum.learning.training.fit import train
 

@@ -62,7 +62,7 @@ class LowDoseConfig(SourceConfig):
         """Return one sample per scan."""
         return self.full_dose.list_samples(tables)
 
-    def read_sample(self, listed: ListedSample, context: "ReadContext") -> Sample:
+    def read_sample(self, listed: ListedSample, context: ReadContext) -> Sample:
         """Return a scan's lungs, with the same at a low dose as the label `low_dose`."""
         from quorum.core.seeding import seeded_rng
         from quorum_low_dose.dose import simulate_dose

@@ -1,8 +1,6 @@
 """Attention U-Net: MONAI's AttentionUnet."""
 
-from typing import TYPE_CHECKING, ClassVar
-
-from typing import override
+from typing import TYPE_CHECKING, ClassVar, override
 
 from quorum.config.network import NETWORKS, NetworkConfig, Sizes
 from quorum.config.types import Shape
@@ -44,7 +42,7 @@ class AttentionUNetConfig(NetworkConfig):
         return multiply_strides(self.strides)
 
     @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+    def make_module(self, num_inputs: int, num_outputs: int) -> nn.Module:
         from monai.networks.nets import AttentionUnet
 
         return AttentionUnet(

@@ -1,8 +1,6 @@
 """HighRes3DNet: MONAI's HighResNet."""
 
-from typing import TYPE_CHECKING
-
-from typing import override
+from typing import TYPE_CHECKING, override
 
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.learning.networks.blocks.settings import Dropout
@@ -23,7 +21,7 @@ class HighResNetConfig(NetworkConfig):
     """Probability of dropout."""
 
     @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+    def make_module(self, num_inputs: int, num_outputs: int) -> nn.Module:
         from monai.networks.nets import HighResNet
 
         return HighResNet(

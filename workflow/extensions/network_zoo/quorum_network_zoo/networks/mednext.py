@@ -1,9 +1,8 @@
 """MedNeXt: MONAI's implementation."""
 
-from typing import TYPE_CHECKING, Annotated, ClassVar
+from typing import TYPE_CHECKING, Annotated, ClassVar, override
 
 from pydantic import Field, PositiveInt
-from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig, Sizes
 
@@ -39,7 +38,7 @@ class MedNeXtConfig(NetworkConfig):
         return 2 ** len(self.blocks)
 
     @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+    def make_module(self, num_inputs: int, num_outputs: int) -> nn.Module:
         from monai.networks.nets import MedNeXt
 
         return MedNeXt(

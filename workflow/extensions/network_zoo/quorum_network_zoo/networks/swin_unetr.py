@@ -1,9 +1,8 @@
 """Swin UNETR: MONAI's implementation."""
 
-from typing import TYPE_CHECKING, ClassVar, TypeAlias
+from typing import TYPE_CHECKING, ClassVar, TypeAlias, override
 
 from pydantic import Field, PositiveInt
-from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig, Sizes
 from quorum.learning.networks.blocks.settings import Dropout
@@ -44,7 +43,7 @@ class SwinUNETRConfig(NetworkConfig):
         return 32  # patches of two voxels, halved in each stage
 
     @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+    def make_module(self, num_inputs: int, num_outputs: int) -> nn.Module:
         import torch
         from monai.networks.nets import SwinUNETR
 

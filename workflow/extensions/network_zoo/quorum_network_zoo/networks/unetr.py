@@ -1,10 +1,9 @@
 """UNETR: MONAI's implementation."""
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, ClassVar, Self
+from typing import TYPE_CHECKING, ClassVar, Self, override
 
 from pydantic import PositiveInt
-from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig, Sizes
 from quorum.config.types import Shape
@@ -73,7 +72,7 @@ class UNETRConfig(NetworkConfig):
             )
 
     @override
-    def make_module(self, num_inputs: int, num_outputs: int) -> "nn.Module":
+    def make_module(self, num_inputs: int, num_outputs: int) -> nn.Module:
         from monai.networks.nets import UNETR
 
         return UNETR(

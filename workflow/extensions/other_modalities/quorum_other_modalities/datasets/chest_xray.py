@@ -1,6 +1,5 @@
 """ChestX-ray14: chest X-rays with up to 14 findings; the whole collection or a published part."""
 
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path

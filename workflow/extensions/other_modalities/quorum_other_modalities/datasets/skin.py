@@ -1,6 +1,5 @@
 """HAM10000: photographs of skin lesions with diagnosis, age, sex and body site; some segmented."""
 
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path

@@ -6,7 +6,7 @@ if TYPE_CHECKING:
     from torch import Tensor
 
 
-def mean_over_voxels(losses: "Tensor", counted: "Tensor") -> "Tensor":
+def mean_over_voxels(losses: Tensor, counted: Tensor) -> Tensor:
     """Return the mean loss over the voxels where `counted` is 1; 0 if there is none.
 
     Both tensors are (batch, head, z, y, x).
@@ -14,7 +14,7 @@ def mean_over_voxels(losses: "Tensor", counted: "Tensor") -> "Tensor":
     return (losses * counted).sum() / counted.sum().clamp(min=1)
 
 
-def mean_over_heads(losses: "Tensor", counted: "Tensor") -> "Tensor":
+def mean_over_heads(losses: Tensor, counted: Tensor) -> Tensor:
     """Return the mean of one loss per sample and head, over those with a counted voxel.
 
     Both tensors start with the axes (batch, head); further axes of `losses` are averaged.

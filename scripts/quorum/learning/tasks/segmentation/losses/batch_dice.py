@@ -15,6 +15,6 @@ class BatchDiceLoss(DiceLoss):
 
     source = "Isensee 2021, nnU-Net (10.1038/s41592-020-01008-z)"
 
-    def _from_sums(self, overlap: "Tensor", total: "Tensor", num_counted: "Tensor") -> "Tensor":
+    def _from_sums(self, overlap: Tensor, total: Tensor, num_counted: Tensor) -> Tensor:
         as_one_sample = (sums.sum(0, keepdim=True) for sums in (overlap, total, num_counted))
         return super()._from_sums(*as_one_sample)

@@ -22,7 +22,7 @@ class BoundaryLoss(Loss):
 
     source = "Kervadec 2019, Boundary loss (arXiv 1812.07032), equation 5"
 
-    def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":
+    def __call__(self, logits: Tensor, target: Tensor, counted: Tensor) -> Tensor:
         """Return the mean of probability times distance; tensors are (batch, head, z, y, x)."""
         import torch
 
@@ -36,7 +36,7 @@ class BoundaryLoss(Loss):
         return mean_over_voxels(logits.sigmoid() * distance, counted)
 
 
-def signed_distance(mask: "BoolArray", covered: "BoolArray") -> "FloatArray":
+def signed_distance(mask: BoolArray, covered: BoolArray) -> FloatArray:
     """Return the distance to a mask's boundary [voxels]: negative inside, 0 without a boundary.
 
     All arrays are (z, y, x). Where the image has no data (`covered` is false), there may be

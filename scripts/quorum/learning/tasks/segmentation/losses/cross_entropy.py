@@ -30,14 +30,14 @@ class CrossEntropyLoss(Loss):
     balanced_share: float = Field(default=0.7, gt=0, le=1)
     """The share of the training after which these weights are equal."""
 
-    def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":
+    def __call__(self, logits: Tensor, target: Tensor, counted: Tensor) -> Tensor:
         """Return the mean over the counted voxels; all tensors are (batch, head, z, y, x)."""
         from torch.nn.functional import binary_cross_entropy_with_logits
 
         losses = binary_cross_entropy_with_logits(logits, target, reduction="none")
         return mean_over_voxels(losses, counted)
 
-    def categorical(self, output: "SoftmaxOutput") -> "Tensor":
+    def categorical(self, output: SoftmaxOutput) -> Tensor:
         """Return a mean in which small structures count more at first, or they never appear."""
         shares = output.labels.shares
         sizes_vox = output.sum_by_class(shares).sum(0)

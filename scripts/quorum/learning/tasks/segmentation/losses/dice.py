@@ -27,7 +27,7 @@ class DiceLoss(Loss):
     smoothing: PositiveFloat = SMOOTHING
     """What is added to the numerator and the denominator."""
 
-    def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":
+    def __call__(self, logits: Tensor, target: Tensor, counted: Tensor) -> Tensor:
         """Return the mean over samples and heads; all tensors are (batch, head, z, y, x)."""
         # The voxels that don't count are already background in both tensors.
         probability = logits.sigmoid().flatten(2)
@@ -36,7 +36,7 @@ class DiceLoss(Loss):
         total = (probability**2).sum(2) + (target**2).sum(2)
         return self._from_sums(overlap, total, counted.flatten(2).sum(2))
 
-    def categorical(self, output: "SoftmaxOutput") -> "Tensor":
+    def categorical(self, output: SoftmaxOutput) -> Tensor:
         """Return the same loss after a softmax, without one-hot masks or the background."""
         shares = output.labels.shares
         overlap = output.sum_by_class(shares * output.likelihoods)
@@ -44,7 +44,7 @@ class DiceLoss(Loss):
         num_counted = shares.flatten(1).sum(1, keepdim=True) * output.is_labelled
         return self._from_sums(overlap[:, 1:], total[:, 1:], num_counted)
 
-    def _from_sums(self, overlap: "Tensor", total: "Tensor", num_counted: "Tensor") -> "Tensor":
+    def _from_sums(self, overlap: Tensor, total: Tensor, num_counted: Tensor) -> Tensor:
         """All arguments are (batch, head)."""
         dice = (2 * overlap + self.smoothing) / (total + self.smoothing)
         return mean_over_heads(1 - dice, num_counted[..., None])

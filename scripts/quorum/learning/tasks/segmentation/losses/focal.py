@@ -20,7 +20,7 @@ class FocalLoss(Loss):
     gamma: NonNegativeFloat = 2.0
     """The exponent that reduces the loss of easy voxels; 0 gives the cross-entropy."""
 
-    def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":
+    def __call__(self, logits: Tensor, target: Tensor, counted: Tensor) -> Tensor:
         """Return the mean over the counted voxels; all tensors are (batch, head, z, y, x)."""
         from monai.losses import focal_loss
 

@@ -33,7 +33,7 @@ class LesionBalancedLoss(Loss):
     cross_entropy_factor: NonNegativeFloat = 10.0
     """The cross-entropy's weight beside the Dice loss. Most voxels are easy background."""
 
-    def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":
+    def __call__(self, logits: Tensor, target: Tensor, counted: Tensor) -> Tensor:
         """Return the loss of the batch; all tensors are (batch, head, z, y, x)."""
         from torch.nn.functional import binary_cross_entropy_with_logits
 

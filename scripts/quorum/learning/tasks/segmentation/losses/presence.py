@@ -20,7 +20,7 @@ class PresenceLoss(Loss):
 
     source = "after the max pooling of Oquab 2015 (10.1109/CVPR.2015.7298668)"
 
-    def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":
+    def __call__(self, logits: Tensor, target: Tensor, counted: Tensor) -> Tensor:
         """Return the mean over samples and heads; all tensors are (batch, head, z, y, x)."""
         from torch.nn.functional import binary_cross_entropy_with_logits
 

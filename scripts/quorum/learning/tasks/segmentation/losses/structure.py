@@ -24,13 +24,13 @@ class StructureLoss(Loss):
 
     source = "Wei 2020, F3Net (arXiv 1911.11445)"
 
-    def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":
+    def __call__(self, logits: Tensor, target: Tensor, counted: Tensor) -> Tensor:
         """Return the mean over samples and heads; all tensors are (batch, head, z, y, x)."""
         from torch.nn.functional import binary_cross_entropy_with_logits
 
         weights = counted * (1 + _BORDER_GAIN * (_local_mean(target) - target).abs())
 
-        def weighted_sum(values: "Tensor") -> "Tensor":
+        def weighted_sum(values: Tensor) -> Tensor:
             return (weights * values).flatten(2).sum(2)
 
         entropies = binary_cross_entropy_with_logits(logits, target, reduction="none")
@@ -42,7 +42,7 @@ class StructureLoss(Loss):
         return mean_over_heads(cross_entropy + 1 - iou, counted)
 
 
-def _local_mean(target: "Tensor") -> "Tensor":
+def _local_mean(target: Tensor) -> Tensor:
     """Return the mean in a window around each pixel. Beyond the image, the target counts as 0."""
     from torch.nn.functional import avg_pool2d
 

@@ -22,7 +22,7 @@ class TverskyLoss(Loss):
     beta: NonNegativeFloat = 0.7
     """The weight of false negatives."""
 
-    def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":
+    def __call__(self, logits: Tensor, target: Tensor, counted: Tensor) -> Tensor:
         """Return the mean over samples and heads; all tensors are (batch, head, z, y, x)."""
         from monai.losses import tversky
 

@@ -1,9 +1,6 @@
 """Score a detector's published candidates by LUNA16's rules."""
 
-
-from typing import TYPE_CHECKING
-
-from typing import override
+from typing import TYPE_CHECKING, override
 
 from quorum.results.papers.protocols import PROTOCOLS
 from quorum.results.papers.protocols.luna16_submission.settings import SubmissionSettings

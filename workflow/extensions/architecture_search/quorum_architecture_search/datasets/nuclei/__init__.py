@@ -1,6 +1,5 @@
 """Nuclei in H&E, as BiX-NAS uses them: MoNuSeg to train and to test on, and TNBC only to test."""
 
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar

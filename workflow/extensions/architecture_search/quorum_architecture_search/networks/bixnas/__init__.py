@@ -1,9 +1,8 @@
 """BiX-Net: the network that the search of BiX-NAS found."""
 
-from typing import ClassVar, Self
+from typing import ClassVar, Self, override
 
 from pydantic import PositiveInt, model_validator
-from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig, Sizes
 from quorum.config.types import Shape

@@ -1,10 +1,10 @@
 """The layers of BiX-Net. All maps are (batch, channel, z, y, x), without z in 2D."""
 
 from collections.abc import Mapping, Sequence
+from typing import override
 
 from torch import Tensor, nn
 from torch.nn import functional
-from typing import override
 
 from quorum.learning.networks.blocks.convolution import Layers
 from quorum_architecture_search.networks.bixnas import BiXNetConfig

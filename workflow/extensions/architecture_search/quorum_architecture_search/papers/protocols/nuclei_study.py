@@ -1,9 +1,6 @@
 """Train a network on MoNuSeg, and score it on MoNuSeg's test images and on TNBC."""
 
-
-from typing import TYPE_CHECKING
-
-from typing import override
+from typing import TYPE_CHECKING, override
 
 from quorum.results.papers.protocols import PROTOCOLS, StudyProtocol
 

@@ -1,10 +1,7 @@
 """Score the checkpoints of BiX-Net's authors on MoNuSeg's test images and on TNBC."""
 
-
 from pathlib import Path
-from typing import TYPE_CHECKING
-
-from typing import override
+from typing import TYPE_CHECKING, override
 
 from quorum.results.papers.protocols import PROTOCOLS, StudyProtocol
 

@@ -71,7 +71,7 @@ class CubesAndLungsConfig(LidcScansConfig):
         folder = expand_path(self.cubes, "source.cubes") if self.cubes else tables[DOWNLOADED_FILES]
         return scans + list_cubes(folder, reference, tables["nodules"])
 
-    def read_sample(self, listed: ListedSample, context: "ReadContext") -> Sample:
+    def read_sample(self, listed: ListedSample, context: ReadContext) -> Sample:
         """Return a cube, or a scan's lungs. The coverage leaves out the marks to ignore."""
         from quorum_ct_reader.datasets.cubes_and_lungs.images import read_marked
 

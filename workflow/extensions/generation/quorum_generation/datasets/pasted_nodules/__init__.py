@@ -84,7 +84,7 @@ class PastedNodulesConfig(PastingSettings):
             self.require_cut_outs_table()
         return samples
 
-    def read_sample(self, listed: ListedSample, context: "ReadContext") -> Sample:
+    def read_sample(self, listed: ListedSample, context: ReadContext) -> Sample:
         """Return a scan's lungs; a copy has nodules of other patients."""
         from quorum_generation.datasets.pasted_nodules.copies import make_sample
 

@@ -1,9 +1,8 @@
 """A conditional U-Net for inpainting."""
 
-from typing import Annotated, TypeAlias
+from typing import Annotated, TypeAlias, override
 
 from pydantic import Field
-from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
 

@@ -1,11 +1,11 @@
 """The layers of the conditional U-Net."""
 
 from itertools import pairwise
+from typing import override
 
 import torch
 from torch import Tensor, nn
 from torch.nn import functional
-from typing import override
 
 from quorum.learning.networks.blocks.convolution import Layers, upward_pairs
 from quorum_generation.networks.inpainting_unet import (

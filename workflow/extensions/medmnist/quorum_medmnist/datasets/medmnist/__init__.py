@@ -1,13 +1,10 @@
 """MedMNIST: 18 sets of small 2D images and volumes with classes, and a fixed split."""
 
-
 import functools
 from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING
-
-from typing import override
+from typing import TYPE_CHECKING, override
 
 from quorum.config.downloads import DownloadSource
 from quorum.data.samples.fields import TEXT, SampleField

@@ -1,9 +1,8 @@
 """DeepLabv3+."""
 
-from typing import Annotated
+from typing import Annotated, override
 
 from pydantic import Field, PositiveInt
-from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
 

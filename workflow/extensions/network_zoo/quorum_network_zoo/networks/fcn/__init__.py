@@ -1,9 +1,8 @@
 """FCN-8s."""
 
-from typing import Annotated
+from typing import Annotated, override
 
 from pydantic import Field
-from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.learning.networks.blocks.settings import Channels

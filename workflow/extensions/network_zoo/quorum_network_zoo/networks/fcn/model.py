@@ -1,7 +1,8 @@
 """The layers of FCN-8s."""
 
-from torch import Tensor, nn
 from typing import override
+
+from torch import Tensor, nn
 
 from quorum.learning.networks.blocks.convolution import Layers, chain_blocks
 from quorum_network_zoo.networks.fcn import FCNConfig

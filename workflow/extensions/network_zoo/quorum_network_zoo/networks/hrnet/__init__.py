@@ -1,9 +1,8 @@
 """HRNet."""
 
-from typing import ClassVar
+from typing import ClassVar, override
 
 from pydantic import PositiveInt
-from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig, Sizes
 from quorum.learning.networks.blocks.settings import Channels

@@ -2,10 +2,10 @@
 
 import functools
 from collections.abc import Sequence
+from typing import override
 
 import torch
 from torch import Tensor, nn
-from typing import override
 
 from quorum.learning.networks.blocks.convolution import (
     EncoderStages,

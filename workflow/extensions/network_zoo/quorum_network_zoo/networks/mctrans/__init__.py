@@ -1,8 +1,6 @@
 """MCTrans."""
 
-from typing import ClassVar
-
-from typing import override
+from typing import ClassVar, override
 
 from quorum.config.network import NETWORKS, Dimensions, NetworkConfig
 from quorum.core.yaml_files import Block

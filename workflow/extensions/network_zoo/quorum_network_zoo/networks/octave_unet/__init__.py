@@ -1,7 +1,8 @@
 """Octave U-Net."""
 
-from pydantic import Field
 from typing import override
+
+from pydantic import Field
 
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.learning.networks.blocks.settings import Channels

@@ -1,10 +1,10 @@
 """The layers of the octave U-Net."""
 
 from itertools import pairwise
+from typing import override
 
 import torch
 from torch import Tensor, nn
-from typing import override
 
 from quorum.learning.networks.blocks.convolution import Layers, upward_pairs
 from quorum.learning.networks.blocks.octave import OctaveConv

@@ -1,7 +1,8 @@
 """A U-Net that knows where its crop lies."""
 
-from pydantic import PositiveInt
 from typing import override
+
+from pydantic import PositiveInt
 
 from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.learning.networks.blocks.settings import Channels

@@ -1,9 +1,8 @@
 """PSPNet."""
 
-from typing import Annotated, ClassVar
+from typing import Annotated, ClassVar, override
 
 from pydantic import Field, PositiveInt
-from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig, Sizes
 

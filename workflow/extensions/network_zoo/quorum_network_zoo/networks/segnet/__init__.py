@@ -1,8 +1,6 @@
 """SegNet."""
 
-from typing import ClassVar
-
-from typing import override
+from typing import ClassVar, override
 
 from quorum.config.network import NETWORKS, NetworkConfig, Sizes
 from quorum.learning.networks.blocks.settings import Channels

@@ -1,9 +1,9 @@
 """The layers of SegNet."""
 
 from math import prod
+from typing import override
 
 from torch import Tensor, nn
-from typing import override
 
 from quorum.learning.networks.blocks.convolution import Layers, chain_blocks
 from quorum_network_zoo.networks.segnet import SegNetConfig

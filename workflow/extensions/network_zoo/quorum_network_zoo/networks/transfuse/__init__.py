@@ -1,9 +1,8 @@
 """TransFuse-S."""
 
-from typing import ClassVar
+from typing import ClassVar, override
 
 from pydantic import Field, PositiveFloat
-from typing import override
 
 from quorum.config.network import NETWORKS, Dimensions, NetworkConfig
 from quorum.config.types import Shape

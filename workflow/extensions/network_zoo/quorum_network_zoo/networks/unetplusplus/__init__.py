@@ -1,9 +1,8 @@
 """U-Net++."""
 
-from typing import Annotated, ClassVar
+from typing import Annotated, ClassVar, override
 
 from pydantic import Field
-from typing import override
 
 from quorum.config.network import NETWORKS, NetworkConfig, Sizes
 from quorum.learning.networks.blocks.settings import Channels, Dropout

@@ -1,9 +1,8 @@
 """VGG."""
 
-from typing import ClassVar
+from typing import ClassVar, override
 
 from pydantic import PositiveInt
-from typing import override
 
 from quorum.config.network import NETWORKS, Sizes
 from quorum.learning.networks.blocks.settings import Channels, check_same_length

@@ -1,6 +1,5 @@
 """CHASE_DB1: colour photographs of children's retinas, with vessels segmented by two readers."""
 
-
 import re
 from collections.abc import Mapping
 from dataclasses import replace

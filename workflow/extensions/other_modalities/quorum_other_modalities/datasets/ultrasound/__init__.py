@@ -1,6 +1,5 @@
 """BUSI: breast ultrasound images, normal or with a segmented benign or malignant tumour."""
 
-
 import re
 from collections.abc import Mapping
 from pathlib import Path

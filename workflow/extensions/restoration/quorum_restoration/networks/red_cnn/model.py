@@ -1,9 +1,9 @@
 """The layers of RED-CNN."""
 
 from itertools import pairwise
+from typing import override
 
 from torch import Tensor, nn
-from typing import override
 
 from quorum.learning.networks.blocks.convolution import Layers
 from quorum_restoration.networks.red_cnn import RedCnnConfig

@@ -1,11 +1,11 @@
 """What surrounds any network that restores: its scales, and the shortcut from the image."""
 
 from collections.abc import Sequence
+from typing import override
 
 import torch
 from torch import Tensor, nn
 from torch.nn import functional
-from typing import override
 
 from quorum.config.types import Windows, list_windows
 from quorum.images.legend import EIGHT_BIT, HU, RELATIVE

@@ -1,7 +1,8 @@
 """The layers of `encoder_unet`."""
 
-from torch import Tensor, nn
 from typing import override
+
+from torch import Tensor, nn
 
 from quorum.learning.networks.blocks.convolution import Decoder, Layers
 from quorum.learning.networks.blocks.tensors import resize_to

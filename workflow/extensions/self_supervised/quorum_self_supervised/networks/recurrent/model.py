@@ -1,8 +1,9 @@
 """The layers and the loss of the recurrent encoder."""
 
+from typing import override
+
 from torch import Tensor, nn
 from torch.nn import functional
-from typing import override
 
 from quorum.learning.networks.blocks.encoder import CoarsePixels
 from quorum.learning.networks.blocks.tensors import spatial_mean

@@ -1,6 +1,5 @@
 """Handwritten digits: the 1797 of scikit-learn, or MNIST's 70,000 if `root` has its files."""
 
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING

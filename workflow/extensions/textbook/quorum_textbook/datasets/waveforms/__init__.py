@@ -1,6 +1,5 @@
 """DICOM waveforms, such as ECGs, as images: one scalogram per lead and window of time."""
 
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING

@@ -51,16 +51,16 @@ class CustomLoss(UserClass, Loss):
         """Whether its target has one class for each voxel."""
         return self.target in ("label_map", "class_indices")
 
-    def build(self) -> "LossAdapter":
+    def build(self) -> LossAdapter:
         """Return a new instance of the class in its adapter, on the CPU."""
         from quorum.learning.tasks.segmentation.losses.custom.adapter import LossAdapter
 
         return LossAdapter(self)
 
-    def __call__(self, logits: "Tensor", target: "Tensor", counted: "Tensor") -> "Tensor":
+    def __call__(self, logits: Tensor, target: Tensor, counted: Tensor) -> Tensor:
         """Return the loss of a new instance; all tensors are (batch, head, z, y, x)."""
         return self.build().to(logits.device).forward(logits, target, counted)
 
-    def categorical(self, output: "SoftmaxOutput") -> "Tensor":
+    def categorical(self, output: SoftmaxOutput) -> Tensor:
         """Return the loss of a new instance, for structures that share a softmax."""
         return self.build().to(output.labels.shares.device).categorical(output)

@@ -3,10 +3,7 @@
 Source: Hancock & Magnan 2016, doi 10.1117/1.JMI.3.4.044504.
 """
 
-
-from typing import TYPE_CHECKING
-
-from typing import override
+from typing import TYPE_CHECKING, override
 
 from quorum.results.papers.protocols import PROTOCOLS
 from quorum_lidc_papers.papers.protocols.malignancy_from_ratings.settings import RatingStudySettings

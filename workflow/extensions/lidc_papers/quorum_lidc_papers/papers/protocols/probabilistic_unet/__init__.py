@@ -3,10 +3,7 @@
 Source: Kohl 2018 (arXiv 1806.05034) for the network; Kohl 2019 (arXiv 1905.13077) for the crops.
 """
 
-
-from typing import TYPE_CHECKING
-
-from typing import override
+from typing import TYPE_CHECKING, override
 
 from quorum.results.papers.protocols import PROTOCOLS
 from quorum_lidc_papers.papers.protocols.probabilistic_unet.settings import UNetSettings

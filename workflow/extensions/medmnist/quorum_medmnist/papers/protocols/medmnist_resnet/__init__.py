@@ -1,9 +1,6 @@
 """Train and score MedMNIST's ResNets as its authors do (Yang 2023, Scientific Data 10, 41)."""
 
-
-from typing import TYPE_CHECKING
-
-from typing import override
+from typing import TYPE_CHECKING, override
 
 from quorum.results.papers.protocols import PROTOCOLS
 from quorum_medmnist.papers.protocols.medmnist_resnet.settings import ResNetSettings

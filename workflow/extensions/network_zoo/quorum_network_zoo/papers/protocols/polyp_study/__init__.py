@@ -1,10 +1,8 @@
 """Train on PraNet's polyps, and score the five test sets as that paper's code does."""
 
-
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, override
 
 from pydantic import Field
-from typing import override
 
 from quorum.config.cohort import SplitConfig
 from quorum.results.papers.protocols import PROTOCOLS, StudyProtocol

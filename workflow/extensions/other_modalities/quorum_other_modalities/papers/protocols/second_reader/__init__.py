@@ -1,10 +1,8 @@
 """Score the second reader's vessels in CHASE_DB1 against the first reader's."""
 
-
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, override
 
 from pydantic import Field
-from typing import override
 
 from quorum.results.papers.protocols import PROTOCOLS, PaperProtocol
 

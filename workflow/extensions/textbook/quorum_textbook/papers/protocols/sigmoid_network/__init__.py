@@ -1,9 +1,6 @@
 """Train sigmoid units on MNIST, as in chapter 1 of Nielsen's Neural Networks and Deep Learning."""
 
-
-from typing import TYPE_CHECKING
-
-from typing import override
+from typing import TYPE_CHECKING, override
 
 from quorum.results.papers.protocols import PROTOCOLS
 from quorum_textbook.papers.protocols.sigmoid_network.settings import SigmoidNetworkSettings
