@@ -17,7 +17,7 @@ def mr(seed):
 def warnings_for(root, *channels):
     case = describe(root).cases[0]
     model = ModelDescription.model_construct(
-        legend=case.legend, spacing_zyx_mm=(1, 1, 1), domain=None
+        legend=case.legend, spacing_zyx_mm=(1, 1, 1), crop_vox=(1, 8, 8), domain=None
     )
     geometry = Geometry.regular(channels[0].shape, (1, 1, 1))
     image = to_case_image(np.stack(channels), geometry, case.legend)

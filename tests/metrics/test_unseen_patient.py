@@ -50,7 +50,7 @@ def test_a_summary_allows_for_a_failure_in_the_dice_and_invents_no_distance():
     lows = rows.set_index(["measure", "reference"])["low"]
     assert lows["dice", "consensus"] == pytest.approx(0.9 * 0.025**0.1, abs=0.001)
     assert lows["dice_difference", "others"] == pytest.approx(0.025**0.1 - 1, abs=0.001)
-    assert lows["hd95_mm", "consensus"] == pytest.approx(0.5)
+    assert np.isnan(lows["hd95_mm", "consensus"])
 
 
 @pytest.mark.parametrize("endpoint", ["readers", "volume", "missed"])

@@ -82,7 +82,7 @@ def test_each_tables_metadata_names_its_script_and_its_columns(tiny_run):
     for path in tables:
         metadata = json.loads(path.with_name(f"{path.name}-metadata.json").read_text())
         rule_folder = path.relative_to(tiny_run / "results").parts[0]
-        assert metadata["made_by"]["script"] == rule_folder
+        assert metadata["made_by"]["script"] == rule_folder.replace("write_cards", "write_report")
         header = list(pd.read_csv(path, nrows=0).columns)
         assert [column["name"] for column in metadata["columns"]] == header
 

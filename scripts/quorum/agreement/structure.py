@@ -135,10 +135,10 @@ class StructureMasks:
 
     def volumes(self) -> dict[str, float]:
         """Return the volume that any reader segmented, and that all did."""
-        voxel_mm3 = self.spacing_mm.prod()
+        voxel_mm3 = float(self.spacing_mm.prod())
         return {
-            "volume_any_mm3": np.count_nonzero(self.votes) * voxel_mm3,
-            "volume_all_mm3": np.count_nonzero(self.votes == len(self.readers)) * voxel_mm3,
+            "volume_any_mm3": int(np.count_nonzero(self.votes)) * voxel_mm3,
+            "volume_all_mm3": int(np.count_nonzero(self.votes == len(self.readers))) * voxel_mm3,
         }
 
     def majority_mm3(self) -> float:

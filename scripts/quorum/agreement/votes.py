@@ -195,7 +195,8 @@ class Votes:
     @functools.cached_property
     def sizes(self) -> IntArray:
         """Each mask's number of voxels: (masks,)."""
-        return self.num_voxels @ self.patterns
+        counts: IntArray = self.num_voxels @ self.patterns
+        return counts
 
     @functools.cached_property
     def pair_dice(self) -> FloatArray:

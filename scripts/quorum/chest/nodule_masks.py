@@ -32,7 +32,7 @@ def threshold_mask(probability: FloatArray, threshold: float, point: ArrayLike) 
 
 def near_click(point: ArrayLike) -> tuple[slice, ...]:
     """Return the box within `CLICK_RADIUS_VOX` of a point (z, y, x) [voxels]."""
-    click = np.rint(point).astype(int)
+    click = np.rint(np.asarray(point)).astype(int)
     start = (click - CLICK_RADIUS_VOX).clip(min=0)
     stop = (click + CLICK_RADIUS_VOX + 1).clip(min=0)
     return tuple(map(slice, start, stop))

@@ -373,11 +373,11 @@ def _neighbours(shapes: _Shapes) -> tuple[IntArray, IntArray]:
 
 def _weigh_pixels(ink: _Ink, letters: _Shapes, evidence: Evidence) -> Evidence | None:
     """Complete the evidence that a row is text; None if it is too plain, like dashes or a ruler."""
-    top, bottom = letters.top.min(), letters.bottom.max()
+    top, bottom = int(letters.top.min()), int(letters.bottom.max())
     height = _median(letters.height)
     if bottom - top > _MAX_ROW_HEIGHT * height:
         return None
-    left, right = letters.left.min(), letters.right.max()
+    left, right = int(letters.left.min()), int(letters.right.max())
     box = _widen(top, bottom, _RIM_PX), _widen(left, right, _RIM_PX)
     labels = ink.labels[box]
     is_letter = (labels[..., None] == letters.label).any(axis=-1)
@@ -399,7 +399,7 @@ def _letter_alignment(letters: _Shapes) -> float:
         # Any two are on one line.
         return 0.5
     offsets = [abs(ends - _median(ends)) for ends in (letters.top, letters.bottom)]
-    return float(np.mean(np.less_equal(offsets, _median(letters.height) // 12)))
+    return float(np.mean(np.array(offsets) <= _median(letters.height) // 12))
 
 
 def _alignment(inked_columns: BoolArray, height: float) -> float:
@@ -410,7 +410,7 @@ def _alignment(inked_columns: BoolArray, height: float) -> float:
 
 def _whole_line(ink: _Ink, letters: _Shapes) -> Box:
     """Return a box around a row, and around further ink of its value that continues it."""
-    top, bottom = letters.top.min(), letters.bottom.max()
+    top, bottom = int(letters.top.min()), int(letters.bottom.max())
     height = bottom - top
     differences = abs(ink.levels[top:bottom] - _median(letters.value))
     is_alike = differences <= _MAX_VALUE_DIFFERENCE * _median(letters.contrast)

@@ -72,7 +72,7 @@ def place_instances(
     order = np.argsort([-each.mask.num_voxels for each in instances], kind="stable")
     ranks: IntArray = np.zeros(geometry.shape, label_dtype(len(instances) + 1))
     depths = np.zeros(geometry.shape, np.float32)
-    for rank, index in enumerate(order, start=1):
+    for rank, index in enumerate(order.tolist(), start=1):
         mask = instances[index].mask
         depth = _box_depth(mask) if kind == "boxes" else _mask_depth(mask, geometry, is_skipped)
         wins = (depth > 0) & (depth.astype(np.float32) >= depths[mask.box])
@@ -104,8 +104,7 @@ def have_contact(painted: LabelMap) -> bool:
 def _box_depth(box: Mask) -> FloatArray:
     """Return 1 at a box's centre, falling to 0 on the ellipse inside it."""
     offsets = np.ix_(*((2 * np.arange(side) + 1) / side - 1 for side in box.inside.shape))
-    depth: FloatArray = 1 - np.sqrt(sum(offset**2 for offset in offsets))
-    return depth
+    return np.asarray(1 - np.sqrt(sum(offset**2 for offset in offsets)))
 
 
 def _mask_depth(mask: Mask, grid: Geometry, is_skipped: BoolArray) -> FloatArray:

@@ -298,12 +298,14 @@ class Geometry:
     def to_lps_mm(self, zyx_mm: ArrayLike) -> FloatArray:
         """Return the LPS point (x, y, z) of positions measured along the axes (z, y, x)."""
         xyz_mm: FloatArray = np.asarray(zyx_mm, float)[::-1]
-        return self.origin_lps_mm + self.direction @ xyz_mm
+        lps_mm: FloatArray = self.origin_lps_mm + self.direction @ xyz_mm
+        return lps_mm
 
     def along_axes_mm(self, lps_mm: ArrayLike) -> FloatArray:
         """Return the positions along (z, y, x) of an LPS point: the inverse of `to_lps_mm`."""
         offset_mm: FloatArray = np.asarray(lps_mm, float) - self.origin_lps_mm
-        return (self.direction.T @ offset_mm)[::-1]
+        zyx_mm: FloatArray = (self.direction.T @ offset_mm)[::-1]
+        return zyx_mm
 
     def index_to_lps(self, index_zyx: Iterable[float]) -> FloatArray:
         """Return the LPS point of an index (may be fractional; extrapolated beyond the ends)."""

@@ -53,7 +53,8 @@ class SliceStack:
     def positions_mm(self) -> FloatArray:
         """How far each slice is from the first, along the normal: (slices,)."""
         offsets_mm: FloatArray = self.corners_lps_mm - self.corners_lps_mm[0]
-        return offsets_mm @ self.normal
+        along_normal_mm: FloatArray = offsets_mm @ self.normal
+        return along_normal_mm
 
 
 @dataclass(frozen=True, eq=False)

@@ -65,7 +65,7 @@ def series_slices(scan: Scan) -> EvenSlices:
     fine_mm = best.axis.spacing_mm
     steps_mm = np.diff(stored.centers_mm)
     # With rounded positions, as in steps of 0.62 and 0.63 mm, the mean is the true step.
-    mean_mm = round(steps_mm[np.abs(steps_mm - fine_mm) <= _MAX_ROUNDING_MM].mean(), 6)
+    mean_mm = float(round(steps_mm[np.abs(steps_mm - fine_mm) <= _MAX_ROUNDING_MM].mean(), 6))
     for num_parts in range(1, _MAX_PARTS_AGAINST_LOSS + 1):
         is_too_fine = num_parts > max(1, min(_MAX_PARTS, fine_mm / _MIN_PART_MM))
         if not best.num_lost and (is_too_fine or _excess_error(best) <= 1):

@@ -1,5 +1,8 @@
 """Small functions for the `params` and `resources` of rules."""
 
+# Snakemake evaluates the signatures of functions in rules, with types that aren't imported here.
+from __future__ import annotations
+
 import hashlib
 import json
 import os

@@ -5,6 +5,9 @@ message. A change in what it reruns could cost downloads and trainings, so `chec
 each new release on a tiny workflow before that release may touch existing results.
 """
 
+# Snakemake evaluates the signatures of functions in rules, with types that aren't imported here.
+from __future__ import annotations
+
 import copy
 import functools
 import importlib.metadata

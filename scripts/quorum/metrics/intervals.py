@@ -69,8 +69,8 @@ def bounded_estimate(
     if np.isnan(value) or not len(resampled):
         return Estimate(value, np.nan, np.nan)
     if not is_signed:
-        return Estimate(value, *_limits(value, resampled.var(), groups))
-    low, high = _limits((value + 1) / 2, resampled.var() / 4, groups)
+        return Estimate(value, *_limits(value, float(resampled.var()), groups))
+    low, high = _limits((value + 1) / 2, float(resampled.var()) / 4, groups)
     return Estimate(value, 2 * low - 1, 2 * high - 1)
 
 
@@ -123,7 +123,8 @@ def _lower_limit(value: float, variance: float, sizes: FloatArray) -> float:
     mean_kept = np.prod(sizes / (sizes + added))
     mean_square_kept = mean_kept * np.prod((sizes + 1) / (sizes + added + 1))
     # No measure from 0 to 1 varies more than a coin does. The factor is the Bayesian bootstrap's.
-    variance = min(variance, value * (1 - value)) * sizes.min() / (sizes.min() + 1)
+    smallest = float(sizes.min())
+    variance = min(variance, value * (1 - value)) * smallest / (smallest + 1)
 
     mean = value * mean_kept
     total_variance = (value**2 + variance) * mean_square_kept - mean**2

@@ -221,7 +221,7 @@ class MaskPair:
 
 def diagonal_mm(shape: ArrayLike, spacing_mm: ArrayLike) -> float:
     """Return the length of a grid's diagonal. An axis of one voxel, as z in 2D, doesn't count."""
-    sides_mm = np.multiply(shape, spacing_mm, dtype=float)
+    sides_mm = np.asarray(shape) * np.asarray(spacing_mm, float)
     return float(np.linalg.norm(sides_mm[np.array(shape) > 1]))
 
 
@@ -239,7 +239,7 @@ def surface_dice(pair: MaskPair, tolerance_mm: float) -> float:
     near_mm2 = 0.0
     for source, other in (surfaces, surfaces[::-1]):
         distances_mm = source.corners.distances_mm(other.corners, reach_mm)
-        near_mm2 += source.areas_mm2[np.isfinite(distances_mm)].sum()
+        near_mm2 += float(source.areas_mm2[np.isfinite(distances_mm)].sum())
     total_mm2 = sum(surface.areas_mm2.sum() for surface in surfaces)
     return float(near_mm2 / total_mm2) if total_mm2 else np.nan
 

@@ -91,7 +91,7 @@ def krippendorff_alpha(matrix: FloatArray, level: MeasurementLevel) -> FloatArra
     """
     marginals = matrix.sum(axis=-1)  # how often each value of the scale was given
     if level == "nominal":
-        distances = 1.0 - np.eye(matrix.shape[-1])
+        distances: FloatArray = 1.0 - np.eye(matrix.shape[-1])
     else:
         # The squared number of values in between, counting half of both ends.
         midranks = np.cumsum(marginals, axis=-1) - marginals / 2

@@ -91,12 +91,12 @@ def histogram(name: str, title: str, scores: ArrayLike, *, x_label: str) -> Rend
     summary = f"{len(present)} values, {len(all_scores) - len(present)} missing"
     with open_canvas(name) as canvas:
         axes = _add_plot(canvas, x_label, "count")
-        axes.set(xlim=(0, 1), ylim=(0, 1.15 * max(counts.max(), 1)))
+        axes.set(xlim=(0, 1), ylim=(0, 1.15 * max(int(counts.max()), 1)))
         axes.yaxis.set_major_locator(MaxNLocator(5, integer=True))
         for position in np.flatnonzero(counts):
             low, high = edges[position : position + 2]
             url = canvas.tooltip(f"{low:.2f} to {high:.2f}: {counts[position]}")
-            bar = Rectangle((low, 0), 0.95 * (high - low), counts[position], url=url)
+            bar = Rectangle((low, 0), 0.95 * (high - low), int(counts[position]), url=url)
             bar.set(facecolor=series_color(0), alpha=0.75)
             axes.add_artist(bar)
         if len(present):

@@ -315,7 +315,7 @@ def plane_contour(
         return ""
     # Only the box around the inside and its neighbours is searched.
     columns = np.flatnonzero(is_inside.any(axis=0))
-    first_row, first_column = max(rows[0] - 1, 0), max(columns[0] - 1, 0)
+    first_row, first_column = max(int(rows[0]) - 1, 0), max(int(columns[0]) - 1, 0)
     box = plane[first_row : rows[-1] + 2, first_column : columns[-1] + 2].astype(np.float32)
     # A border of zeros closes every line at the window's edge. The points (x, y) then need -1
     # for that border, and +0.5 to count from the first voxel's corner instead of its centre.

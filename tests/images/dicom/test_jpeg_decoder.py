@@ -1,6 +1,6 @@
 """Every JPEG transfer syntax is decoded, and a damaged frame is refused."""
 
-import sys
+import os
 from functools import partial
 
 import imagecodecs
@@ -54,7 +54,7 @@ def test_each_jpeg_syntax_is_decoded_within_its_tolerance(
     assert not capfd.readouterr().err
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="only Linux has files in memory")
+@pytest.mark.skipif(not hasattr(os, "memfd_create"), reason="this Python has no files in memory")
 def test_a_frame_is_decoded_without_the_disk(monkeypatch):
     monkeypatch.setattr("tempfile.tempdir", "/missing")
     assert np.array_equal(_decode(jpeg_lossless(RAMP), uid.JPEGLosslessSV1, RAMP, bits=16), RAMP)

@@ -268,7 +268,7 @@ def test_a_mask_that_kept_only_its_images_mirrored_qform_stays_on_its_voxels(tmp
         file.set_qform(np.diag([-2, -2, 2, 1]), "scanner")
         file.set_sform(nibabel.affines.from_matvec(np.diag([2, -2, 2]), [-78, 0, 0]), "aligned")
         nibabel.save(file, path)
-    samples = make_single_shard(tmp_path, kind="folder", root=tmp_path / "data")
+    samples = make_single_shard(tmp_path, kind="folder", root=tmp_path / "data", trusts_sform=True)
     folder = tmp_path / split(tmp_path, num_folds=2)["c0"]
     truth = samples.readers(0) > 0
     assert np.array_equal(truth[0], ORGAN[..., ::-1])

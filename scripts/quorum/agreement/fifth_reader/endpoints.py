@@ -313,10 +313,10 @@ class ScoredCases:
         results = []
         for endpoint, margin in criteria.margins.items():
             index = ENDPOINTS.index(endpoint)
-            total = sums[:, index, 2].sum() or np.nan
+            total = float(sums[:, index, 2].sum()) or np.nan
             means = sums[:, index, :2].sum(axis=0) / total
             model, reader = np.exp(means) if QUESTIONS[endpoint] == "boundary" else means
-            resampled = np.array([np.nan])
+            resampled: FloatArray = np.array([np.nan])
             if len(sums) >= MIN_PATIENTS and total > 0:
                 counts = sums[:, index, 2]
                 resampled = resampled_advantages(endpoint, advantages[:, index], counts, criteria)
@@ -363,9 +363,9 @@ class ScoredCases:
         index = ENDPOINTS.index(endpoint)
         terms = self._patient_sums
         sums, counts = advantage_of(terms)[:, index], terms[:, index, 2]
-        total = max(counts.sum(), _ROUNDING)
-        mean = sums.sum() / total
-        return mean, ((sums - mean * counts) ** 2).sum() / max(len(sums) - 1, 1), total
+        total = max(float(counts.sum()), _ROUNDING)
+        mean = float(sums.sum()) / total
+        return mean, float(((sums - mean * counts) ** 2).sum()) / max(len(sums) - 1, 1), total
 
 
 def resampled_advantages(

@@ -369,7 +369,7 @@ def _closest_source(votes: Votes) -> tuple[str, float]:
     """Return the reader's mask or consensus that the model's resembles most, and their Dice."""
     with_readers = votes.pair_dice[-1, :-1]
     if with_readers.max() >= _NEARLY_IDENTICAL_DICE:
-        return f"{votes.readers[with_readers.argmax()]}'s", with_readers.max()
+        return f"{votes.readers[with_readers.argmax()]}'s", float(with_readers.max())
     reader_votes, is_inside = votes.patterns[:, :-1], votes.patterns[:, -1]
     # A vote or STAPLE decides each voxel by its readers' votes alone. A consensus that uses
     # distances, as `shape` and ties between labels do, was compared with the model's mask itself.

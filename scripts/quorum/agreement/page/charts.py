@@ -64,7 +64,7 @@ def dice_matrix(name: str, pairs: pd.DataFrame, colors: Mapping[str, str]) -> Re
             cell = Rectangle((column - 0.48, row - 0.46), 0.96, 0.92, facecolor=series_color(1))
             cell.set_alpha(0.08 + 0.5 * shades[row, column])
             axes.add_artist(cell)
-            axes.text(column, row, f"{dices[row, column]:.2f}", ha="center", va="center")
+            axes.text(int(column), int(row), f"{dices[row, column]:.2f}", ha="center", va="center")
         description = f"Mean Dice of each pair, from {np.nanmin(dices):.2f} to {best:.2f}."
         return canvas.finish("Pairwise Dice", description)
 

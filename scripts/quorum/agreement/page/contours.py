@@ -203,7 +203,7 @@ class _Scene:
         reach_vox = (detail_mm / 2 / self.spacing_mm[1:]).astype(int) + 1
         density = ndimage.uniform_filter(disputed[0].astype(np.float32), reach_vox, mode="constant")
         center = np.unravel_index((density * disputed).argmax(), disputed.shape)
-        return whole, self._window(0, self.start + center, detail_mm)
+        return whole, self._window(0, self.start + center, float(detail_mm))
 
     def windows_3d(self, lesion: BoolArray) -> list[_Window]:
         """Return the largest cross-sections of a lesion."""
@@ -214,7 +214,7 @@ class _Scene:
         for normal, other_axes in enumerate([(1, 2), (0, 2), (0, 1)]):
             center = (low + high) // 2
             center[normal] = lesion.sum(axis=other_axes).argmax()
-            windows.append(self._window(normal, self.start + center, side_mm))
+            windows.append(self._window(normal, self.start + center, float(side_mm)))
         return windows
 
     def projection(self) -> PlaneView:
@@ -264,7 +264,7 @@ class _Scene:
     def _window(self, normal: int, center: IntArray, side_mm: float) -> _Window:
         in_plane_mm = np.delete(self.spacing_mm, normal)
         # With a whole number of the thicker voxels, the window is square.
-        side_mm = np.ceil(side_mm / in_plane_mm.max()) * in_plane_mm.max()
+        side_mm = float(np.ceil(side_mm / in_plane_mm.max()) * in_plane_mm.max())
         shape = np.rint(side_mm / self.spacing_mm).astype(int)
         shape[normal] = 1
         return _Window(normal, center - shape // 2, shape)
@@ -273,7 +273,7 @@ class _Scene:
         self, title: str, window: _Window, image_url: str, paths: dict[str, str]
     ) -> PlaneView:
         shape = tuple(np.delete(window.shape, window.normal).tolist())
-        side = shape[1] * np.delete(self.spacing_mm, window.normal)[1]
+        side = float(shape[1] * np.delete(self.spacing_mm, window.normal)[1])
         return PlaneView(title, shape, image_url, paths, side)
 
 

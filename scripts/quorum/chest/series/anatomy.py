@@ -56,7 +56,7 @@ class RoughChest:
         self._spacing_mm = step * np.array(geometry.spacing_mm)
         is_air = air_in_body(self._hu, row_spacing_mm=self._spacing_mm[1])
         is_lung = is_air & (self._hu >= _GAS_BELOW_HU)
-        self._has_lungs = self._to_ml(is_lung.sum()) >= MIN_LUNG_ML
+        self._has_lungs = self._to_ml(int(is_lung.sum())) >= MIN_LUNG_ML
         self._slices = _planes_with_lung(is_lung, summed_axes=(1, 2))
         self._rows = _planes_with_lung(is_lung, summed_axes=(0, 2))
         self._columns = _planes_with_lung(is_lung, summed_axes=(0, 1))

@@ -308,7 +308,7 @@ def _judge_loss(
         return _too_few_to_tell(name, len(losses), min_loss_se)
     standard_error = max(float(losses.std(ddof=1)) / np.sqrt(len(losses)), 1e-6)
     loss_in_se = float(losses.mean() / standard_error)
-    drop_hu = np.subtract(stored, changed)[is_known].mean()
+    drop_hu = (stored - np.asarray(changed))[is_known].mean()
     detail = f"contrast drops by {drop_hu:.0f} HU on average over {len(losses)} masks"
     return DataCheck(name, ALL_SHARDS, loss_in_se >= min_loss_se, loss_in_se, min_loss_se, detail)
 

@@ -65,5 +65,5 @@ def crop_starts(points: ArrayLike, crop_vox: ArrayLike, cube_vox: ArrayLike) -> 
     """
     nearest_voxels = np.floor(np.asarray(points) + 0.5).astype(np.int64)
     starts = nearest_voxels - np.asarray(crop_vox) // 2
-    inside: NDArray[np.int64] = np.clip(starts, 0, np.subtract(cube_vox, crop_vox))
+    inside: NDArray[np.int64] = np.clip(starts, 0, np.asarray(cube_vox) - np.asarray(crop_vox))
     return inside

@@ -80,7 +80,7 @@ def write_probabilities_as_mask(
         masks[number] = Mask.of(inside)
     # NIfTI has no uneven slices. With the same size and ends, each is read back in its place.
     steps_mm = [
-        np.diff(axis.centers_mm).mean() if len(axis) > 1 else axis.spacing_mm
+        float(np.diff(axis.centers_mm).mean()) if len(axis) > 1 else axis.spacing_mm
         for axis in native.axes
     ]
     origin_lps_mm = native.index_to_lps((0, 0, 0))
@@ -316,7 +316,7 @@ def _reoriented(
 
 def _corners_vox(geometry: Geometry, grid: Geometry) -> FloatArray:
     """Return the indices (2, 3), in a parallel grid, of a geometry's first and last voxel."""
-    corners = [(0, 0, 0), np.subtract(geometry.shape, 1)]
+    corners = np.array([(0, 0, 0), np.subtract(geometry.shape, 1)])
     indices = [grid.lps_to_index(geometry.index_to_lps(corner)) for corner in corners]
     # The position of a single slice means nothing.
     return np.where(np.equal(grid.shape, 1) & (1 in geometry.shape), 0, indices)

@@ -171,8 +171,8 @@ def _slices_around(raster: Raster, contour_z_mm: FloatArray, margin_mm: float) -
 
     # The scanned slices within the margin, and one more for each contour that lacks a slice.
     reach_mm = max(margin_mm, axis.longest_step_mm) + _ROUNDING
-    low_mm = positions_mm.min() - reach_mm
-    high_mm = positions_mm.max() + reach_mm
+    low_mm = float(positions_mm.min()) - reach_mm
+    high_mm = float(positions_mm.max()) + reach_mm
     scanned_mm = axis.part(*axis.index_range(low_mm, high_mm)).centers_mm
     centers_mm = np.concatenate([scanned_mm, positions_mm[lacks_slice]])
     centers_mm = np.unique(np.round(centers_mm, _DECIMALS))

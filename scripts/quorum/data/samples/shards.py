@@ -391,7 +391,7 @@ class SampleSet:
             if index not in self._stored_tables:
                 read_cube = functools.partial(self.array, "label_map", index)
                 self._stored_tables[index] = self._consensus_files.read_table(
-                    self._shard_numbers[index],
+                    int(self._shard_numbers[index]),
                     self._ids_in_files[index],
                     votes.shape,
                     None if self.is_whole else read_cube,
@@ -576,7 +576,7 @@ class SampleSet:
         if self._consensus_files and self.num_readers[index] > 1:
             table, own_digest = self.stored_table(index, self.stored_rule)
             if own_digest:
-                shard, sample_id = self._shard_numbers[index], self._ids_in_files[index]
+                shard, sample_id = int(self._shard_numbers[index]), self._ids_in_files[index]
                 return self._consensus_files.read_own_map(shard, sample_id, window, len(table))
         return self._read_file("label_map", index, window)
 

@@ -175,7 +175,8 @@ def _link_similar(textures: Array) -> IntArray:
     for variant in _rotated_and_mirrored(textures):
         is_similar |= variant @ textures.T >= _MIN_SIMILARITY
     # A thousand copies of one image need a thousand links, not a million.
-    return np.transpose(scipy.sparse.csgraph.minimum_spanning_tree(is_similar).nonzero())
+    pairs: IntArray = np.transpose(scipy.sparse.csgraph.minimum_spanning_tree(is_similar).nonzero())
+    return pairs
 
 
 def _lowest_hashes(image: Array) -> NDArray[np.uint64] | None:

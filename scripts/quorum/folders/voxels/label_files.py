@@ -319,7 +319,8 @@ def _only_smoothed_colour(colours: Array, path: str) -> int | None:
 def _by_colour(colours: Array, path: str) -> Array:
     """Return the labels (z, y, x) of a coloured mask (3, z, y, x)."""
     if colour := _only_smoothed_colour(colours, path):
-        return np.where(colours.max(axis=0) > colours.max() / 2, colour, 0)
+        labels: Array = np.where(colours.max(axis=0) > colours.max() / 2, colour, 0)
+        return labels
     labels = _colour_labels(colours)
     num_colours = len(distinct_values(labels))
     has_blends = (

@@ -37,7 +37,7 @@ class DisplacedVoxels:
         flat = array.ravel()
         return [flat[offset:].take(self._first_corner) for offset in self._corner_offsets]
 
-    def interpolate(self, corners: list[FloatArray]) -> tuple[FloatArray, list[FloatArray]]:
+    def interpolate(self, corners: Sequence[FloatArray]) -> tuple[FloatArray, list[FloatArray]]:
         """Return the value between some `corners`, and its slope along each axis [1/voxel].
 
         The corners are overwritten.

@@ -69,7 +69,8 @@ class OrderedSlices:
         positions_mm = _positions_lps_mm(self.headers)
         right, down = np.reshape(first.orientation, (2, 3))
         shifts_mm: FloatArray = (positions_mm - positions_mm[0]) @ np.column_stack([down, right])
-        return shifts_mm / first.pixel_spacing_mm
+        shifts_px: FloatArray = shifts_mm / first.pixel_spacing_mm
+        return shifts_px
 
 
 def make_stack(headers: list[SliceHeader], max_deviation: float) -> OrderedSlices:
@@ -99,7 +100,8 @@ def slice_direction(orientation: Orientation) -> FloatArray:
     """Return the LPS unit vector (3,) normal to the slices, pointing towards +z."""
     normal: FloatArray = np.cross(orientation[:3], orientation[3:])
     normal = normal / np.linalg.norm(normal)
-    return normal if normal[2] >= 0 else -normal
+    upward: FloatArray = normal if normal[2] >= 0 else -normal
+    return upward
 
 
 def off_axis_deg(orientation: Orientation) -> float:
@@ -109,7 +111,8 @@ def off_axis_deg(orientation: Orientation) -> float:
 
 def positions_along_normal(slices: Sequence[SliceHeader]) -> FloatArray:
     """Return the positions (n,) of parallel slices along their `slice_direction` [mm]."""
-    return _positions_lps_mm(slices) @ slice_direction(slices[0].orientation)
+    along_normal_mm: FloatArray = _positions_lps_mm(slices) @ slice_direction(slices[0].orientation)
+    return along_normal_mm
 
 
 def why_not_axial(orientation: Orientation) -> str | None:

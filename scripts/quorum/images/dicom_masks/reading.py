@@ -363,7 +363,7 @@ def _to_grid(points_lps_mm: ArrayLike, geometry: Geometry) -> FloatArray:
     """
     offsets_mm: FloatArray = np.asarray(points_lps_mm, float) - geometry.origin_lps_mm
     along_xyz_mm = offsets_mm @ geometry.direction
-    points = along_xyz_mm[:, ::-1]
+    points: FloatArray = along_xyz_mm[:, ::-1]
     for index, axis in enumerate(geometry.axes[1:], start=1):
         points[:, index] = (points[:, index] - axis.centers_mm[0]) / axis.spacing_mm
     return points

@@ -553,5 +553,5 @@ def _within_cubes(draft: Draft, wanted_vox: ArrayLike, divisors: ArrayLike) -> S
     crop_vox = nearest_multiples(wanted_vox, divisors)
     if not draft.data.are_cubes:
         return crop_vox
-    largest_vox = np.floor_divide(draft.data.largest_vox, divisors).clip(min=1) * divisors
+    largest_vox = (np.array(draft.data.largest_vox) // np.asarray(divisors)).clip(min=1) * divisors
     return as_shape(np.minimum(crop_vox, largest_vox))

@@ -67,12 +67,12 @@ def widest_crop(shape_vox: ArrayLike, spacing_mm: ArrayLike, max_voxels: float) 
 
 def nearest_multiples(sides_vox: ArrayLike, divisors: ArrayLike) -> Shape:
     """Return each side rounded to a multiple of its divisor; at least to the divisor itself."""
-    return as_shape(np.rint(np.divide(sides_vox, divisors)).clip(min=1) * divisors)
+    return as_shape(np.rint(np.asarray(sides_vox) / np.asarray(divisors)).clip(min=1) * divisors)
 
 
 def next_multiples(sides_vox: ArrayLike, divisors: ArrayLike) -> Shape:
     """Return each side rounded up to a multiple of its divisor."""
-    return as_shape(np.ceil(np.divide(sides_vox, divisors)) * divisors)
+    return as_shape(np.ceil(np.asarray(sides_vox) / np.asarray(divisors)) * divisors)
 
 
 def as_shape(values: ArrayLike) -> Shape:

@@ -153,7 +153,7 @@ def clip_starts(starts: ArrayLike, size_vox: ArrayLike, crop_vox: ArrayLike) -> 
     Along an axis on which a sample is smaller than the crop, it is in the crop's middle. The start
     is then negative.
     """
-    spare = np.subtract(size_vox, crop_vox, dtype=np.int64)
+    spare = np.asarray(size_vox, np.int64) - np.asarray(crop_vox, np.int64)
     return np.where(spare < 0, spare // 2, np.clip(starts, 0, spare))
 
 

@@ -216,7 +216,7 @@ class Task[BatchT, CalibrationT: Calibration]:
             return network
         speed = choose_speed(self.settings.speed, device, network)
         memory_format = speed.memory_format(dimensions)
-        network.to(memory_format=memory_format)  # type: ignore[call-overload]
+        network.to(memory_format=memory_format)
         return network
 
     def build_optimizers(self, network: nn.Module) -> list[Optimizer]:

@@ -145,7 +145,7 @@ def _is_close(output: FloatArray, expected: FloatArray) -> bool:
     # Runtime's sigmoid counts too.
     max_mean_error = _MAX_MEAN_RELATIVE_ERROR * sizes.mean() + np.finfo(np.float32).eps
     return bool(
-        errors.mean() <= max_mean_error and errors.max() <= _MAX_ERROR * max(sizes.max(), 1)
+        errors.mean() <= max_mean_error and errors.max() <= _MAX_ERROR * max(float(sizes.max()), 1)
     )
 
 

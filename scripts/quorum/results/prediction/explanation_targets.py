@@ -108,7 +108,7 @@ def positive_nodules(
 def _choose_nodules(sample_ids: Sequence[str], config: ExplanationConfig) -> list[str]:
     """Return at most `config.num_samples` of the samples, chosen at random."""
     order = np.random.default_rng(0).permutation(len(sample_ids))
-    return [sample_ids[index] for index in order[: config.num_samples]]
+    return [sample_ids[index] for index in order[: config.num_samples].tolist()]
 
 
 def _run_label(experiment: str, fold: int, seed: int) -> str:

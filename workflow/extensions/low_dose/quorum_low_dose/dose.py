@@ -92,7 +92,7 @@ def simulate_dose(
         if index % slices_per_projection == 0:
             sinogram = _project_coarsely(plane_hu, pixel_mm)
         # Scanners raise the tube's current for slices that attenuate more.
-        photons = tube_output * np.exp(sinogram).mean()
+        photons = float(tube_output * np.exp(sinogram).mean())
         sinogram_noise = count_photons(sinogram, photons, rng, electronic_noise) - sinogram
         noisy_hu[index] = plane_hu + reconstruct(sinogram_noise, plane_hu.shape, pixel_mm, kernel)
     pixels: NDArray[np.int16] = np.rint(noisy_hu.clip(*_HU_RANGE)).astype(np.int16)

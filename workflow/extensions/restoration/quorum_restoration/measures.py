@@ -98,7 +98,7 @@ class Reference:
         total = 0.0
         for index, is_counted in enumerate(self.is_counted):
             similarity = ssim_map(image[:, index], self.target[:, index], self.data_range)
-            total += similarity[:, is_counted].sum()
+            total += float(similarity[:, is_counted].sum())
         return float(total / (len(image) * self.is_counted.sum()))
 
 

@@ -124,7 +124,7 @@ def _random_nodule(chest: Chest, slab: Slab, rng: np.random.Generator) -> _Rando
     center_mm = _free_position(chest, radius_mm, rng)
     share, start_zyx = _lumpy_ball(center_mm, radius_mm, slab, rng)
     # A nodule that fills no voxel by half still has its fullest one.
-    latent = Latent(share >= min(0.5, share.max()), start_zyx)
+    latent = Latent(share >= min(0.5, float(share.max())), start_zyx)
     site = place_site(latent, slab, chest, rng)
     texture = float(rng.choice(_TEXTURES))
     hu = attenuation(latent.mask, VOXEL_MM, Tissue(texture=texture), rng)

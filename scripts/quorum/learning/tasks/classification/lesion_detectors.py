@@ -58,7 +58,8 @@ class Bags:
         """The patches' covariance (feature, feature), estimated from some of them."""
         order = np.random.default_rng(0).permutation(len(self.patches))
         some = self.patches[order[:_MAX_COVARIANCE_PATCHES]]
-        return some.T @ some / len(some)
+        covariance: FloatArray = some.T @ some / len(some)
+        return covariance
 
     def peaks(self, scores: FloatArray) -> FloatArray:
         """Return each image's highest of the scores (patch,)."""

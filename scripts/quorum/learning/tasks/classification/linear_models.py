@@ -49,7 +49,8 @@ class LinearModel(NamedTuple):
 
     def apply(self, features: FloatArray) -> FloatArray:
         """Return the outputs (n, outputs) of features (n, features)."""
-        return features @ self.weights.T + self.biases
+        logits: FloatArray = features @ self.weights.T + self.biases
+        return logits
 
 
 class Standardisation(NamedTuple):

@@ -370,7 +370,7 @@ def _choose_box(
         weights = _texture_weights(store.columns["texture"][sample]) * is_nodule
     else:
         boxes = store.columns["places"][sample].numpy()
-        weights = np.isfinite(boxes[:, 0])
+        weights = np.isfinite(boxes[:, 0]).astype(int)
     box: FloatArray = boxes[generator.choice(len(boxes), p=weights / weights.sum())]
     return box
 
@@ -389,7 +389,8 @@ def nodule_weights(store: Store, slice_spacing_mm: float) -> FloatArray:
     boxes = store.columns["nodules"].nan_to_num().numpy()
     diameters_mm = (boxes[..., 3] - boxes[..., 0]) * slice_spacing_mm
     size_weights: FloatArray = diameters_mm.clip(*_WEIGHTED_DIAMETERS_MM)
-    return size_weights * _texture_weights(store.columns["texture"])
+    weights: FloatArray = size_weights * _texture_weights(store.columns["texture"])
+    return weights
 
 
 def _texture_weights(textures: Tensor) -> IntArray:

@@ -17,7 +17,7 @@ def shares_over(ratings: Tensor) -> Tensor:
     Args:
         ratings: (n, 9, readers), with nan for what is missing.
     """
-    rating_of_step = ratings[:, ROW_OF_STEP]
+    rating_of_step = ratings[:, ROW_OF_STEP.tolist()]
     is_over = (rating_of_step > _LEVEL_OF_STEP[:, None]).float()
     return is_over.masked_fill(rating_of_step.isnan(), torch.nan).nanmean(2)
 

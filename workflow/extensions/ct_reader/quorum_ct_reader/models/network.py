@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Self
+from typing import Final, Self
 
 import numpy as np
 import onnxruntime
@@ -36,7 +36,7 @@ class Network[MetadataT: Metadata]:
                 f"a model for {kind.role}",
                 "export the trained model again with `quorum export onnx`",
             )
-        self.metadata = file.describe(kind)
+        self.metadata: Final = file.describe(kind)
         self._session = file.session
 
     def at(self, crop: Geometry, scan: Geometry) -> Self:

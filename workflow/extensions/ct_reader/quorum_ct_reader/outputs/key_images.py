@@ -102,7 +102,7 @@ def _overview(scan: Scan, point_lps_mm: ArrayLike, ring_mm: float) -> Image.Imag
     middle_lps_mm = geometry.index_to_lps((slice_index, num_rows / 2, num_columns / 2))
     side_mm = min(num_columns * geometry.spacing_mm[2], _MAX_OVERVIEW_MM)
     # A patient who lies off centre must not lose the finding at the picture's edge.
-    reach_mm = np.abs(np.subtract(point_lps_mm, middle_lps_mm)).max() + ring_mm
+    reach_mm = np.abs(np.asarray(point_lps_mm) - middle_lps_mm).max() + ring_mm
     grid = _plane_grid(scan, middle_lps_mm, max(side_mm, 2 * reach_mm), "axial")
 
     panel = _draw_scan(scan, grid)

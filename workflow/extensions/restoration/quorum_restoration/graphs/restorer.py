@@ -23,11 +23,12 @@ class RestorerGraph(RunGraph[RestorerDescription]):
         """Return the description of some runs, with the mean of their targets' scales."""
         calibrations = [model.calibration_as(TargetCalibration) for model in models]
         common = describe_runs([model.run for model in models]).replace(whole_image_sizes=None)
-        scales = np.mean([each.scales for each in calibrations], axis=0).tolist()
+        means = np.mean([each.scales for each in calibrations], axis=0).tolist()
+        scales = tuple((offset, gain) for offset, gain in means)
         return RestorerDescription(
             **dict(common),
             target_units=calibrations[0].units,
-            target_scales=None if calibrations[0].is_same_contrast else tuple(map(tuple, scales)),
+            target_scales=None if calibrations[0].is_same_contrast else scales,
         )
 
     def forward(self, crops: Tensor) -> Tensor:

@@ -115,7 +115,7 @@ def _find_room(
         is_air: Where aerated lung is, (z, y, x).
     """
     # A nodule that fills no voxel by half still has its fullest one.
-    mask = patch.soft_mask >= min(0.5, patch.soft_mask.max())
+    mask = patch.soft_mask >= min(0.5, float(patch.soft_mask.max()))
     for start in centers - np.array(mask.shape) // 2:
         box = _box_inside(start, mask.shape, is_free.shape)
         if box is None or not is_free[box][mask].all():

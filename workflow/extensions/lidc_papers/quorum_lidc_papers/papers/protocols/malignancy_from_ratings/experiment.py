@@ -127,7 +127,7 @@ def upper_bound(
     num_positive = np.bincount(vectors[unseen], weights=labels[unseen])
     num_negative = np.bincount(vectors[unseen], weights=~labels[unseen])
     num_errors = (is_wrong & is_conflicting & is_seen).sum()
-    num_errors += np.minimum(num_positive, num_negative).sum()
+    num_errors += int(np.minimum(num_positive, num_negative).sum())
     return float(1 - num_errors / len(test))
 
 

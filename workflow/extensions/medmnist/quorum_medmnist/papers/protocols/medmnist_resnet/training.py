@@ -53,7 +53,7 @@ class ResNetTraining:
         self.network = make_resnet(variant, num_classes=2).to(self._device)
         if variant.convolution == "2d" and self._device.type == "cpu":
             # Measured on a CPU: a step takes 0.75 of the time.
-            self.network.to(memory_format=torch.channels_last)  # type: ignore[call-overload]
+            self.network.to(memory_format=torch.channels_last)
         self.best_network = copy.deepcopy(self.network)
         self.validation_aucs: list[float] = []
         self._optimizer = torch.optim.Adam(self.network.parameters())

@@ -120,4 +120,5 @@ def _accuracy(num_correct: int, num_digits: int) -> Measurement:
 def _mean_of_runs(accuracies: FloatArray) -> Measurement:
     """Return the mean of the runs' accuracies (runs,), with their range as its interval."""
     interval = f"range of {len(accuracies)} runs"
-    return Measurement(accuracies.mean(), accuracies.min(), accuracies.max(), interval)
+    lowest, highest = float(accuracies.min()), float(accuracies.max())
+    return Measurement(float(accuracies.mean()), lowest, highest, interval)
