@@ -320,7 +320,7 @@ def plane_contour(
     # A border of zeros closes every line at the window's edge. The points (x, y) then need -1
     # for that border, and +0.5 to count from the first voxel's corner instead of its centre.
     offset = np.array([first_column - 0.5, first_row - 0.5])
-    lines = contourpy.contour_generator(z=np.pad(box, 1)).lines(level)
+    lines = map(np.asarray, contourpy.contour_generator(z=np.pad(box, 1)).lines(level))
     return "".join(_closed_path((offset + points) * zoom_xy + start_xy) for points in lines)
 
 

@@ -322,7 +322,7 @@ class ScoredCases:
                 resampled = resampled_advantages(endpoint, advantages[:, index], counts, criteria)
             low, high = np.percentile(resampled, INTERVAL)
             # The fraction at or beyond the margin, with one more so that p is never 0.
-            num_beyond = np.heaviside(-margin - resampled, 1).sum()
+            num_beyond = float(np.heaviside(-margin - resampled, 1).sum())
             results.append(
                 EndpointResult(
                     endpoint=endpoint,

@@ -54,7 +54,7 @@ class DisplacedVoxels:
 
 
 def _blend_pairs(
-    values: list[FloatArray], fraction: FloatArray
+    values: Sequence[FloatArray], fraction: FloatArray
 ) -> tuple[list[FloatArray], list[FloatArray]]:
     """Return a point on the line through each two arrays, and their difference, in their place."""
     lower, upper = values[::2], values[1::2]

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Final, Self
+from typing import Self
 
 import numpy as np
 import onnxruntime
@@ -36,8 +36,13 @@ class Network[MetadataT: Metadata]:
                 f"a model for {kind.role}",
                 "export the trained model again with `quorum export onnx`",
             )
-        self.metadata: Final = file.describe(kind)
+        self._metadata = file.describe(kind)
         self._session = file.session
+
+    @property
+    def metadata(self) -> MetadataT:
+        """What the file says about how to apply the network."""
+        return self._metadata
 
     def at(self, crop: Geometry, scan: Geometry) -> Self:
         """Return the network for a crop of a scan. That of a file is the same everywhere."""

@@ -83,7 +83,7 @@ class EnsembleNetwork[MetadataT: Metadata](Network[MetadataT]):
             joint |= joint_rule(rules).to_dict()
         if detectors := [metadata for metadata in each if isinstance(metadata, DetectionMetadata)]:
             joint["min_probability"] = float(np.mean([run.min_probability for run in detectors]))
-        self.metadata = kind.parse(joint, origin=str(self.path))
+        self._metadata = kind.parse(joint, origin=str(self.path))
 
     def at(self, crop: Geometry, scan: Geometry) -> Self:
         """Return the network with a crop's position, if that is one of its inputs."""
