@@ -39,7 +39,7 @@ dependencies:
       - frozenlist==1.8.0
       - fsspec==2027.1.0
       - gitdb==4.0.12
-      - GitPython==3.3.4
+      - GitPython==3.2.1
       - greenlet==3.5.6
       - grpcio==1.86.1
       - h11==0.16.0

@@ -9,7 +9,7 @@ from rare_failures import treat_as_many_patients
 from scipy import stats
 
 import quorum
-from quorum.agreement.measurements.groups import Grouping, choose_controls, conclude
+from quorum.agreement.measurements.groups import CaseGrouping, choose_controls, conclude
 from quorum.agreement.measurements.quantities import list_quantities
 from quorum.agreement.measurements.reliability import agreement_rows
 from quorum.core.tables import write_table
@@ -67,7 +67,7 @@ def differences(counts, **options):
     """Return the differences between the first and the second half of the cases."""
     quantity = count_quantity(counts, **options)
     first, second = np.split(np.array([f"c{case}" for case in range(len(quantity.values))]), 2)
-    grouping = Grouping("arm", {"sham": list(first), "treated": list(second)}, "sham")
+    grouping = CaseGrouping("arm", {"sham": list(first), "treated": list(second)}, "sham")
     return pd.DataFrame(grouping.difference_rows(quantity))
 
 

@@ -33,6 +33,7 @@ DISTRIBUTIONS = {
 PLUGINS = {
     "snakemake-executor-plugin-slurm-jobstep",
     "einops",
+    "gitpython",
     "imagecodecs",
     "pylibjpeg",
     "pygments",

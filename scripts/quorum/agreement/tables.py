@@ -8,7 +8,7 @@ from typing import NamedTuple
 import pandas as pd
 
 from quorum.agreement.measurements import MEASUREMENTS
-from quorum.agreement.measurements.groups import GROUP_DIFFERENCES, Grouping
+from quorum.agreement.measurements.groups import GROUP_DIFFERENCES, CaseGrouping
 from quorum.agreement.measurements.quantities import list_quantities
 from quorum.agreement.measurements.reliability import MEASUREMENT_AGREEMENT, agreement_rows
 from quorum.agreement.measuring import PAIR_MEASURES
@@ -155,7 +155,7 @@ def summarize(
     tables: Mapping[str, pd.DataFrame],
     models: Mapping[str, Collection[str]],
     ratings: pd.DataFrame | None,
-    groupings: Sequence[Grouping],
+    groupings: Sequence[CaseGrouping],
     config: ComparisonConfig,
     lesions: FolderLesions,
 ) -> ReaderComparison:

@@ -31,7 +31,7 @@ from quorum.images.suffixes import IMAGE_SUFFIXES, RASTER_SUFFIXES
 _EXPECTED_IMAGE = f"an image file ({', '.join(IMAGE_SUFFIXES)}), or a folder with one DICOM series"
 
 
-class MaskFile(NamedTuple):
+class MovingMask(NamedTuple):
     """A label map (z, y, x) on its image's grid.
 
     Attributes:
@@ -89,7 +89,7 @@ def read_input(location: Path) -> InputImage:
     return InputImage(values, CaseGrid(str(location), geometry, geometry, scan))
 
 
-def read_mask_files(locations: Sequence[Path], image: InputImage) -> list[MaskFile]:
+def read_mask_files(locations: Sequence[Path], image: InputImage) -> list[MovingMask]:
     """Return the masks of an image, given their files, or folders that hold nothing else.
 
     Raises:
@@ -153,7 +153,7 @@ def _mask_paths(location: Path) -> list[Path]:
     )
 
 
-def _read_mask_file(path: Path, name: str, grid: CaseGrid) -> list[MaskFile]:
+def _read_mask_file(path: Path, name: str, grid: CaseGrid) -> list[MovingMask]:
     """Return a file's label map or, if its segments are named and may overlap, a mask of each."""
     if may_be_dicom(path.name):
         if grid.scan is None:
@@ -165,14 +165,14 @@ def _read_mask_file(path: Path, name: str, grid: CaseGrid) -> list[MaskFile]:
     file = read_labels(MaskSource(str(path)), shape=grid.geometry.shape)
     layers, _ = labels_on_grid(file, str(path), grid)
     if len(layers) == 1:
-        return [MaskFile(name, image_suffix(path), layers[0])]
+        return [MovingMask(name, image_suffix(path), layers[0])]
     arrays = [layers[segment.layer] == segment.value for segment in file.segments]
     return _named_segments(name, [segment.name for segment in file.segments], arrays)
 
 
-def _named_segments(file: str, names: Sequence[str], masks: Sequence[Array]) -> list[MaskFile]:
+def _named_segments(file: str, names: Sequence[str], masks: Sequence[Array]) -> list[MovingMask]:
     pairs = zip(unique_plain_names(names), masks, strict=True)
-    return [MaskFile(f"{file}/{name}", "", mask.view(np.uint8)) for name, mask in pairs]
+    return [MovingMask(f"{file}/{name}", "", mask.view(np.uint8)) for name, mask in pairs]
 
 
 @contextlib.contextmanager

@@ -13,7 +13,7 @@ from quorum.folders.voxels.label_files import write_labels
 from quorum.images.alignment.registration import Stage
 from quorum.images.image_files import write_raster_image, write_volume
 from quorum.images.legend import COLOURS
-from quorum.registration.inputs import InputImage, MaskFile
+from quorum.registration.inputs import InputImage, MovingMask
 
 _NIFTI = ".nii.gz"
 _NOTE = "registered and resampled by Quorum"
@@ -40,7 +40,7 @@ def write_warped(folder: Path, values: Array, fixed: InputImage) -> None:
         write_raster_image(folder / f"{name}{suffix}", *map(Image.fromarray, pages))
 
 
-def write_masks(folder: Path, masks: Sequence[MaskFile], fixed: InputImage) -> None:
+def write_masks(folder: Path, masks: Sequence[MovingMask], fixed: InputImage) -> None:
     """Write masks on the fixed image's grid into the subfolder `masks`, under their own names."""
     for mask in masks:
         path = folder / "masks" / f"{mask.name}{_mask_suffix(mask, fixed)}"
@@ -60,7 +60,7 @@ def write_transform(folder: Path, stage: Stage, fixed: InputImage) -> None:
         _write_h5(folder / "transform.h5", _in_2d(stage))
 
 
-def _mask_suffix(mask: MaskFile, fixed: InputImage) -> str:
+def _mask_suffix(mask: MovingMask, fixed: InputImage) -> str:
     if not fixed.is_raster:
         return mask.suffix if mask.suffix in _KEPT_VOLUME_SUFFIXES else _NIFTI
     if mask.suffix in _TIFF_SUFFIXES:

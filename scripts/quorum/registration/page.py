@@ -18,7 +18,7 @@ from quorum.pages.page import Page
 from quorum.pages.parts import CasePicture, Gallery, PageSection, Paragraph
 from quorum.pages.pictures import structure_color
 from quorum.pages.tables import Table
-from quorum.registration.inputs import MaskFile
+from quorum.registration.inputs import MovingMask
 
 PAGE_KIND = "register"
 """The kind of its output folder."""
@@ -53,7 +53,7 @@ def registration_page(
     registration: Registration,
     fixed: Volume,
     moving: Volume,
-    warped_masks: Sequence[MaskFile],
+    warped_masks: Sequence[MovingMask],
     summary: Sequence[str],
     warnings: Sequence[str],
 ) -> Page:
@@ -122,7 +122,7 @@ def _row(name: str, stage: Stage) -> dict[str, object]:
     }
 
 
-def _outlines(masks: Sequence[MaskFile], geometry: Geometry, grid: Geometry) -> list[Outline]:
+def _outlines(masks: Sequence[MovingMask], geometry: Geometry, grid: Geometry) -> list[Outline]:
     """Return each label of some masks on a geometry as an outline on another grid."""
     structures: list[Mask] = []
     for mask in masks:

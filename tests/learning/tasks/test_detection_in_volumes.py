@@ -28,7 +28,7 @@ def test_nodules_are_found_in_a_volume_in_the_patients_coordinates(tmp_path, mon
     scan = open_series(tmp_path / "scan.nii.gz")
 
     model = load_models().detection
-    model.metadata = model.metadata.replace(spacing_mm=SPACING_MM[0], output_stride=1)
+    model._metadata = model.metadata.replace(spacing_mm=SPACING_MM[0], output_stride=1)
     monkeypatch.setattr(model, "run", lambda image_hu: blob_map(image_hu[0], SPACING_MM)[None])
 
     candidates = finder.find_nodules(model, scan, min_probability=0.0)

@@ -17,7 +17,7 @@ from quorum.metrics.groups import MIN_GROUP_PATIENTS, difference_of_means, p_of_
 from quorum.pages.formatting import digits_for, format_count, format_number
 
 GROUP_DIFFERENCES = "group_differences"
-"""The name of the table of `Grouping.difference_rows`."""
+"""The name of the table of `CaseGrouping.difference_rows`."""
 
 _CONTROL = re.compile(
     r"(healthy[ _-])?(controls?|ctrl?)|healthy|normal|sham|placebo|vehicle|untreated|baseline|pre"
@@ -27,7 +27,7 @@ _CONTROL = re.compile(
 
 
 @dataclass(frozen=True)
-class Grouping:
+class CaseGrouping:
     """The groups that one column of a user's table divides the cases into.
 
     Attributes:
@@ -77,7 +77,7 @@ class Grouping:
 
 def choose_controls(
     columns: Mapping[str, Mapping[str, Sequence[str]]], stated: Sequence[str]
-) -> list[Grouping]:
+) -> list[CaseGrouping]:
     """Return the groupings of `divide_cases`, each with its control group.
 
     That is the `stated` one, or else one with a name such as `control` or `WT`, or else the first.
@@ -92,7 +92,7 @@ def choose_controls(
     for column, groups in columns.items():
         names = sorted(groups, key=natural_order) if all(map(str.isdigit, groups)) else list(groups)
         control = max(names, key=lambda name: (name in stated, bool(_CONTROL.fullmatch(name))))
-        groupings.append(Grouping(column, {name: groups[name] for name in names}, control))
+        groupings.append(CaseGrouping(column, {name: groups[name] for name in names}, control))
     return groupings
 
 

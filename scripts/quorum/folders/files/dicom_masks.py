@@ -26,7 +26,7 @@ _UNSPECIFIC = "doesn't say which of its series' volumes or frames it was drawn o
 
 
 @dataclass(eq=False)
-class MaskFile:
+class LinkedMask:
     """A SEG or RTSTRUCT file in a folder.
 
     Attributes:
@@ -47,7 +47,7 @@ class MaskFile:
 
 def link_masks(
     rows: Iterable[FileRow], images: Sequence[DicomImage], index: DicomIndex, root: Path
-) -> tuple[list[MaskFile], list[DicomImage]]:
+) -> tuple[list[LinkedMask], list[DicomImage]]:
     """Find the images of some mask files, and mark these as labelled.
 
     Returns:
@@ -66,7 +66,7 @@ def link_masks(
 
 
 def list_segment_rows(
-    masks: Sequence[MaskFile], images: Sequence[DicomImage], index: DicomIndex, root: Path
+    masks: Sequence[LinkedMask], images: Sequence[DicomImage], index: DicomIndex, root: Path
 ) -> list[FileRow]:
     """Return the segments of some masks, each in the case of its image.
 
@@ -141,10 +141,10 @@ class _ImageFinder:
             for uid in {frame.sop_instance_uid for frame in frames}:
                 self._by_file[uid].append(image)
 
-    def link(self, row: FileRow) -> MaskFile:
+    def link(self, row: FileRow) -> LinkedMask:
         """Return a mask with its images."""
         file = self._index.files[row.path]
-        mask = MaskFile(row, file, self._index.uid_of[row.path])
+        mask = LinkedMask(row, file, self._index.uid_of[row.path])
         candidates = self._by_series.get(mask.series_uid, [])
         is_series_known = mask.series_uid in self._index.series
         if len(candidates) == 1 and candidates[0].first.series == mask.series_uid:
@@ -181,7 +181,7 @@ class _ImageFinder:
         uids = {stored_uid(each.frame_set.series_uid) for each in images}
         return images if len(uids) == 1 else []
 
-    def _guess(self, mask: MaskFile, candidates: Sequence[DicomImage]) -> None:
+    def _guess(self, mask: LinkedMask, candidates: Sequence[DicomImage]) -> None:
         """Link a mask whose references say nothing. Positions are compared later, on reading."""
         usable = [image for image in candidates if not image.frame_set.fault] or list(candidates)
         if usable:
@@ -190,7 +190,7 @@ class _ImageFinder:
                 mask.doubt = _UNSPECIFIC
 
     def _link_planes(
-        self, mask: MaskFile, references: References, candidates: Sequence[DicomImage]
+        self, mask: LinkedMask, references: References, candidates: Sequence[DicomImage]
     ) -> None:
         # A list of all the series' files may include its localizer.
         candidates = [image for image in candidates if not image.frame_set.fault] or candidates
@@ -246,7 +246,10 @@ def _doubt_about(hits: Sequence[Set[DicomImage]], planes: Sequence[Set[FrameKey]
 
 
 def _rows_in_case(
-    mask: MaskFile, image: DicomImage, segments: Sequence[DicomSegment], used: Sequence[DicomImage]
+    mask: LinkedMask,
+    image: DicomImage,
+    segments: Sequence[DicomSegment],
+    used: Sequence[DicomImage],
 ) -> list[FileRow]:
     """Return a mask's rows for one of its images; `used` are those of its series with a role."""
     is_used = image in used

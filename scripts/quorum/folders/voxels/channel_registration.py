@@ -1,9 +1,9 @@
 """Align the channels of a case that were scanned in different positions."""
 
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import numpy as np
-import SimpleITK as sitk
 
 from quorum.core.arrays import Array
 from quorum.core.errors import Dropped, InputError
@@ -11,6 +11,9 @@ from quorum.folders.cases import FolderCase
 from quorum.images.dicom.files import read_identity
 from quorum.images.geometry import Geometry
 from quorum.images.limits import BadFile
+
+if TYPE_CHECKING:
+    import SimpleITK as sitk
 
 
 class ChannelRegistration:

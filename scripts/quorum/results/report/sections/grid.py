@@ -5,7 +5,7 @@ from quorum.results.report.section import Content, Section
 
 
 @SECTIONS.register
-class Grid(Section):
+class CommonGrid(Section):
     """The grid of all samples."""
 
     title = "How the images were prepared"

@@ -56,7 +56,7 @@ class _Columns(NamedTuple):
 
 
 @SECTIONS.register
-class Gallery(Section):
+class SampleGallery(Section):
     """A card and a row of a table for each sample."""
 
     title = "Every image with its masks"

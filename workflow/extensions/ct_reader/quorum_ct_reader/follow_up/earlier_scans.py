@@ -9,7 +9,7 @@ from quorum.core.errors import InputError
 from quorum.images.dicom.series_info import SeriesInfo, binary_sex
 from quorum.images.scans import Scan
 from quorum_ct_reader.follow_up.records import ScanRecord, record_scan
-from quorum_ct_reader.follow_up.registration import Registration
+from quorum_ct_reader.follow_up.registration import LungRegistration
 from quorum_ct_reader.follow_up.timeline import Observation, days_between, follow_nodule
 from quorum_ct_reader.lungs.extent import lungs_of
 from quorum_ct_reader.masks.segmenter import RegionSegmenter
@@ -22,7 +22,7 @@ class FollowUp:
 
     records: list[ScanRecord] = field(repr=False)
     """The oldest scan first, and the present one last."""
-    registrations: dict[ScanRecord, Registration] = field(repr=False)
+    registrations: dict[ScanRecord, LungRegistration] = field(repr=False)
     """From the present scan to each earlier one."""
     nodules: dict[int, tuple[Observation, ...]]
     """Each finding in each of the scans, by its rank in the present one."""
@@ -65,7 +65,7 @@ def compare_with_earlier(
     limitations = []
     for earlier in earlier_records:
         _require_earlier(earlier, present)
-        registrations[earlier] = Registration(present, earlier)
+        registrations[earlier] = LungRegistration(present, earlier)
         differences = _header_differences(present.examination, earlier.examination)
         if registrations[earlier].shows_other_lungs:
             differences.append(

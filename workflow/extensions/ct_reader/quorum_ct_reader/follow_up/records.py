@@ -12,7 +12,7 @@ from quorum.images.padding import OUTSIDE_HU
 from quorum.images.points import Point
 from quorum.images.scans import Scan
 from quorum_ct_reader.follow_up.resolution import NoduleView
-from quorum_ct_reader.follow_up.volumes import Reconstruction, Volume
+from quorum_ct_reader.follow_up.volumes import ChestVolume, Reconstruction
 from quorum_ct_reader.lungs.extent import SPACING_MM, Lungs
 
 _LUNG_MARGIN_MM = 20.0
@@ -30,9 +30,9 @@ class ScanRecord:
 
     examination: SeriesInfo
     lungs: Lungs
-    overview: Volume
+    overview: ChestVolume
     """The lungs and what surrounds them, at 2 mm."""
-    whole: Volume
+    whole: ChestVolume
     """The scan at its own resolution."""
 
     def shows(self, center_lps_mm: ArrayLike, radius_mm: float) -> bool:
@@ -55,7 +55,7 @@ def record_scan(scan: Scan, lungs: Lungs) -> ScanRecord:
     return ScanRecord(scan.info, lungs, overview, whole)
 
 
-def _whole_volume(scan: Scan) -> Volume:
+def _whole_volume(scan: Scan) -> ChestVolume:
     """Return all voxels of an opened scan, without copying them."""
     assert scan.voxels is not None, "the scan must be in memory"
     slice_spacing_mm, *pixel_mm = scan.geometry.spacing_mm
@@ -66,14 +66,14 @@ def _whole_volume(scan: Scan) -> Volume:
         has_contrast_agent=scan.info.has_contrast_agent,
     )
     image_hu = flip_array(scan.voxels, scan.geometry.canonical_flips())
-    return Volume(image_hu, scan.geometry.canonical(), reconstruction)
+    return ChestVolume(image_hu, scan.geometry.canonical(), reconstruction)
 
 
-def _overview(scan: Scan, reconstruction: Reconstruction) -> Volume:
+def _overview(scan: Scan, reconstruction: Reconstruction) -> ChestVolume:
     """Return the whole scan on a coarse grid, with its HU rounded to `_OVERVIEW_STEP_HU`."""
     image_hu, coverage, grid = read_whole(scan, SPACING_MM)
     rounded_hu = np.rint(image_hu / np.float32(_OVERVIEW_STEP_HU)) * _OVERVIEW_STEP_HU
-    return Volume(
+    return ChestVolume(
         np.where(coverage, rounded_hu, OUTSIDE_HU).astype(np.int16),
         grid,
         reconstruction.resampled(scan.geometry, grid),

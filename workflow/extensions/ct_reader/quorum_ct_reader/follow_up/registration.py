@@ -53,7 +53,7 @@ _MIN_DEVIATION_HU = 5.0
 """An image that varies less is blank, and correlates with nothing."""
 
 
-class Registration:
+class LungRegistration:
     """The map from locations in one scan to the same anatomy in another.
 
     Args:

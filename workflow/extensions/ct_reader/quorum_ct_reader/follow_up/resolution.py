@@ -14,7 +14,7 @@ from quorum.images.geometry import Geometry, cube_geometry
 from quorum.images.padding import OUTSIDE_HU
 from quorum.images.points import Point
 from quorum.images.scans import read_grid
-from quorum_ct_reader.follow_up.volumes import Volume, are_alike
+from quorum_ct_reader.follow_up.volumes import ChestVolume, are_alike
 from quorum_ct_reader.lungs.extent import Lungs
 
 _AIR_HU = -1024
@@ -35,7 +35,7 @@ class NoduleView:
     """A nodule's location in one scan, and the image around it."""
 
     center_lps_mm: Point
-    volume: Volume
+    volume: ChestVolume
     lungs: Lungs
 
     @property
@@ -102,7 +102,7 @@ def _with_slices_of(thin: NoduleView, thick: NoduleView) -> NoduleView:
         thin_grid.direction,
     )
     reconstruction = thin.volume.reconstruction.replace(slice_thickness_mm=thickness_mm)
-    return replace(thin, volume=Volume(_rounded(image_hu), geometry, reconstruction))
+    return replace(thin, volume=ChestVolume(_rounded(image_hu), geometry, reconstruction))
 
 
 def _no_sharper_than(view: NoduleView, other: NoduleView) -> NoduleView:

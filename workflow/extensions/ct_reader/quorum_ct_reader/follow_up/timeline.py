@@ -9,7 +9,7 @@ from quorum.images.dicom.series_info import SeriesInfo
 from quorum.images.points import Point
 from quorum_ct_reader.follow_up.growth import Change, NoduleComparer, NotShown
 from quorum_ct_reader.follow_up.records import ScanRecord
-from quorum_ct_reader.follow_up.registration import Registration
+from quorum_ct_reader.follow_up.registration import LungRegistration
 from quorum_ct_reader.follow_up.resolution import NoduleView
 from quorum_ct_reader.masks.segmenter import RegionSegmenter
 from quorum_ct_reader.measurements.lesions import Lesion
@@ -35,7 +35,7 @@ class Observation:
 def follow_nodule(
     lesion: Lesion,
     present: ScanRecord,
-    registrations: Mapping[ScanRecord, Registration],
+    registrations: Mapping[ScanRecord, LungRegistration],
     segmenter: RegionSegmenter,
 ) -> tuple[Observation, ...]:
     """Return a segmented lesion in each earlier scan of `registrations`, and in the present one."""
@@ -54,7 +54,7 @@ def follow_nodule(
 
 
 def locate_nodule(
-    nodule: NoduleMeasurements, earlier: ScanRecord, registration: Registration
+    nodule: NoduleMeasurements, earlier: ScanRecord, registration: LungRegistration
 ) -> Point | NotShown:
     """Return where a nodule of the present scan is in an earlier one, or why that isn't known."""
     radius_mm = nodule.long_axis_mm / 2

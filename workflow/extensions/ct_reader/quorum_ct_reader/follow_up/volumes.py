@@ -55,7 +55,7 @@ class Reconstruction(Settings):
 
 
 @dataclass(frozen=True, eq=False)
-class Volume:
+class ChestVolume:
     """A CT, or a box in it, on a regular grid whose axes point to +z, +y, +x."""
 
     image_hu: NDArray[np.int16]
@@ -76,7 +76,7 @@ class Volume:
             return False
         return bool((self.image_hu[tuple(voxels.T)] != OUTSIDE_HU).all())
 
-    def between(self, first_lps_mm: ArrayLike, last_lps_mm: ArrayLike) -> Volume:
+    def between(self, first_lps_mm: ArrayLike, last_lps_mm: ArrayLike) -> ChestVolume:
         """Return the part of the volume between two corners; the first has the lower indices."""
         first_voxel = np.floor(self.geometry.lps_to_index(first_lps_mm)).astype(int)
         last_voxel = np.ceil(self.geometry.lps_to_index(last_lps_mm)).astype(int)
@@ -90,13 +90,13 @@ class Volume:
         )
         return replace(self, image_hu=image_hu, geometry=geometry)
 
-    def cube(self, center_lps_mm: ArrayLike, side_mm: float) -> Volume:
+    def cube(self, center_lps_mm: ArrayLike, side_mm: float) -> ChestVolume:
         """Return the part of the volume in a cube, cut off at the volume's borders."""
         half_diagonal_mm = self.geometry.direction @ np.full(3, side_mm / 2)
         center = np.asarray(center_lps_mm)
         return self.between(center - half_diagonal_mm, center + half_diagonal_mm)
 
-    def no_finer_than(self, spacing_mm: float) -> Volume:
+    def no_finer_than(self, spacing_mm: float) -> ChestVolume:
         """Return the volume with every spacing below `spacing_mm` resampled to `spacing_mm`."""
         own_spacing_mm = np.array(self.geometry.spacing_mm)
         if (own_spacing_mm >= spacing_mm).all():
@@ -110,7 +110,7 @@ class Volume:
             self.geometry.direction,
         )
         image_hu, coverage = read_grid(self.as_scan(), grid)
-        return Volume(
+        return ChestVolume(
             np.where(coverage, image_hu, OUTSIDE_HU).astype(np.int16),
             grid,
             self.reconstruction.resampled(self.geometry, grid),

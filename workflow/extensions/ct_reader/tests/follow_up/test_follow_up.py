@@ -23,7 +23,7 @@ from quorum_ct_reader.follow_up.earlier_scans import compare_with_earlier
 from quorum_ct_reader.follow_up.error_limits import error_limit
 from quorum_ct_reader.follow_up.growth import Change, NoduleComparer, doubling_time_days
 from quorum_ct_reader.follow_up.records import ScanRecord, record_scan
-from quorum_ct_reader.follow_up.registration import Registration
+from quorum_ct_reader.follow_up.registration import LungRegistration
 from quorum_ct_reader.follow_up.volumes import Reconstruction
 from quorum_ct_reader.masks.segmenter import RegionSegmenter
 from quorum_ct_reader.models.loading import load_models
@@ -256,7 +256,7 @@ def test_a_real_scan_warped_by_up_to_20_mm_is_registered_within_2_mm(record):
     before = as_itk(record.overview.image_hu, record.overview.geometry)
     warp = random_warp(before, max_mm=20)
     now_hu = sitk.GetArrayFromImage(sitk.Resample(before, before, warp, sitk.sitkLinear, -1000.0))
-    registration = Registration(
+    registration = LungRegistration(
         replace(record, overview=replace(record.overview, image_hu=now_hu)), record
     )
 

@@ -6,6 +6,7 @@
 The release's README numbers the readers from 1, but its notebook reads them from 0.
 """
 
+import io
 import re
 import tarfile
 from collections.abc import Mapping
@@ -71,7 +72,8 @@ def _read_png(
     stream = archive.extractfile(members[name]) if name in members else None
     if stream is None:
         raise ValueError(f"{name} is missing")
-    with stream, Image.open(stream, formats=["PNG"]) as image:
+    # Pillow asks a stream for its file descriptor, on which a tar's member fails.
+    with stream, Image.open(io.BytesIO(stream.read()), formats=["PNG"]) as image:
         if image.size != (RELEASED_PX, RELEASED_PX) or image.mode not in _WHITE_BY_MODE:
             raise ValueError(f"{name} has the size {image.size} and the mode {image.mode}")
         return np.asarray(image, np.float32) / _WHITE_BY_MODE[image.mode]
