@@ -119,7 +119,7 @@ class Result:
     def probabilities(self) -> FloatArray:
         """The probability of each of the `names`: float32 (structure, ..), or (class,).
 
-        It is 0 where post-processing has removed a structure.
+        Post-processing changes only the masks, and not these.
         """
         if not self._segmented:
             return np.array(list(self.class_probabilities.values()), np.float32)
