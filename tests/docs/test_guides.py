@@ -14,7 +14,7 @@ import pytest
 import SimpleITK as sitk
 import yaml
 from dicom_factory import write_series
-from guides import DOCS, is_runnable, run_page
+from guides import DOCS, is_runnable, read_blocks, run_page
 from labelled_folders import save
 from learning import assert_segmenter_learned
 from pet_ct import write_pet_ct
@@ -48,7 +48,6 @@ WITHOUT_RESULTS = [
 ]
 WITH_OWN_TEST = [
     "guides/change-the-training-step.md",
-    "guides/classifier-options.md",
     "guides/classifier.md",
     "guides/consensus.md",
     "guides/extension.md",
@@ -228,13 +227,18 @@ def test_the_guides_classifier_learns_and_passes_its_external_test(tmp_path):
 
 
 @pytest.mark.release
-def test_the_guide_to_other_classifiers_works(clone):
+def test_the_guides_classifier_of_nodules_trains(clone):
     change(clone / "config/config.yaml", yaml.safe_load(TINY))
     # Each of these has a suspicious nodule and an unsuspicious one; the default four don't.
     patients = ["LIDC-IDRI-0052", "LIDC-IDRI-0031", "LIDC-IDRI-0067", "LIDC-IDRI-0188"]
     change(clone / "config/config.yaml", {"select_nodules": {"patients": patients}})
     change(clone / "config/experiments/classification/suspicion.yaml", FEW_STEPS)
-    run_page(DOCS / "guides/classifier-options.md", clone)
+    # The page's other commands need a folder of images, so this one is a console block.
+    blocks = read_blocks(DOCS / "guides/classifier.md")
+    (command,) = (block.text for block in blocks if "[suspicion]" in block.text)
+    page = clone / "nodules.md"
+    page.write_text(f"```bash\n{command.removeprefix('$ ')}```\n", encoding="utf-8")
+    run_page(page, clone)
 
 
 @pytest.mark.slow
