@@ -50,7 +50,7 @@ class Column(Settings):
     nullable: bool = False
     """Whether values may be missing."""
     may_be_absent: bool = False
-    """Whether a CSV file may lack it, since earlier releases didn't write it. It is then empty."""
+    """Whether a CSV file may lack it, as those of earlier releases do. It is then empty."""
 
 
 @dataclass(frozen=True)

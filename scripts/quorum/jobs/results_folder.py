@@ -26,7 +26,7 @@ class _Owner(BaseModel):
     """The content of the marker."""
 
     results_format: int | None = None
-    """The version of `RESULTS_FORMAT` of the last run. Releases before 3.0 wrote none."""
+    """The version of `RESULTS_FORMAT` of the last run. A folder from before 3.0 has none."""
     kind: str
     root: str | None
     volumes: str | None

@@ -34,7 +34,7 @@ from quorum.study_config import PathVariables, StudyConfig
 
 _EXPERIMENT_OF_TARGET = re.compile(r"/([^/]+)(?:/fold\d+_seed\d+|\.yaml$)")
 _DEFAULT_SOURCE = {"source": {"kind": "phantom"}}
-# Up to the first study's length. On a server's two cores, its 500 steps took 18 s with one thread,
+# Up to the first study's length. On a server's two cores, its 500 steps take 18 s with one thread,
 # and 33 s with two.
 _FEW_STEPS = 500
 

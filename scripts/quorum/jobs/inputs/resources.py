@@ -39,7 +39,7 @@ _SAMPLE_BYTES_PER_VOX = 14
 # A worker holds up to four batches, with the margins that rotating them needs.
 _WORKER_BYTES_PER_CROP_VOX = 50
 _PREDICTION_BYTES_PER_VOX = 12
-# Predicting three CTs took 0.2 GB more than one, and a fold of 60 wasn't measured. A cluster kills
+# Predicting three CTs takes 0.2 GB more than one, and a fold of 60 is unmeasured. A cluster kills
 # a job that exceeds its request, so there it gets a reserve in case that growth continues.
 _PREDICTION_RESERVE_BYTES_PER_VOX = 160
 # A window's logits, their copies in the network's head, and its tiles, in float32.

@@ -226,7 +226,7 @@ def _folder_of_copy(store: ModelStore, files: NnunetFiles) -> Path:
 
 
 def _key_of_outputs(record: dict[str, Any], results: Path) -> NnunetKey:
-    """Return a record's key. Up to version 3.1 it had none, but it names the run's inputs."""
+    """Return a record's key. One of version 3.1 or earlier has none, but names the run's inputs."""
     if "key" in record:
         return NnunetKey.parse(record["key"], "the record of nnU-Net")
     made_by = record["made_by"]

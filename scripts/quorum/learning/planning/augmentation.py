@@ -98,7 +98,7 @@ def choose_intensity_augmentation(draft: Draft) -> None:
         )
     window = draft.settings.intensity_window
     has_whole_range = data.window == window == EIGHT_BIT_WINDOW
-    # Learning to ignore colours takes steps: after 300, BiX-Net had a Dice of 0.32 instead of 0.45.
+    # Learning to ignore colours takes steps: after 300, BiX-Net has a Dice of 0.32 instead of 0.45.
     can_learn_stains = draft.settings.task.predicts_masks and not draft.is_short_of_steps
     if data.is_bright_colour and has_whole_range and can_learn_stains:
         draft.choose(_OTHER_STAINS, "colour images differ in their stain or their lighting")
@@ -220,7 +220,7 @@ def _one_or_each(amounts: list[float]) -> float | list[float]:
 
 
 def _why_strongly_augmented(draft: Draft) -> str | None:
-    # ASSUME: only 2D networks gain from it. 3D networks lost on four sets of 6 to 15 patients.
+    # ASSUME: only 2D networks gain from it. 3D networks lose on four sets of 6 to 15 patients.
     return why_labels_are_scarce(draft) if draft.settings.train_crop_vox[0] == 1 else None
 
 

@@ -47,7 +47,7 @@ _MAX_STEPS = 250_000
 _MAX_EPOCHS = 100
 _MIN_STEPS = 150
 # ASSUME: at a budget of 1, augmented images are worth this many steps, however few they
-# are. Three hippocampi gave a Dice of 0.79 after 150 steps, and 0.84 after 800.
+# are. Three hippocampi give a Dice of 0.79 after 150 steps, and 0.84 after 800.
 _STEPS_FOR_FEW_LABELS = 2000
 _NUM_VALIDATIONS = 8
 _NUM_CHECKPOINTS = 4

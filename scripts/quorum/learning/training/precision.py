@@ -101,7 +101,7 @@ def choose_speed(config: SpeedConfig, device: str, network: nn.Module | None = N
 
     is_channels_last = config.is_channels_last
     if is_channels_last == "auto":
-        # Convolutions took 0.5 to 0.7 of the time on a CPU (tests/bench).
+        # Convolutions take 0.5 to 0.7 of the time on a CPU (tests/bench).
         # ASSUME: on a GPU, it pays off for convolutions with batch normalisation in 16 bits
         # (PyTorch's channels-last tutorial).
         suits_gpu = precision != "fp32" and network is not None and _normalises_batches(network)
@@ -115,7 +115,7 @@ def choose_speed(config: SpeedConfig, device: str, network: nn.Module | None = N
 def has_fast_bf16(device: str) -> bool:
     """Return whether a device is faster in bf16 than in fp32.
 
-    A CPU with AVX512-BF16 or AMX took 0.51 of the time for a step of the default network
+    A CPU with AVX512-BF16 or AMX takes 0.51 of the time for a step of the default network
     (tests/bench/bench_training.py); CPUs that only emulate bf16 gain nothing.
     """
     if device == "cuda":

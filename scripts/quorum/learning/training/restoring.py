@@ -30,7 +30,7 @@ _FEATURE_TOLERANCE = 1e-3
 
 
 class ProbeInputs(NamedTuple):
-    """What identifies a linear probe without a key, as up to version 3.1."""
+    """What identifies a linear probe of version 3.1 or earlier, which has no key."""
 
     study_digest: str
     feature_mean: FloatArray

@@ -162,7 +162,7 @@ class NoduleComparer:
         """Return a view's nodule, segmented anew if the other scan's mask has larger voxels.
 
         A large nodule is segmented in an enlarged crop, and its mask depends on how much. Between
-        unequal crops, a growth of 40 % was measured as 6 %.
+        unequal crops, a growth of 40 % can be measured as 6 %.
 
         The nodule stays as it is if the other has over `_MAX_RATIO_FOR_EQUAL_CROPS` times its
         volume, or if the new attempt gives no mask.

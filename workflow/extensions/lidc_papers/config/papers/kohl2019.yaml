@@ -41,7 +41,7 @@ deviations:
 
 files:
   licence: CC BY 3.0 (DeepMind; LIDC-IDRI, Armato et al. 2011)
-  # We found no published checksums, and haven't had the files. Their counts are among the figures.
+  # We know no published checksums, and don't have the files. Their counts are among the figures.
   downloads:
     - url: https://storage.googleapis.com/hpunet-data/lidc_crops/train.tar.gz
       names: [train.tar]
