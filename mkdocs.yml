@@ -44,95 +44,80 @@ nav:
       - index.md
       - install.md
       - tutorial.md
-      - Changelog: changelog.md
-  - How to:
+      - explanations/glossary.md
+  - The LIDC pipeline:
+      - guides/lidc.md
+      - guides/consensus.md
+      - guides/reproduce-papers.md
+  - Your data:
+      - guides/own-images.md
+      - guides/describe-a-folder.md
+      - guides/mask-formats.md
+      - guides/dicom.md
+      - guides/cubes.md
+      - guides/public-data.md
+      - guides/share-results.md
+      - explanations/untrusted-folders.md
+  - Train:
+      - guides/classifier.md
+      - guides/heat-maps.md
+      - guides/objects.md
+      - guides/few-cases.md
+      - explanations/planner.md
+      - guides/compare-settings.md
+      - guides/own-method.md
+  - Evaluate:
+      - explanations/evaluation.md
+      - explanations/fifth-reader.md
       - guides/compare-readers.md
       - guides/measure.md
+      - guides/external-test.md
+      - guides/write-up.md
+  - Use a model:
+      - guides/predict.md
+      - guides/export.md
       - guides/registration.md
-      - Use models:
-          - guides/read-a-ct.md
-          - guides/follow-up.md
-          - guides/fine-tune-the-detector.md
-          - guides/export-samples.md
-          - guides/external-test.md
-          - guides/export.md
-          - guides/share-results.md
-          - guides/deidentify.md
-      - Train:
-          - guides/own-images.md
-          - guides/pet.md
-          - guides/objects.md
-          - guides/restoration.md
-          - guides/cubes.md
-          - guides/consensus.md
-          - guides/few-cases.md
-          - guides/predict.md
-          - guides/take-a-model-away.md
-          - guides/describe-a-folder.md
-          - guides/dicom.md
-          - guides/mask-formats.md
-          - guides/public-data.md
-          - guides/compare-settings.md
-          - guides/own-method.md
-          - guides/classifier.md
-          - guides/heat-maps.md
-          - guides/classifier-options.md
-          - guides/write-up.md
-          - guides/notebook.md
-          - guides/reproduce-papers.md
-      - Run:
-          - guides/check-a-machine.md
-          - guides/manage-runs.md
-          - guides/snakemake.md
-          - guides/slurm.md
-          - guides/shared-machines.md
-          - guides/cloud.md
-      - Extend:
-          - guides/extension.md
-          - guides/add-a-data-set.md
-          - guides/change-the-training-step.md
-          - guides/add-a-task.md
-          - guides/add-a-rule.md
-          - guides/add-a-measure.md
-          - guides/add-a-paper.md
-  - Reference:
-      - Commands: reference/commands.md
-      - Settings: reference/settings.md
-      - Studies and experiments: reference/studies.md
-      - Tables: reference/tables.md
-      - Measures: reference/measures.md
-      - reference/api.md
-      - reference/steps.md
-      - reference/plugins.md
-      - Pretrained models: model-card.md
-  - Explanations:
-      - explanations/architecture.md
-      - explanations/fifth-reader.md
-      - explanations/evaluation.md
-      - explanations/shards.md
-      - explanations/stored-formats.md
-      - explanations/planner.md
-      - explanations/trials.md
-      - explanations/classifiers.md
-      - explanations/output-folders.md
-      - explanations/nifti-geometry.md
-      - explanations/untrusted-folders.md
-      - explanations/glossary.md
+  - Run on clusters:
+      - guides/manage-runs.md
+      - guides/slurm.md
+      - guides/cloud.md
+  - Results and limits:
       - explanations/benchmarks.md
+      - explanations/trials.md
       - explanations/tested.md
+      - Changelog: changelog.md
+  - Develop:
+      - explanations/architecture.md
+      - explanations/stored-formats.md
+      - guides/notebook.md
+      - guides/extension.md
+      - guides/add-a-task.md
+      - guides/add-a-paper.md
+      - Contributing: contributing.md
+      - Reference:
+          - Commands: reference/commands.md
+          - Settings: reference/settings.md
+          - Studies and experiments: reference/studies.md
+          - Tables: reference/tables.md
+          - Measures: reference/measures.md
+          - reference/api.md
+          - reference/steps.md
+          - reference/plugins.md
   - Extensions:
+      - guides/read-a-ct.md
+      - extensions/ct_reader.md
+      - Pretrained models: model-card.md
+      - guides/restoration.md
+      - extensions/restoration.md
+      - extensions/low_dose.md
       - extensions/network_zoo.md
       - extensions/self_supervised.md
-      - extensions/ct_reader.md
       - extensions/lidc_papers.md
       - extensions/medmnist.md
       - extensions/other_modalities.md
       - extensions/radiomics.md
       - extensions/textbook.md
       - extensions/generation.md
-      - extensions/restoration.md
-      - extensions/low_dose.md
       - extensions/federated.md
       - extensions/architecture_search.md
       - extensions/prototypes.md
-  - Contributing: contributing.md
