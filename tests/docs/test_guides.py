@@ -44,7 +44,6 @@ WITHOUT_RESULTS = [
     "guides/describe-a-folder.md",
     "guides/public-data.md",
     "guides/slurm.md",
-    "guides/snakemake.md",
 ]
 WITH_OWN_TEST = [
     "guides/change-the-training-step.md",
@@ -66,7 +65,6 @@ FOR_RELEASES = {
     "guides/compare-settings.md",
     "guides/own-method.md",
     "guides/slurm.md",
-    "guides/snakemake.md",
 }
 ON_THE_CT_READER = {"guides/read-a-ct.md"}
 RUNNABLE = [page.relative_to(DOCS).as_posix() for page in DOCS.rglob("*.md") if is_runnable(page)]
@@ -195,7 +193,6 @@ def test_the_guide_to_runs_works(finished_clone):
     # The tiny run was plain Snakemake's, which records no progress for `quorum status`.
     shutil.rmtree(finished_clone / "results/write_report")
     assert quorum(finished_clone, "train").returncode == 0
-    reuse_annotations(finished_clone / "results/one")
     reuse_annotations(finished_clone.parent / "quorum-results")
     run_page(DOCS / "guides/manage-runs.md", finished_clone)
 
