@@ -36,7 +36,7 @@ from quorum.learning.training.model_files import load_model, pretrained_path
 from quorum.results.export.results_folder import ResultsFolder
 
 # These take seconds, and need no results.
-QUICK = ["guides/deidentify.md"]
+QUICK = ["guides/share-results.md"]
 # These start from nothing. All other pages start from a finished run.
 WITHOUT_RESULTS = [
     "guides/add-a-data-set.md",
@@ -50,7 +50,6 @@ WITH_OWN_TEST = [
     "guides/classifier.md",
     "guides/consensus.md",
     "guides/extension.md",
-    "guides/fine-tune-the-detector.md",
     "guides/heat-maps.md",
     "guides/manage-runs.md",
     "guides/own-images.md",
@@ -66,7 +65,6 @@ FOR_RELEASES = {
     "guides/own-method.md",
     "guides/slurm.md",
 }
-ON_THE_CT_READER = {"guides/read-a-ct.md"}
 RUNNABLE = [page.relative_to(DOCS).as_posix() for page in DOCS.rglob("*.md") if is_runnable(page)]
 AFTER_A_RUN = sorted(set(RUNNABLE) - {*QUICK, *WITHOUT_RESULTS, *WITH_OWN_TEST})
 
@@ -78,7 +76,6 @@ MASK[15:20, 30:40, 30:36] = 1
 def marked(pages: list[str]) -> list:
     """Return pages as parameters; those that CI leaves out with their mark."""
     marks = dict.fromkeys(FOR_RELEASES, pytest.mark.release)
-    marks |= dict.fromkeys(ON_THE_CT_READER, pytest.mark.side_topic)
     return [pytest.param(page, marks=marks.get(page, ())) for page in pages]
 
 
@@ -239,10 +236,9 @@ def test_the_guides_classifier_of_nodules_trains(clone):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("page", marked(["guides/read-a-ct.md", "reference/api.md"]))
-def test_a_page_works_on_a_real_scan(page, finished_clone, real_data):
+def test_the_apis_page_works_on_a_real_scan(finished_clone, real_data):
     (finished_clone / "my_scan").symlink_to(real_data / "lidc-dicom" / "LIDC-IDRI-0001")
-    run_page(DOCS / page, finished_clone)
+    run_page(DOCS / "reference/api.md", finished_clone)
 
 
 @pytest.mark.slow
@@ -254,7 +250,7 @@ def test_the_fine_tuned_detector_has_learned_and_still_finds_a_real_nodule(tmp_p
     shutil.copy(real_data / "chest-ct/QIN-LSC-0028.nii.gz", scans / "p1.nii.gz")
     shutil.copy(real_data / "qin-lung-ct/QIN-LSC-0064.tar.xz", scans / "p2.tar.xz")
     (clone / "my_scan").symlink_to(real_data / "lidc-dicom/LIDC-IDRI-0001")
-    run_page(DOCS / "guides/fine-tune-the-detector.md", clone, train="steps with report")
+    run_page(DOCS / "guides/read-a-ct.md", clone, train="steps with report")
 
     (path,) = clone.glob("results/studies/my_detector/train_model/**/model.pt")
     before = load_model(pretrained_path("detection")).weights
