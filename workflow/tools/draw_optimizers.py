@@ -1,4 +1,4 @@
-"""Draw the optimisers' Dice against their steps, from the table in docs/explanations/trials.md."""
+"""Draw the optimisers' Dice against their steps, from the table in benchmarks.md."""
 
 import io
 import re
@@ -14,7 +14,7 @@ _TABLE = re.compile(r"^\| Held-out Dice \| Steps \|.*\n(?:\|.*\n)+", re.MULTILIN
 
 def read_curves() -> pd.DataFrame:
     """Return the hippocampi's Dice, with a row per number of steps and a column per recipe."""
-    (markdown,) = _TABLE.findall((DOCS / "explanations/trials.md").read_text(encoding="utf-8"))
+    (markdown,) = _TABLE.findall((DOCS / "explanations/benchmarks.md").read_text(encoding="utf-8"))
     unpadded = re.sub(r" *\| *", "|", markdown)
     table = pd.read_csv(io.StringIO(unpadded), sep="|", skiprows=[1], thousands=",")
     sets = table.pop("Held-out Dice").ffill()
