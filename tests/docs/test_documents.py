@@ -9,6 +9,7 @@ from guides import DOCS
 from workflow_copy import ROOT, call
 
 from quorum.cli import subcommands
+from quorum.core.table_schemas import schema_paths
 from quorum.jobs.call import study_paths
 from quorum.study_config import StudyConfig
 
@@ -51,6 +52,14 @@ def test_the_site_has_every_step_of_the_stages(site):
     for stage in ("filter", "download", "samples", "train", "evaluate", "report"):
         for script in (ROOT / "scripts" / stage).glob("*.py"):
             assert f'id="{stage}.{script.stem}.{script.stem}"' in page
+
+
+def test_the_sites_index_of_tables_leads_to_each_schema_with_its_shared_columns(site):
+    index = (site / "reference/tables.html").read_text(encoding="utf-8")
+    for name in schema_paths():
+        assert f'<a id="{name}"></a><a href="schemas/{name}.html">' in index
+    page = (site / "reference/schemas/agreement.html").read_text(encoding="utf-8")
+    assert "<code>hd95_mm</code>" in page
 
 
 def test_the_site_loads_nothing_from_a_network(site):

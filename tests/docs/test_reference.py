@@ -9,6 +9,7 @@ from workflow_copy import ROOT
 from write_reference import GENERATED_FILES, config_schema, settings_page
 
 from quorum.config.experiment import ExperimentFile, experiment_paths
+from quorum.config.network import NETWORKS, NetworkConfig
 from quorum.config.planned import AUTO_KEYS
 from quorum.config.sweeps import nest_dotted_keys
 from quorum.core.yaml_files import load_yaml
@@ -53,6 +54,18 @@ def test_the_page_has_every_setting():
     page = settings_page()
     for owner, key, _ in all_settings():
         assert re.search(rf"^\| `(\w+\.)?{key}` \|", page, re.M), f"{owner}.{key}"
+
+
+def test_each_network_lists_its_settings_or_links_to_the_one_that_explains_them():
+    networks = settings_page().partition("\n## Networks\n")[2].partition("\n## ")[0]
+    sections = dict(re.findall(r"### `name: (\w+)`\n(.*?)(?=\n### |\Z)", networks, re.S))
+    for name, network in NETWORKS.all().items():
+        explained = set(re.findall(r"^\| `(\w+)", sections[name], re.M))
+        for other, listed in re.findall(r"As in \S+#name-(\w+)\): (.*?\))\.", sections[name]):
+            for key in re.findall(r"`([\w.]+)` \(", listed):
+                assert f"| `{key}` |" in sections[other]
+                explained.add(key)
+        assert set(network.model_fields) - set(NetworkConfig.model_fields) <= explained, name
 
 
 def test_the_schema_accepts_every_study_and_experiment():

@@ -7,8 +7,10 @@ import inspect
 import json
 import os
 import pkgutil
+import re
 import sys
 import typing
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, TypeAlias
@@ -18,7 +20,7 @@ from pydantic.json_schema import GenerateJsonSchema, models_json_schema
 from pydantic_core.core_schema import ModelSchema
 
 from quorum.agreement.measures import MEASURES, Measure
-from quorum.cli import Subcommand, subcommands
+from quorum.cli import subcommands
 from quorum.config.augmentation import UserTransform
 from quorum.config.experiment import experiment_paths
 from quorum.config.losses import LOSSES, Loss
@@ -55,6 +57,7 @@ _TITLE_BY_BASE: dict[type[Settings], str] = {
     NetworkConfig: "Networks",
     StrategyConfig: "Strategies",
 }
+_SENTENCE_GAP = re.compile(r"(?<=\.) (?=[A-Z])")
 _SIGN_BY_LIMIT = {"minimum": "≥", "exclusiveMinimum": ">", "maximum": "≤", "exclusiveMaximum": "<"}
 _NOUN_BY_TYPE = {
     "boolean": "`true`, `false`",
@@ -187,7 +190,9 @@ def settings_page() -> str:
         "`--configfile my_study.yaml`, or pass single settings as "
         "`--config 'select_nodules={num_patients: 8}'`. An experiment's file changes the block "
         "`train_model`. Triples are along z, y and x.",
-        "Each block is named like the rule that reads it. Its class is in `scripts/quorum/config`.",
+        "Each block is named like the rule that reads it. Its class is in `scripts/quorum/config`. "
+        "Where a plugin shares a setting with an earlier one, it may just link there, with its own "
+        "default in brackets.",
         "## Top level",
         _table(_SETTINGS_HEADINGS, _setting_rows(StudyConfig, plain_names, dict(defaults))),
     ]
@@ -204,10 +209,12 @@ def settings_page() -> str:
 
     parts += ["## Losses", "Each is a key of `losses`. All of them have:"]
     parts.append(_table(_SETTINGS_HEADINGS, _setting_rows(Loss, ["weight"], _defaults(Loss))))
+    tables = _TablesWithoutRepeats(_SETTINGS_HEADINGS)
     for name, loss in LOSSES.all().items():
         parts += [f"### Loss `{name}`", _docstring(loss), f"Source: {loss.source}."]
-        if names := [setting for setting in loss.model_fields if setting != "weight"]:
-            parts.append(_table(_SETTINGS_HEADINGS, _setting_rows(loss, names, _defaults(loss))))
+        names = [setting for setting in loss.model_fields if setting != "weight"]
+        rows = _setting_rows(loss, names, _defaults(loss))
+        parts += tables.paragraphs(rows, link=f"[`{name}`](#loss-{name})")
 
     parts += ["## Transforms", "Each entry of `train_model.transforms` has:"]
     rows = _setting_rows(UserTransform, UserTransform.model_fields, _defaults(UserTransform))
@@ -219,24 +226,24 @@ def _plugin_sections(base: type[Settings]) -> Iterator[str]:
     """Yield the Markdown paragraphs on all plugins of a base class, with their settings."""
     registry = _REGISTRY_BY_BASE[base]
     yield f"## {_TITLE_BY_BASE[base]}"
-    yield f"The key `{registry.key}` selects one. Each can have settings of its own."
+    yield f"The key `{registry.key}` selects one."
     common_names = [name for name in base.model_fields if name != registry.key]
     # What all data sets have is already listed as the study's block `source`.
     if common_names and base is not SourceConfig:
         yield "All of them have:"
         yield _table(_SETTINGS_HEADINGS, _setting_rows(base, common_names, _defaults(base)))
 
+    tables = _TablesWithoutRepeats(_SETTINGS_HEADINGS)
     for name, plugin in registry.all().items():
         yield f"### `{registry.key}: {name}`"
         yield _docstring(plugin)
         source = plugin.citation if base is SourceConfig else getattr(plugin, "source", "")
-        if source:
-            yield f"Source: {source}."
+        class_note = f"Class: `{plugin.__module__}.{plugin.__name__}`."
+        yield f"Source: {source}. {class_note}" if source else class_note
         if issubclass(plugin, NetworkConfig):
             yield from _departure_paragraphs(plugin.model_construct(name=name))
-        yield f"Class: `{plugin.__module__}.{plugin.__name__}`."
-        if names := _changed_fields(plugin, base, registry.key):
-            yield _table(_SETTINGS_HEADINGS, _setting_rows(plugin, names, _defaults(plugin)))
+        rows = _setting_rows(plugin, _changed_fields(plugin, base, registry.key), _defaults(plugin))
+        yield from tables.paragraphs(rows, link=f"[`{name}`](#{registry.key}-{name})")
 
 
 def _departure_paragraphs(network: NetworkConfig) -> Iterator[str]:
@@ -344,20 +351,33 @@ def studies_page() -> str:
     return _page(
         "Studies and experiments",
         [
+            "Each name links to its file, whose first lines have any further commands.",
             "## Studies",
             "Run one with `quorum train --study NAME`.",
-            _table(("Study", "Description"), _described_files(study_paths())),
+            *_described_files("Study", study_paths()),
             "## Experiments",
             "Run some with `quorum train --config 'experiments=[NAME, NAME]'`.",
-            _table(("Experiment", "Description"), _described_files(experiment_paths())),
+            *_described_files("Experiment", experiment_paths()),
         ],
     )
 
 
-def _described_files(paths: Mapping[str, Path]) -> Iterator[Sequence[str]]:
-    for name, path in sorted(paths.items()):
-        link = f"[`{name}`](../../{path.relative_to(PROJECT).as_posix()})"
-        yield link, _leading_comment(path)
+def _described_files(kind: str, paths: Mapping[str, Path]) -> Iterator[str]:
+    """Yield a table of files and their descriptions, and then the sentences that several share."""
+    sentences_by_name = {
+        name: _SENTENCE_GAP.split(_leading_comment(path)) for name, path in sorted(paths.items())
+    }
+    counts = Counter(each for sentences in sentences_by_name.values() for each in sentences[1:])
+    notes = [sentence for sentence, count in counts.items() if count > 1 and _is_long(sentence)]
+    marks = {note: f"(Note {number})" for number, note in enumerate(notes, start=1)}
+    rows = [
+        (_file_link(name, paths[name]), " ".join(marks.get(each, each) for each in sentences))
+        for name, sentences in sentences_by_name.items()
+    ]
+    yield _table((kind, "Description"), rows)
+    if notes:
+        yield "Notes:"
+        yield "\n".join(f"{number}. {note}" for number, note in enumerate(notes, start=1))
 
 
 def _leading_comment(path: Path) -> str:
@@ -380,29 +400,23 @@ def _leading_comment(path: Path) -> str:
 
 def commands_page() -> str:
     """Return the page of the subcommands of `quorum`, with all their flags."""
+    links = {name: f"[`quorum {name}`](#quorum-{name.replace(' ', '-')})" for name in subcommands()}
     overview = [
-        (f"[`quorum {name}`](#quorum-{name.replace(' ', '-')})", subcommand.summary)
+        (links[name], subcommand.summary, f"`{subcommand.extra}`" if subcommand.extra else "")
         for name, subcommand in subcommands().items()
     ]
     parts = [
         "`--help` prints the same for each command. `False` after a switch turns it off.",
-        _table(("Command", "Purpose"), overview),
+        _table(("Command", "Purpose", "Needs [the extra](../install.md)"), overview),
     ]
+    tables = _TablesWithoutRepeats(("Flag", "Default", "Meaning"))
     for name, subcommand in subcommands().items():
-        parts += [f"## quorum {name}", *_command_section(subcommand)]
+        function = pkgutil.resolve_name(subcommand.function)
+        docstring = docstring_parser.parse(_docstring(function), docstring_parser.Style.GOOGLE)
+        meanings = {each.arg_name: each.description or "" for each in docstring.params}
+        parts += [f"## quorum {name}", (docstring.description or "").strip()]
+        parts += tables.paragraphs(_flag_rows(function, meanings), link=links[name])
     return _page("Commands", parts)
-
-
-def _command_section(subcommand: Subcommand) -> Iterator[str]:
-    function = pkgutil.resolve_name(subcommand.function)
-    docstring = docstring_parser.parse(_docstring(function), docstring_parser.Style.GOOGLE)
-    yield docstring.short_description or ""
-    if docstring.long_description:
-        yield docstring.long_description
-    if subcommand.extra:
-        yield f"It needs [the extra](../install.md) `{subcommand.extra}`."
-    meanings = {parameter.arg_name: parameter.description or "" for parameter in docstring.params}
-    yield _table(("Flag", "Default", "Meaning"), _flag_rows(function, meanings))
 
 
 def _flag_rows(
@@ -447,29 +461,39 @@ def _flag_default(default: object) -> str:
 
 
 def tables_page() -> str:
-    """Return the page of all tables, with their columns."""
-    parts = [
-        "The columns of every table in the results. Their schemas are in "
-        "`workflow/schemas/tables`, and are checked whenever a table is written or read."
-    ]
-    for name in sorted(schema_paths()):
+    """Return the index of all tables, each with an anchor of its name and a link to its schema."""
+    rows = []
+    for name, path in sorted(schema_paths().items()):
         schema = load_schema(name)
-        meaning = schema.meaning[0].upper() + schema.meaning[1:].rstrip(".")
-        rows = [
-            (
-                f"`{column.name}`",
-                f"{column.dtype}, or empty" if column.nullable else column.dtype,
-                column.unit or "",
-                _escape_html(column.meaning),
-            )
-            for column in schema.columns
-        ]
-        parts += [
-            f"## {name}",
-            f"{_escape_html(meaning)}. Made by `{schema.made_by}`.",
-            _table(("Column", "Type", "Unit", "Meaning"), rows),
-        ]
-    return _page("Tables", parts)
+        link = f'<a id="{name}"></a>{_file_link(name, path)}'
+        meaning = re.sub("^one row ", "one ", schema.meaning).rstrip(".")
+        rows.append((link, _escape_html(meaning), f"`{schema.made_by}`"))
+    introduction = (
+        "Each table's name links to its schema, which gives the type, unit and meaning of every "
+        "column. Quorum checks a table against it whenever the table is written or read. Columns "
+        "that many tables share are defined in [columns.yaml](../../workflow/schemas/columns.yaml)."
+    )
+    return _page("Tables", [introduction, _table(("Table", "Rows", "Made by"), rows)])
+
+
+def schema_page(name: str) -> str:
+    """Return the site's page of a table's schema, with the shared columns filled in."""
+    schema = load_schema(name)
+    meaning = schema.meaning[0].upper() + schema.meaning[1:].rstrip(".")
+    rows = [
+        (
+            f"`{column.name}`",
+            f"{column.dtype}, or empty" if column.nullable else column.dtype,
+            column.unit or "",
+            _escape_html(column.meaning),
+        )
+        for column in schema.columns
+    ]
+    parts = [
+        f"{_escape_html(meaning)}. Made by `{schema.made_by}`.",
+        _table(("Column", "Type", "Unit", "Meaning"), rows),
+    ]
+    return _page(f"Table `{name}`", parts)
 
 
 def measures_page() -> str:
@@ -488,7 +512,7 @@ def measures_page() -> str:
     ]
     introduction = (
         "These compare two masks, A and B. [Evaluation](../explanations/evaluation.md) explains "
-        "how they are used, and you can [add one](../guides/add-a-measure.md)."
+        "how they are used, and you can [add one](../guides/extension.md#add-a-measure)."
     )
     return _page("Measures", [introduction, _table(headings, rows)])
 
@@ -500,6 +524,45 @@ def _value_if_empty(measure: Measure) -> str:
 
 
 # ---- Markdown ----
+
+
+class _TablesWithoutRepeats:
+    """The tables of a page's sections, in which a later section refers to an earlier one's rows.
+
+    A row has a name, a default, and then its explanation. It repeats an earlier one if only their
+    defaults differ.
+    """
+
+    def __init__(self, headings: Sequence[str]) -> None:
+        self._headings = headings
+        self._link_by_row: dict[tuple[str, ...], str] = {}
+
+    def paragraphs(self, rows: Iterable[Sequence[str]], link: str) -> Iterator[str]:
+        """Yield a section's table of new rows, and the others' names; `link` leads to it."""
+        new_rows = []
+        names_by_link = defaultdict(list)
+        for name, default, *explanation in rows:
+            first_link = self._link_by_row.setdefault((name, *explanation), link)
+            if first_link == link or not _is_long(explanation[-1]):
+                new_rows.append((name, default, *explanation))
+            else:
+                names_by_link[first_link].append(f"{name} ({default})" if default else name)
+        if new_rows:
+            yield _table(self._headings, new_rows)
+        if names_by_link:
+            yield " ".join(
+                f"As in {first_link}: {', '.join(names)}."
+                for first_link, names in names_by_link.items()
+            )
+
+
+def _is_long(text: str) -> bool:
+    """Return whether a reader would rather follow a reference than read a text again."""
+    return len(text.split()) > 7
+
+
+def _file_link(name: str, path: Path) -> str:
+    return f"[`{name}`](../../{path.relative_to(PROJECT).as_posix()})"
 
 
 def _page(title: str, parts: Iterable[str]) -> str:
