@@ -42,6 +42,11 @@ def compare(
 ) -> ReaderComparison:
     """Measure masks and how well their readers agree, and test any model as one more reader.
 
+    Examples:
+        >>> comparison = quorum.compare("my_readers", models={"nnunet": "my_predictions"})
+        >>> comparison.pairs.groupby(["reader_a", "reader_b"])["dice"].mean().round(2).to_dict()
+        {('ann', 'bob'): 0.8, ('nnunet', 'ann'): 0.9, ('nnunet', 'bob'): 0.9}
+
     Args:
         folder: The readers' masks, with or without images, in any layout that training takes.
         out_folder: Where to write the page, the tables and the consensus; by default nowhere.

@@ -17,6 +17,13 @@ _MIN_SIMILARITY = 0.5
 class InputError(Exception):
     """A fault in the input that the user can fix. Commands print it as one line.
 
+    Examples:
+        >>> try:
+        ...     quorum.load_model("missing.pt")
+        ... except quorum.InputError as error:
+        ...     print(error.what)
+        the model missing.pt can't be read (...)
+
     Attributes:
         what: What happened.
         expected: What was expected instead.

@@ -330,6 +330,14 @@ class Predictor:
         Only where there are no files in memory, as on macOS, do some formats pass through a
         temporary file: DICOM in lossless or 12-bit JPEG or in JPEG-LS, and NRRD without `kinds`.
 
+        Examples:
+            >>> import numpy as np
+            >>> predictor = quorum.load_predictor("heart.onnx")
+            >>> array = np.random.default_rng(0).normal(0, 100, (10, 32, 32))
+            >>> result = predictor.predict(array, spacing_mm=(2, 1, 1), probabilities=False)
+            >>> result.mask("myocardium").shape
+            (10, 32, 32)
+
         Args:
             image: A path (a file, or the folder of a DICOM series or of one file per channel), a
                 SimpleITK or nibabel image, or an array. An array is (z, y, x), running towards the

@@ -57,6 +57,13 @@ class SampleDataset(torch.utils.data.Dataset[Item]):
     The default crop and consensus, and whether a fold is set aside for validation, are those of the
     study's experiment `unet`, or else of its first network by name.
 
+    Examples:
+        >>> from monai.data import DataLoader
+        >>> dataset = quorum.SampleDataset("results", fold=0, part="train", crop_vox=(8, 16, 16))
+        >>> batch = next(iter(DataLoader(dataset, batch_size=2)))
+        >>> batch["image"].shape, batch["label"].shape
+        (torch.Size([2, 1, 8, 16, 16]), torch.Size([2, 1, 8, 16, 16]))
+
     Args:
         results: The study's results folder, after at least `quorum train folds`.
         fold: The held-out fold, from 0. The test set is the same for all.

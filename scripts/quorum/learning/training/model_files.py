@@ -230,6 +230,18 @@ def _require_permission(what: str, expected: str, fix: str) -> None:
 def load_model(path: str | Path, task: str | None = None) -> TrainedModel:
     """Read a `model.pt` of the rule train_model, or a pretrained model.
 
+    Its network takes crops whose `intensity_window` is scaled to -1 .. 1. A segmenter returns one
+    logit per structure. If `settings.activation` is `softmax`, the background has a logit of 0.
+
+    Examples:
+        >>> import torch
+        >>> model = quorum.load_model("results/train_model/unet/fold0_seed0/model.pt")
+        >>> network = model.load_network()
+        >>> crops = torch.zeros(1, 1, *model.settings.crop_vox)
+        >>> logits = network(crops)  # (batch, structure, z, y, x)
+        >>> logits.shape[1] == len(model.run.structures)
+        True
+
     Args:
         path: The file. It may come from anyone.
         task: The name of the task that the model must have learned; None for any.

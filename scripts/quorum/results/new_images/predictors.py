@@ -22,10 +22,14 @@ if TYPE_CHECKING:
 def load_predictor(*models: str | os.PathLike[str], threads: int = 0) -> Predictor:
     """Open a model of whole images, such as a segmenter or a classifier, to apply it in Python.
 
-    Example:
-        >>> predictor = quorum.load_predictor("heart.onnx")  # doctest: +SKIP
-        >>> result = predictor.predict("patient7.nii.gz")  # doctest: +SKIP
-        >>> result.labels, result.probabilities, result.warnings  # doctest: +SKIP
+    Examples:
+        >>> predictor = quorum.load_predictor("heart.onnx")
+        >>> result = predictor.predict("patient7.nii.gz")
+        >>> result.names
+        ('cavity', 'myocardium')
+        >>> result.labels.shape, result.probabilities.shape
+        ((10, 32, 32), (2, 10, 32, 32))
+        >>> paths = result.write("predictions", "patient7")
 
     Args:
         *models: A file of `quorum export onnx`, which needs no torch and may come from anyone. Or

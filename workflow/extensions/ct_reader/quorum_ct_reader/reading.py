@@ -100,11 +100,12 @@ def read_scan(
     3 mm can be segmented, the finding has only its location. A second network finds masses. If the
     first can't segment one whole, it is an indeterminate opacity, with the second's coarser mask.
 
-    Example:
-        reading = quorum.read_scan("my_scan")
-        for finding in reading.findings:
-            print(finding.side, finding.center_lps_mm, finding.probability)
-        print(*reading.limitations, reading.known_misses)
+    Examples:
+        >>> reading = quorum.read_scan("my_scan")  # LIDC-IDRI-0001
+        >>> finding = reading.findings[0]
+        >>> finding.side, finding.probability > 0.5
+        ('left', True)
+        >>> caveats = [*reading.limitations, reading.known_misses]  # show these with any result
 
     Args:
         path: A folder with one CT series' DICOM files in any layout, a zip or tar archive of it, or
