@@ -39,14 +39,13 @@ from quorum.results.export.results_folder import ResultsFolder
 QUICK = ["guides/share-results.md"]
 # These start from nothing. All other pages start from a finished run.
 WITHOUT_RESULTS = [
-    "guides/add-a-data-set.md",
     "guides/compare-readers.md",
     "guides/describe-a-folder.md",
     "guides/public-data.md",
     "guides/slurm.md",
 ]
 WITH_OWN_TEST = [
-    "guides/change-the-training-step.md",
+    "guides/add-a-task.md",
     "guides/classifier.md",
     "guides/consensus.md",
     "guides/extension.md",
@@ -54,13 +53,10 @@ WITH_OWN_TEST = [
     "guides/manage-runs.md",
     "guides/own-images.md",
     "guides/read-a-ct.md",
-    "reference/api.md",
     "tutorial.md",
 ]
 # Each of these takes a minute or more, and CI has no time for them.
 FOR_RELEASES = {
-    "guides/add-a-data-set.md",
-    "guides/add-a-task.md",
     "guides/compare-settings.md",
     "guides/own-method.md",
     "guides/slurm.md",
@@ -128,7 +124,8 @@ def test_the_tutorials_network_learns_and_joins_the_report(finished_clone):
 
 @pytest.mark.slow
 def test_the_guides_mixup_changes_the_training_and_joins_the_report(finished_clone):
-    run_page(DOCS / "guides/change-the-training-step.md", finished_clone, train="steps with report")
+    page = DOCS / "guides/add-a-task.md"
+    run_page(page, finished_clone, train="steps with report", section="Change the training step")
     results = finished_clone / "results"
     plain, mixed = (
         pd.read_csv(results / f"train_model/{name}/fold0_seed0/history.csv")
@@ -236,12 +233,6 @@ def test_the_guides_classifier_of_nodules_trains(clone):
 
 
 @pytest.mark.slow
-def test_the_apis_page_works_on_a_real_scan(finished_clone, real_data):
-    (finished_clone / "my_scan").symlink_to(real_data / "lidc-dicom" / "LIDC-IDRI-0001")
-    run_page(DOCS / "reference/api.md", finished_clone)
-
-
-@pytest.mark.slow
 @pytest.mark.side_topic
 def test_the_fine_tuned_detector_has_learned_and_still_finds_a_real_nodule(tmp_path, real_data):
     clone = copy_project(tmp_path / "quorum")
@@ -267,7 +258,7 @@ def test_the_fine_tuned_detector_has_learned_and_still_finds_a_real_nodule(tmp_p
 def test_an_extension_outside_the_repository_runs_to_the_report(tmp_path):
     project = copy_project(tmp_path / "quorum")
     shutil.copytree(DOCS / "examples", project / "docs" / "examples")
-    run_page(DOCS / "guides/extension.md", project, train="steps with report")
+    run_page(DOCS / "guides/extension.md", project, "steps with report", section="An example")
 
     results = tmp_path / "my_work" / "results"
     scores = pd.read_csv(results / "score_other_tasks/brightness/brightness_scores.csv")
@@ -276,6 +267,24 @@ def test_an_extension_outside_the_repository_runs_to_the_report(tmp_path):
     assert "4 boxes were judged." in page
     assert "Brightness of the held-out boxes" in page
     assert not (project / "results").exists()
+
+
+@pytest.mark.release
+def test_the_guides_data_set_trains(clone):
+    run_page(DOCS / "guides/extension.md", clone, section="Add a data set")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("page", "section"),
+    [
+        ("guides/extension.md", "Add a rule"),
+        ("guides/extension.md", "Add a measure"),
+        pytest.param("guides/add-a-task.md", "Train a new task", marks=pytest.mark.release),
+    ],
+)
+def test_an_addition_works_after_the_first_run(page, section, finished_clone):
+    run_page(DOCS / page, finished_clone, section=section)
 
 
 def test_the_pages_that_these_tests_name_have_something_to_run():
@@ -302,7 +311,7 @@ def write_users_files(folder: Path):
     for seed, patient in enumerate(("p1", "p2", "p3", "p4", "p5", "p6")):
         # Copies of one image would all go into one fold.
         noise = np.random.default_rng(seed).integers(-900, 100, PIXELS.shape, np.int16)
-        write_volume(folder / f"my_images/{patient}_image.nii.gz", PIXELS)
+        write_volume(folder / f"my_images/{patient}_image.nii.gz", noise)
         write_volume(folder / f"my_images/{patient}_mask.nii.gz", MASK)
         write_volume(folder / f"my_folder/imagesTr/{patient}_0000.nii.gz", noise)
         write_volume(folder / f"my_folder/labelsTr/{patient}.nii.gz", MASK)

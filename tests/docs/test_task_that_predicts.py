@@ -36,7 +36,7 @@ for name in ("runs", "onnx"):
 def test_the_guides_task_writes_the_same_table_from_torch_and_from_onnx(tmp_path, monkeypatch):
     guide = (ROOT / "docs/guides/add-a-task.md").read_text()
     for name, text in re.findall(r"`\.\./(my_lab/\S+)`:\n\n```\w+\n(.*?)```", guide, re.DOTALL):
-        added = '    inferer = "diameter"\n' if name.endswith("__init__.py") else ""
+        added = '    inferer = "diameter"\n' if name.endswith("diameter/__init__.py") else ""
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(text + added)
     monkeypatch.setenv("QUORUM_EXTENSIONS", str(tmp_path / "my_lab"))

@@ -46,9 +46,13 @@ class Block(NamedTuple):
     text: str
 
 
-def read_blocks(page: Path) -> list[Block]:
-    """Return a page's fenced blocks."""
-    return [Block(*match) for match in _BLOCK.findall(page.read_text(encoding="utf-8"))]
+def read_blocks(page: Path, section: str = "") -> list[Block]:
+    """Return a page's fenced blocks, or only those under its second-level heading `section`."""
+    text = page.read_text(encoding="utf-8")
+    if section:
+        _, text = text.split(f"\n## {section}\n")
+        text = text.partition("\n## ")[0]
+    return [Block(*match) for match in _BLOCK.findall(text)]
 
 
 def is_runnable(page: Path) -> bool:
@@ -58,11 +62,15 @@ def is_runnable(page: Path) -> bool:
 
 
 def run_page(
-    page: Path, project: Path, train: Literal["steps", "steps with report", "whole run"] = "steps"
+    page: Path,
+    project: Path,
+    train: Literal["steps", "steps with report", "whole run"] = "steps",
+    section: str = "",
 ) -> None:
     """Write a page's files and run its code in a copy of the project. All of it must succeed.
 
     `train` is what `quorum train` does: a whole run, or only its steps (see steps_in_process.py).
+    `section` is the heading of the only part to follow.
     """
     launchers = {
         "steps": _QUICK_LAUNCHER.format(flags=""),
@@ -71,7 +79,7 @@ def run_page(
     }
     _install_launcher(project, launchers[train])
     python_cells = []
-    for block in read_blocks(page):
+    for block in read_blocks(page, section):
         if block.file and block.language == "diff":
             _apply_diff(project / block.file, block.text)
         elif block.file:
