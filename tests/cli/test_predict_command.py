@@ -177,7 +177,7 @@ def test_a_slice_stands_for_its_series_whose_dicom_mask_equals_the_nifti(images,
     written = out / "dicom/images.dcm"
     assert pydicom.dcmread(written).Modality == kind.upper()
     assert b"SEMIAUTOMATIC" not in written.read_bytes()
-    (scan,) = open_scans(list_images(paths[3], make_run())[0], images)
+    (scan,) = open_scans(list_images(paths[3], describe_runs([make_run()]))[0], images)
     mask = read_segments(written, scan, {1})[1].to_array()
     assert np.array_equal(mask, sitk.GetArrayFromImage(sitk.ReadImage(out / "masks/images.nii.gz")))
     assert dice(mask, bright_box() > 0) > 0.9
@@ -283,7 +283,7 @@ def test_every_file_gets_a_mask_or_a_reason(images):
 
 def num_files_by_name(folder, num_channels):
     """Return how many files each usable image in a folder has, by the image's name."""
-    cases = list_images(folder, make_run(num_channels=num_channels))
+    cases = list_images(folder, describe_runs([make_run(num_channels=num_channels)]))
     return {case.name: len(case.images) for case in cases if not case.dropped}
 
 
@@ -359,7 +359,7 @@ def test_named_channels_come_in_the_order_of_training(images):
     for path in paths:
         write_photograph(path)
     legend = Legend((Channel("T2", "relative"), Channel("FLAIR", "relative")))
-    (case,) = list_images(images, make_run(num_channels=2, legend=legend))
+    (case,) = list_images(images, describe_runs([make_run(num_channels=2, legend=legend)]))
     assert (case.name, case.images) == ("p1", tuple(map(str, paths)))
 
 
