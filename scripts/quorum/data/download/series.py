@@ -56,8 +56,8 @@ class SeriesDownload:
         self._client = HttpClient(config.stall_s, config.workers + _SERIES_AT_ONCE, attempts=1)
         self._series_pool = ThreadPoolExecutor(_SERIES_AT_ONCE)
         self._file_pool = ThreadPoolExecutor(config.workers)
-        # Counts files downloaded and series completed. If it grows, an attempt made progress.
-        self._num_successes = 0
+        # The files downloaded and the series completed. One that comes again is no progress.
+        self._successes: set[Path | str] = set()
         self._missing: list[RemoteSeries] = []
         self._records: list[FileRecord] = []
 
@@ -89,7 +89,7 @@ class SeriesDownload:
 
     def _attempt(self, describe_progress: Callable[[], str]) -> None:
         """Try each missing series once; raise a `TemporaryError` if that brought no progress."""
-        successes_before = self._num_successes
+        successes_before = len(self._successes)
         jobs = [self._series_pool.submit(self._complete_series, each) for each in self._missing]
         interval_s = _PROGRESS_ON_TERMINAL_S if sys.stderr.isatty() else _PROGRESS_IN_LOG_S
         while wait(jobs, timeout=interval_s).not_done:
@@ -98,11 +98,11 @@ class SeriesDownload:
         for series, job in zip(self._missing, jobs, strict=True):
             try:
                 self._records += job.result()
-                self._num_successes += 1
+                self._successes.add(series.series_uid)
             except TransferError as error:
                 failures[series] = error
         self._missing = list(failures)
-        if self._num_successes == successes_before:
+        if len(self._successes) == successes_before:
             first = self._missing[0]
             raise TemporaryError(
                 f"{len(failures)} series are incomplete, such as {first.series_uid}: "
@@ -146,7 +146,7 @@ class SeriesDownload:
                     raise
         self._client.fetch(file.url, path, limit=file.num_bytes)
         record = _inspect_or_remove(path, file)
-        self._num_successes += 1
+        self._successes.add(path)
         return record
 
     def _final_error(self, error: TemporaryError) -> InputError:
