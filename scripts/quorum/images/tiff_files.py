@@ -69,7 +69,8 @@ def channel_names(path: Path) -> tuple[str, ...]:
     if not path.name.lower().endswith(SUFFIXES):
         return ()
     with unreadable(), tifffile.TiffFile(path) as file:
-        num_channels = file.series[0].sizes.get("channel", 1)
+        series = file.series[0]
+        num_channels = dict(zip(series.axes, series.shape, strict=True)).get("C", 1)
         if file.ome_metadata:
             escaped = re.findall(r'<(?:\w+:)?Channel\b[^<>]*\sName="([^"]*)"', file.ome_metadata)
             labels = list(map(html.unescape, escaped))
