@@ -168,6 +168,11 @@ def pytest_collection_finish() -> None:
     gc.set_threshold(50_000)
 
 
+def pytest_unconfigure() -> None:
+    """Let Python collect Triton's objects as it exits, which would be reported as leaked."""
+    gc.unfreeze()
+
+
 def pytest_runtest_setup(item: pytest.Item) -> None:
     """Seed the fixtures that a test sets up."""
     seed_global_generators(item, "setup")

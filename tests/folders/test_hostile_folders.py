@@ -59,8 +59,8 @@ def inspect(folder, capsys):
 
 
 HOSTILE_FILES = {
-    "nesting": ("quorum.yaml", "images: " + "[" * 100_000 + "]" * 100_000, "nested"),
-    "block nesting": ("quorum.yaml", "- " * 100_000, "nested"),
+    "nesting": ("quorum.yaml", "images: " + "[" * 100_000 + "]" * 100_000, "nest(ed|ing)"),
+    "block nesting": ("quorum.yaml", "- " * 100_000, "nest(ed|ing)"),
     "aliases": ("quorum.yaml", "images:\n" + ALIASES, "YAML aliases"),
     "chain of aliases": ("quorum.yaml", "images:\n" + CHAIN, "nested"),
     "circle": ("quorum.yaml", "images: &a [*a]", "contains itself"),
@@ -80,7 +80,7 @@ HOSTILE_FILES = {
     "empty cells": ("files.csv", "path,role" + ",x" * 9000 + "\n" * 9000, "cells"),
     "columns": ("files.csv", "path,role,Path\na,image,b", "same name"),
     "long cell": ("files.csv", "path,role\n" + "a" * 200_000, "field limit"),
-    "JSON": ("dataset.json", "[" * 100_000, "recursion"),
+    "JSON": ("dataset.json", "[" * 100_000, "Stack overflow"),
     "surrogate": ("dataset.json", '{"labels": {"\\ud800": 1}}', "surrogate"),
 }
 

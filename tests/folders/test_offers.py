@@ -220,7 +220,7 @@ def test_a_warning_reaches_the_reports_checks_and_a_comparison_with_letters(tmp_
     _, out = make_data_set(tmp_path / "out", kind="folder", root=tmp_path / "data", **PAIRS)
     assert read_table(out / "checks.csv", "checks")["detail"].str.contains("hardly agree").any()
     quorum.compare(tmp_path / "data", tmp_path / "page", description=PAIRS, reader_names="letters")
-    page = (tmp_path / "page/index.html").read_text(encoding="utf-8")
+    page = "".join((tmp_path / "page" / name).read_text() for name in ("index.html", "names.js"))
     assert "hardly agree" in page
     assert "cyst" not in page
 

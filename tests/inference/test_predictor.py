@@ -187,6 +187,7 @@ def test_a_classifier_sees_the_same_crop_in_the_report_and_in_prediction(shape):
         thresholds=[[0.5]],
         is_exclusive=False,
         negative_class=None,
+        has_lesion_maps=False,
     )
     ClassifiedImage(
         ClassifierEnsemble(model, networks), Mock(prepared=NetworkImage(hu, coverage)), ()

@@ -162,8 +162,12 @@ def as_command() -> Iterator[None]:
         _discard_stdout()
         sys.exit(EXIT_BROKEN_PIPE)
     finally:
-        # Spares a last collection of all objects as Python exits.
-        gc.freeze()
+        # Spares a last collection of all objects as Python exits. But Triton, which torch's
+        # optimizers import, would then print a page about leaked objects.
+        if "triton" in sys.modules:
+            gc.unfreeze()
+        else:
+            gc.freeze()
 
 
 def _complete_switches(argv: list[str], signature: inspect.Signature) -> list[str]:

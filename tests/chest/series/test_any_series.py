@@ -2,6 +2,7 @@
 
 import datetime
 import gc
+import math
 import re
 from pathlib import Path
 from unittest import mock
@@ -166,7 +167,9 @@ def test_each_of_two_patients_with_one_uid_can_be_chosen(tmp_path):
 
 
 @pytest.mark.parametrize("name", ["plain_series", "run_length_encoding", "zip64"])
-def test_each_header_is_parsed_once(tmp_path, name):
+def test_each_header_is_parsed_once(tmp_path, name, monkeypatch):
+    # Otherwise, files that were just written could still change unnoticed.
+    monkeypatch.setattr("quorum.images.dicom.search._CLOCK_TICK_NS", -math.inf)
     EXPORTS[name].write(tmp_path / name)
     with mock.patch("pydicom.dcmread", wraps=pydicom.dcmread) as parse:
         assert not has_several_patients(tmp_path)

@@ -129,7 +129,9 @@ def test_a_fragmented_part_of_an_atlas_is_no_lesion_in_any_field_of_view(
     masks = [np.roll(atlas, 3 * shift, axis=1) for shift in range(6)]
     masks[-1][masks[-1] == 21] = 21 * is_in_last_case
     save_pairs(data, masks)
-    assert describe(data).legend.lesions == ((name,) if is_lesion else ())
+    assert describe(data, empty_slices="background").legend.lesions == (
+        (name,) if is_lesion else ()
+    )
 
 
 @pytest.mark.parametrize(("unit", "peak"), [("HU", 2.4), ("relative", 80)])

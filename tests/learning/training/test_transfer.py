@@ -198,7 +198,7 @@ def test_weights_whose_archive_is_damaged_are_refused(tmp_path):
     torch.save({"weight": torch.zeros(3)}, path)
     path.write_bytes(path.read_bytes().replace(ZIP_DIRECTORY_SIGNATURE, b"lost"))
     with pytest.raises(InputError, match=r"weights\.pt can't be read"):
-        transfer.find_start(starting_from(path))
+        transfer.read_weights(transfer.find_start(starting_from(path)))
 
 
 def test_a_tensor_named_weights_is_not_taken_for_a_state_dict(tmp_path):

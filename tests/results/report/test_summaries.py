@@ -120,7 +120,7 @@ def test_the_last_lines_count_lesions_beside_the_dice():
     rows = [(f"p{number}", f"s{number}", 3 * (number % 2)) for number in range(10)]
     counts = table("patient_id sample_id num_false_positives", rows, structure="roi", seed=0)
     counts = counts.assign(left_out=None, num_lesions=6, num_found=1, num_predicted=1)
-    counts["object_kind"] = None
+    counts = counts.assign(object_kind=None, num_disputed=0)
     tables = masks(0.2, 0.1) | {"lesion_counts": counts, "lesion_scores": counts[:0]}
     (answer,) = MainResults(ReportInputs(tables=tables)).answers()
     dice, sensitivity, false_positives = answer.console_lines(tag="")[2:5]

@@ -6,7 +6,7 @@ import math
 import re
 import statistics
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import chain, combinations, filterfalse, islice, permutations
 from pathlib import Path
@@ -14,7 +14,7 @@ from typing import TypeAlias
 
 import numpy as np
 
-from quorum.core.arrays import IntArray
+from quorum.core.arrays import BoolArray, IntArray
 from quorum.core.errors import Dropped
 from quorum.folders.cases import FolderCase, MaskSource
 from quorum.folders.file_table import FileTable
@@ -214,10 +214,20 @@ def check_instances(cases: Sequence[FolderCase], read_masks: ReadMasks) -> Itera
     objects = []
     for case in sample_evenly([case for case in cases if case.masks]):
         with contextlib.suppress(Dropped):
-            by_reader = read_masks(replace(case, masks=case.masks[:_MAX_READ_OBJECTS])).instances
-            objects += [each.mask for instances in by_reader.values() for each in instances]
+            masks = read_masks(replace(case, masks=case.masks[:_MAX_READ_OBJECTS]))
+            drawn = (each.mask for instances in masks.instances.values() for each in instances)
+            objects += _without_ignored_slices(drawn, masks.ignored)
     if objects and not are_connected(objects):
         yield SCATTERED_OBJECTS
+
+
+def _without_ignored_slices(objects: Iterable[Mask], ignored: BoolArray | None) -> list[Mask]:
+    """Return objects with their labelled slices pushed together, so that no gap divides them."""
+    if ignored is None:
+        return list(objects)
+    is_labelled = ~np.asarray(ignored.all(axis=(1, 2)))
+    stacks = (mask.inside[is_labelled[mask.box[0]]] for mask in objects)
+    return [Mask.of(stack) for stack in stacks if stack.any()]
 
 
 def check_object_counts(surveys: Mapping[str, CaseSurvey]) -> Iterator[str]:
