@@ -99,8 +99,9 @@ def save_collections(root, *labels_of_collections):
 )
 def test_partly_labelled_cases_get_the_line_that_mends_them(tmp_path, collections):
     save_collections(tmp_path, *collections)
-    (warning,) = describe(tmp_path).warnings
-    (tmp_path / "quorum.yaml").write_text(warning.split("`")[1])
+    with pytest.raises(InputError, match="partly labelled") as question:
+        describe(tmp_path)
+    (tmp_path / "quorum.yaml").write_text(str(question.value).split("`")[1])
     assert not describe(tmp_path).warnings
     assert list(sizes_in(tmp_path)[1]) == [f"label {label}" for label in collections[1]]
 

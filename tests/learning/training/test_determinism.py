@@ -30,8 +30,6 @@ def output_and_gradient(layer, maps):
         (nn.AvgPool3d(2, divisor_override=3), (5, 6, 7)),
         (nn.AdaptiveAvgPool3d((2, None, 3)), (5, 6, 7)),
         (nn.AdaptiveAvgPool2d(6), (5, 7)),
-        (nn.Upsample((3, 11), mode="bicubic"), (5, 7)),
-        (nn.Upsample(scale_factor=1.5, mode="bicubic", align_corners=True), (5, 7)),
     ],
     ids=str,
 )

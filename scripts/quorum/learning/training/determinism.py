@@ -31,13 +31,13 @@ def set_determinism(settings: TrainingConfig) -> None:
 
 @contextlib.contextmanager
 def deterministic_gradients() -> Iterator[None]:
-    """Give average pooling and bicubic resizing deterministic gradients, which CUDA lacks.
+    """Give average pooling deterministic gradients, which CUDA lacks.
 
     Raises:
         InputError: If the block uses another operation without one.
     """
     try:
-        with _ResizingByMatrices():
+        with _PoolingByMatrices():
             yield
     except RuntimeError as error:
         operation, is_refused, _ = str(error).partition(_REFUSAL)
@@ -51,7 +51,7 @@ def deterministic_gradients() -> Iterator[None]:
         ) from error
 
 
-class _ResizingByMatrices(TorchFunctionMode):
+class _PoolingByMatrices(TorchFunctionMode):
     """Computes these operations as one matrix product per axis, in any network.
 
     Each matrix is torch's own result for the identity, so borders are treated as usual.
@@ -92,27 +92,6 @@ def _adaptive_avg_pool(num_axes: int) -> Callable[..., Tensor]:
     return pool
 
 
-def _interpolate(
-    input: Tensor,
-    size: _Sizes | None = None,
-    scale_factor: float | Sequence[float] | None = None,
-    mode: str = "nearest",
-    **options: Any,
-) -> Tensor:
-    # torch has its own substitutes for the linear modes.
-    options["mode"] = mode
-    if mode != "bicubic":
-        return functional.interpolate(input, size, scale_factor, **options)
-    matrices = []
-    for axis, identity in enumerate(_identities(input, 2)):
-        # Only the rows are resized.
-        sides = size and (len(identity), _repeat(size, 2)[axis])
-        factors = scale_factor and (1.0, _repeat(scale_factor, 2)[axis])
-        resized = functional.interpolate(identity[None, None], sides, factors, **options)
-        matrices.append(resized[0, 0])
-    return _multiply_axes(input, matrices)
-
-
 def _identities(maps: Tensor, num_axes: int) -> list[Tensor]:
     return [torch.eye(side, device=maps.device) for side in maps.shape[-num_axes:]]
 
@@ -135,5 +114,4 @@ _REPLACEMENTS: dict[object, Callable[..., Any]] = {
     functional.avg_pool3d: _avg_pool3d,
     functional.adaptive_avg_pool2d: _adaptive_avg_pool(2),
     functional.adaptive_avg_pool3d: _adaptive_avg_pool(3),
-    functional.interpolate: _interpolate,
 }

@@ -50,7 +50,8 @@ def read_overrides(path: Path | None, annotation_ids: Iterable[str]) -> list[Ove
     """Read the table `overrides`. Without a file, there are none.
 
     Raises:
-        InputError: If a line has an unknown action or annotation, or only one annotation.
+        InputError: If a line has an unknown action or annotation, only one annotation, or no reason,
+            author or date.
     """
     if path is None or not path.is_file():
         return []
@@ -61,6 +62,12 @@ def read_overrides(path: Path | None, annotation_ids: Iterable[str]) -> list[Ove
     for line, row in table.fillna("").iterrows():
         action, ids = row["action"].lower(), row["annotation_ids"].split()
         unknown_ids = [name for name in ids if name not in known_ids]
+        if empty := [name for name in ("reason", "author", "date") if not row[name]]:
+            raise InputError(
+                f"{path}, line {line}, has no {empty[0]}",
+                "a reason, an author and a date for each correction",
+                "fill in that cell",
+            )
         if action not in actions or len(ids) < 2 or unknown_ids:
             expected = f"an action ({' or '.join(actions)}) and two or more annotation IDs"
             if unknown_ids:
