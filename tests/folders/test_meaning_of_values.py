@@ -17,6 +17,7 @@ from labelled_folders import (
     sizes_in,
 )
 
+from quorum.core.errors import InputError
 from quorum.folders.parsers.findings import class_warnings, standard_classes
 
 
