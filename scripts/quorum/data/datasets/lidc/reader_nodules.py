@@ -50,8 +50,8 @@ def read_overrides(path: Path | None, annotation_ids: Iterable[str]) -> list[Ove
     """Read the table `overrides`. Without a file, there are none.
 
     Raises:
-        InputError: If a line has an unknown action or annotation, only one annotation, or no reason,
-            author or date.
+        InputError: If a line has an unknown action or annotation, only one annotation, or an
+            empty cell.
     """
     if path is None or not path.is_file():
         return []
