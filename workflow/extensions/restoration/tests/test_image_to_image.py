@@ -28,6 +28,7 @@ from quorum.learning.training.experiments import complete_experiment
 from quorum.learning.training.fit import train
 from quorum.learning.training.runs import prepare_run
 from quorum_restoration.measures import Reference
+from quorum_restoration.tasks.image_to_image.restorer import Restorer
 from scripts.evaluate.score_other_tasks import score_other_tasks
 from scripts.report.write_report import write_report
 
@@ -125,6 +126,25 @@ def test_a_new_ct_is_denoised_on_its_own_grid_also_from_onnx(denoiser, tmp_path)
     predictor = quorum.load_predictor(tmp_path / "exported/a_ensemble.onnx")
     from_onnx = predictor.predict(tmp_path / "new/x.nii.gz").images["restored"]
     assert np.abs(from_onnx - values).max() <= 1
+
+
+@pytest.mark.parametrize("std", [20, 200])
+def test_noise_of_a_level_that_was_never_seen_is_removed(denoiser, std):
+    folder, *_ = denoiser
+    image = noisy(ct(9), std)
+    result = quorum.load_predictor(folder / "model.pt").predict(image, (5, 1, 1))
+    assert np.abs(result.images["restored"] - ct(9)).mean() < 0.8 * np.abs(image - ct(9)).mean()
+
+
+def test_a_model_that_was_stored_with_fixed_scales_keeps_them():
+    network = torch.nn.Conv3d(2, 1, 1)
+    restorer = Restorer(network, (-1, 1), ["HU"], ["HU"], is_same_contrast=True)
+    weights = restorer.state_dict() | {"correction_gain": torch.tensor(1 / 8)}
+    del weights["is_relative_to_noise"]
+    restorer.load_state_dict(weights)
+    # The middle of the usual values has neither contrast nor detail, so only the bias is added.
+    image = torch.full((1, 1, 1, 8, 8), -250.0)
+    torch.testing.assert_close(restorer(image), image + 500 * 0.1 / 8 * network.bias)
 
 
 def test_a_dicom_series_becomes_a_derived_series(denoiser, tmp_path):

@@ -17,13 +17,19 @@ _PHYSICAL_SCALE = (0.0, 50.0)
 _DETAIL_GAIN = 8.0
 _DETAIL_WINDOW_PX = 5
 _INITIAL_GAIN = 0.1
+# ASSUME: noise is even within a square of this side, and is at least this share of the usual
+# spread, which is 1 HU in CT (choice, tried on nine chest CTs).
+_NOISE_WINDOW_PX = 15
+_MIN_NOISE = 0.002
 
 
 class Restorer(nn.Module):
     """Adds a network's correction to the image, in float32 and on the scale of the samples.
 
     The network also gets the image's fine detail, amplified. In 16 bits, rounding would otherwise
-    hide faint noise. The scales are buffers, so a model's file keeps them.
+    hide faint noise. If the target has the same contrast, this detail and the correction are
+    relative to the local noise, so that what is learned at one level of noise holds at any other
+    (Mohan 2020, arXiv 1906.05478). The scales are buffers, so a model's file keeps them.
 
     Args:
         network: It takes twice the image's channels, and returns the target's.
@@ -37,6 +43,7 @@ class Restorer(nn.Module):
     image_scale: Tensor
     target_scale: Tensor
     correction_gain: Tensor
+    is_relative_to_noise: Tensor
 
     def __init__(
         self,
@@ -52,8 +59,10 @@ class Restorer(nn.Module):
         self.register_buffer("window", scales_of_window(window))
         self.register_buffer("image_scale", scales_of(image_units))
         self.register_buffer("target_scale", scales_of(target_units))
-        gain = 1 / _DETAIL_GAIN if is_same_contrast else 1.0
-        self.register_buffer("correction_gain", torch.tensor(gain))
+        self.register_buffer("is_relative_to_noise", torch.tensor(float(is_same_contrast)))
+        # The correction's scale where it isn't relative to the noise.
+        self.register_buffer("correction_gain", torch.tensor(1.0))
+        self.register_load_state_dict_pre_hook(_complete_weights)  # type: ignore[no-untyped-call]
         # Training starts near the unchanged image.
         self.gain = nn.Parameter(torch.tensor(_INITIAL_GAIN))
 
@@ -62,15 +71,17 @@ class Restorer(nn.Module):
         """Return the target (batch, channel, z, y, x) for inputs from -1 to 1 within the window."""
         image = standardize(unstandardize(inputs, self.window), self.image_scale)
         slices = image.flatten(1, 2)
-        smooth = functional.avg_pool2d(
-            slices, _DETAIL_WINDOW_PX, 1, _DETAIL_WINDOW_PX // 2, count_include_pad=False
-        )
-        detail = _DETAIL_GAIN * (image - smooth.reshape(image.shape))
-        output = self.network(torch.cat([image, detail], dim=1))
+        detail = image - _local_mean(slices, _DETAIL_WINDOW_PX).reshape(image.shape)
+        noise = _local_noise(slices).reshape(image.shape)
+        is_relative = self.is_relative_to_noise > 0
+        # An edge can be hundreds of times stronger than the noise, so it is compressed.
+        amplified = torch.where(is_relative, _asinh(detail / noise), _DETAIL_GAIN * detail)
+        output = self.network(torch.cat([image, amplified], dim=1))
         # A network with deep supervision returns its final output first.
         correction = (output[0] if isinstance(output, list) else output).float()
-        shortcut = image if image.shape == correction.shape else image[:, :1]
-        restored = shortcut + self.gain * self.correction_gain * correction
+        channels = slice(None) if image.shape == correction.shape else slice(1)
+        scale = torch.where(is_relative, noise[:, channels], self.correction_gain)
+        restored = image[:, channels] + self.gain * scale * correction
         return unstandardize(restored, self.target_scale)
 
 
@@ -95,6 +106,33 @@ def unstandardize(values: Tensor, scales: Tensor) -> Tensor:
     """Undo `standardize`."""
     middle, spread = scales.to(values.device).unbind()
     return middle + spread * values
+
+
+def _local_noise(slices: Tensor) -> Tensor:
+    """Return a multiple of the noise around each pixel of (batch, slice, y, x).
+
+    Second differences along both axes cancel most anatomy (Immerkaer 1996, 10.1006/cviu.1996.0060).
+    """
+    padded = functional.pad(slices, (1, 1, 1, 1), mode="replicate")
+    along_y = padded[:, :, 2:] - 2 * padded[:, :, 1:-1] + padded[:, :, :-2]
+    along_both = along_y[..., 2:] - 2 * along_y[..., 1:-1] + along_y[..., :-2]
+    return _local_mean(along_both.abs() / 2, _NOISE_WINDOW_PX) + _MIN_NOISE
+
+
+def _local_mean(slices: Tensor, side_px: int) -> Tensor:
+    margin_px = side_px // 2
+    rows = functional.avg_pool2d(slices, (1, side_px), 1, (0, margin_px), count_include_pad=False)
+    return functional.avg_pool2d(rows, (side_px, 1), 1, (margin_px, 0), count_include_pad=False)
+
+
+def _asinh(values: Tensor) -> Tensor:
+    """Return `torch.asinh`, which can't be exported to ONNX."""
+    return values.sign() * (values.abs() + (values.square() + 1).sqrt()).log()
+
+
+def _complete_weights(_: nn.Module, weights: dict[str, Tensor], prefix: str, *__: object) -> None:
+    """Let a model whose file doesn't mention the noise keep its fixed scales."""
+    weights.setdefault(f"{prefix}is_relative_to_noise", torch.tensor(0.0))
 
 
 def _by_channel(pairs: Sequence[tuple[float, float]]) -> Tensor:
