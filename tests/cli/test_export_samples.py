@@ -257,6 +257,15 @@ def test_a_study_without_masks_is_refused(tmp_path):
         exported(tmp_path)
 
 
+def test_images_with_targets_are_refused_since_their_samples_have_another_spacing(tmp_path):
+    save_pairs(tmp_path / "data", [ORGAN] * 4)
+    shutil.copytree(tmp_path / "data/images", tmp_path / "data/targets")
+    (tmp_path / "data/quorum.yaml").write_text("targets: 'targets/{case}.nii.gz'")
+    study_of_folder(tmp_path)
+    with pytest.raises(InputError, match="don't keep their voxel sizes"):
+        exported(tmp_path)
+
+
 def test_after_failing_writes_a_repeated_command_gives_the_usual_result(tmp_path):
     make_shard(made(tmp_path / "make_samples/shard00.h5"), 6, shape=CUBE_VOX)
     write_split(tmp_path)

@@ -18,6 +18,7 @@ from quorum.core.pseudonyms import key_id
 from quorum.core.tables import read_table, write_table
 from quorum.data.datasets.folder.splits_file import SPLITS_FILE
 from quorum.data.samples.description import read_description
+from quorum.data.samples.fields import TARGET
 from quorum.data.samples.pseudonyms import read_names, write_names
 from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import TEST_PART, TRAINING_PART, fold_name, samples_of
@@ -61,7 +62,7 @@ def export_samples(
         keeps_text: Whether to export the images unchanged, with any text in their pixels.
 
     Raises:
-        InputError: If the study has instances or boxes, or no masks to train on.
+        InputError: If the study has instances, boxes or targets, or no masks to train on.
     """
     samples = ResultsFolder(results).open_samples()
     if objects := samples.legend.object_kind:
@@ -73,6 +74,13 @@ def export_samples(
             what,
             "a data set with ordinary segmentation masks",
             "pass the results folder of a training on such masks as --results",
+        )
+    if TARGET in samples.arrays:
+        raise InputError(
+            f"the data set in {results} has images with their targets, whose samples don't keep "
+            "their voxel sizes, so it can't be exported",
+            "a data set with segmentation masks, and without `targets`",
+            "use your original files, which have the same voxels as these samples",
         )
 
     splits = read_table(results / "split_patients" / "splits.csv", "splits")
