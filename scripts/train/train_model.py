@@ -198,7 +198,8 @@ def train_model(
         if result is None:
             LOG.info("nothing to write")
             return
-        model = with_chosen_postprocessing(result.model, data.samples, data.parts)
+        parts = data.parts.for_calibration(task.settings)
+        model = with_chosen_postprocessing(result.model, data.samples, parts)
         write_run(
             replace(result, model=model),
             data,

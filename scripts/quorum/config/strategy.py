@@ -12,6 +12,11 @@ class StrategyConfig(Settings):
 
     extension_packages: ClassVar[tuple[str, ...]] = ()
     """The packages of envs/requirements-extensions.txt that it needs."""
+    is_private: ClassVar[bool] = False
+    """Whether only the weights may depend on the training patients, and each crop only on one.
+
+    All else that a model holds is then measured on the validation fold, even in a final model.
+    """
 
     name: str
     """The strategy: a module in the package `strategies` of an extension."""

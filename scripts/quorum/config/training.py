@@ -280,6 +280,11 @@ class TrainingConfig(AugmentationSettings):
         return self.budget is not None and self.budget < GPU_BUDGET
 
     @property
+    def is_private(self) -> bool:
+        """Whether its strategy `is_private`."""
+        return self.strategy is not None and self.strategy.is_private
+
+    @property
     def is_linear_probe(self) -> bool:
         """Whether only a last layer is fitted, to frozen features. It is known before planning."""
         if self.method != "network" or self.strategy or not self.task.allows_linear_probe:

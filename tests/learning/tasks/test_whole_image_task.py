@@ -116,6 +116,17 @@ def test_at_least_a_third_of_the_crops_lies_on_the_foreground_and_others_stay_ra
         assert store.readers[0, :, *map(slice, start, start + crop_vox)].any()
 
 
+def test_for_privacy_a_crop_is_moved_whatever_follows_it_in_the_batch(store):
+    def starts(samples):
+        spec = fixed_spec(sample=samples, start=[[-1, -1, -1]] * len(samples))
+        whole_images.oversample_independently(spec, store, (4, 8, 8), np.random.default_rng(0))
+        return spec.start
+
+    alone = starts([0] * 90)
+    assert 15 < (alone >= 0).all(1).sum() < 45
+    assert starts([0] * 90 + [1] * 90)[:90].equal(alone)
+
+
 def test_a_rare_structure_is_preferred_in_the_sample_that_has_it():
     locations = torch.full((10, 2, LOCATIONS_PER_STRUCTURE, 6), torch.nan)
     locations[:, 0] = 10

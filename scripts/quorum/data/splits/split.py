@@ -49,6 +49,10 @@ class RunSamples:
     validate: list[int]
     score: list[int]
 
+    def for_calibration(self, settings: TrainingConfig) -> RunSamples:
+        """Return the samples on which anything but a model's weights may be chosen or measured."""
+        return RunSamples(self.validate, self.validate, self.score) if settings.is_private else self
+
 
 def fold_name(fold: int) -> str:
     """Return the name of a fold in the table `splits`."""
@@ -167,6 +171,9 @@ def run_samples(
     _add_sites(samples, splits)
     has_validation = settings.has_validation_fold and fold < num_folds
     parts = run_parts(fold, num_folds, has_validation=has_validation)
+    if fold == num_folds and settings.is_private and settings.has_validation_fold:
+        has_validation = True
+        parts = RunParts(train=parts.train[1:], validate=parts.train[:1], score=[])
 
     def usable(part_names: list[str], indices: list[int]) -> list[int]:
         """Return the indices that the task can use. The parts' names are for its messages."""
@@ -175,7 +182,8 @@ def run_samples(
     score = usable(parts.score, samples_of(samples, splits, parts.score)) if parts.score else []
 
     # The patients of a final model may be too few for any fold.
-    validation_parts = parts.validate if parts.score else [*parts.validate, TRAINING_PART]
+    holds_out = bool(parts.score) or has_validation
+    validation_parts = parts.validate if holds_out else [*parts.validate, TRAINING_PART]
     validate = samples_of(samples, splits, validation_parts)
     if has_validation:
         # If training is restricted, such as to some sites, validation is restricted likewise.

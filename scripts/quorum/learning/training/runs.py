@@ -120,7 +120,7 @@ def prepare_run(
 
     clinical = fit_clinical(samples, settings.clinical, parts.train)
     add_clinical(samples, clinical)
-    domain = _measure_domain(samples, parts.train, run.consensus)
+    domain = _measure_domain(samples, parts.for_calibration(settings).train, run.consensus)
     task.run = task.run.replace(clinical=clinical, domain=domain)
     return task, TrainingData(samples, parts, start.patients)
 

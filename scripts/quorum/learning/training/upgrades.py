@@ -44,6 +44,11 @@ NETWORK_FAULTS: list[Fault[RunSpec]] = [
         "gave channels of different units one intensity window",
         lambda run: _has_several_units(run.channels),
     ),
+    Fault(
+        "3.1.0",
+        "let a private model depend on its training patients outside the privacy budget",
+        lambda run: run.settings.is_private and (bool(run.structures) or run.fold == run.num_folds),
+    ),
 ]
 """Those of networks and linear probes."""
 

@@ -33,6 +33,7 @@ from quorum.learning.training.store import Store, Stores
 from quorum.learning.training.task import AnyTask
 from quorum_federated import secure_random
 from quorum_federated.settings import PrivacySettings
+from quorum_federated.sites import SiteTrainer
 
 # With 16 patients on average, one batch in 9 million is empty.
 MIN_BATCH_SIZE = 16
@@ -199,3 +200,7 @@ class PrivateTrainer(Trainer):
                 "increase batch_size in the experiment's YAML file",
             )
         return min(1.0, batch_size / num_patients)
+
+
+class PrivateSiteTrainer(SiteTrainer, PrivateTrainer):
+    """A site whose weights are private in every round. Its noise suits its own size and steps."""

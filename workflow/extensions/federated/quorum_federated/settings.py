@@ -1,4 +1,4 @@
-"""The settings of the two strategies, which both they and their trainers import."""
+"""The settings of the strategies, which both they and their trainers import."""
 
 from typing import Self
 
@@ -37,9 +37,10 @@ class FederatedSettings(StrategyConfig):
         """
         if not isinstance(settings.strategy, cls):
             raise InputError(
-                "the experiment isn't a federated training, but it was given to a script for one",
+                "the experiment's strategy isn't `federated`, the only one that works between "
+                "machines",
                 "a line such as `strategy: {name: federated, rounds: 10}` in its settings",
-                "add that line to the experiment's YAML file",
+                "write that line into the experiment's YAML file",
             )
         return settings.strategy
 

@@ -118,23 +118,33 @@ class SiteTrainer(Trainer):
 
 
 def train_sites(
-    task: AnyTask, data: TrainingData, hardware: Hardware, folders: RunFolders
+    task: AnyTask,
+    data: TrainingData,
+    hardware: Hardware,
+    folders: RunFolders,
+    *,
+    trainer_type: type[SiteTrainer] = SiteTrainer,
 ) -> TrainingResult:
     """Run or resume a federated training of all sites in this process, and return its result.
 
     It takes the place of `training.fit.train`. The final global weights are validated and
-    calibrated at the site with the most training samples.
+    calibrated at the site with the most training samples, which gets any validation fold.
     """
     set_determinism(task.settings)
     group = launch()
     # This process holds the samples of all sites at once.
     is_streamed = must_stream(task, data, hardware, group.device.type)
+    by_site = _split_by_site(data)
+    counts = {site: len(site_data.parts.train) for site, site_data in by_site.items()}
+    largest_site = max(counts, key=counts.__getitem__)
+    if task.settings.has_validation_fold:
+        parts = replace(by_site[largest_site].parts, validate=data.parts.validate)
+        by_site[largest_site] = TrainingData(data.samples, parts)
     stores = {
         site: open_stores(task, site_data, is_streamed=is_streamed, workers=hardware.threads)
-        for site, site_data in _split_by_site(data).items()
+        for site, site_data in by_site.items()
     }
     all_stores = [store for site_stores in stores.values() for store in site_stores]
-    counts = {site: len(site_stores.train) for site, site_stores in stores.items()}
 
     folder = None
     checkpoint = None
@@ -146,13 +156,12 @@ def train_sites(
     earlier_s = sum(row["duration_s"] for row in state.history)
 
     trainers = {
-        site: SiteTrainer(
+        site: trainer_type(
             site_task(task, site, counts), stores[site], group, checkpoint=state.sites.get(site)
         )
         for site in stores
     }
     global_weights = _train_rounds(task.settings, trainers, counts, state, folder)
-    largest_site = max(counts, key=counts.__getitem__)
     result = trainers[largest_site].finish(global_weights)
 
     sites = [

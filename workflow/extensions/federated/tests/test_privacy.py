@@ -1,20 +1,25 @@
 """Differential privacy, and what a model gives away without it."""
 
 from types import SimpleNamespace
+from unittest import mock
 
 import numpy as np
 import pandas as pd
 import pytest
 import torch
-from model_factory import tiny_experiment, weights_of
+from model_factory import NUM_FOLDS, SITE, make_images, tiny_experiment, weights_of
 from scipy import stats
 from simulated_gpu import simulated_gpu
 
 from quorum.config.evaluation import BootstrapConfig
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
+from quorum.data.samples.shards import SampleSet
 from quorum.jobs.call import SnakemakeCall
 from quorum.learning.training.batches import BatchKey
+from quorum.learning.training.records import load_record
+from quorum.results.prediction.predict import WholeImageSegmenter
+from quorum_federated import privacy
 from quorum_federated.privacy import PrivateTrainer, SecureDPOptimizer, poisson_sampler
 from scripts.infer_membership import infer_membership
 
@@ -23,6 +28,7 @@ PRIVATE = {
     "ema_decay": 0.0,
     "batch_size": 16,
 }
+AT_EACH_SITE = PRIVATE["strategy"] | {"name": "private_federated", "rounds": 2}
 
 
 def attack(cohort, experiment, model) -> pd.DataFrame:
@@ -52,6 +58,44 @@ def test_a_private_run_trains_and_differs_each_time(cohort, tmp_path):
     assert torch.isfinite(first).all()
     assert not torch.equal(first, second), "noise from a known seed would protect nobody"
     assert attack(cohort, experiment, tmp_path / "first" / "model.pt")["epsilon"].tolist() == [10]
+
+
+@pytest.mark.slow
+def test_each_site_adds_the_noise_for_its_own_patients_and_steps(cohort, tmp_path, monkeypatch):
+    splits = read_table(cohort.splits, "splits")
+    splits["site"] = np.where(splits["part"] == "fold2", "small", SITE)
+    splits.to_csv(tmp_path / "splits.csv", index=False)
+    accountant = mock.Mock(return_value=1.0)
+    monkeypatch.setattr(privacy, "get_noise_multiplier", accountant)
+    noisy_steps = mock.create_autospec(
+        SecureDPOptimizer.add_noise, side_effect=SecureDPOptimizer.add_noise
+    )
+    monkeypatch.setattr(SecureDPOptimizer, "add_noise", noisy_steps)
+
+    experiment = cohort.write_experiment(**PRIVATE | {"strategy": AT_EACH_SITE})
+    cohort.train(experiment, tmp_path, splits=tmp_path / "splits.csv")
+    sites = load_record(tmp_path / "record.json").training.strategy["sites"]
+    accounted_steps = [call.kwargs["steps"] for call in accountant.call_args_list]
+    assert accounted_steps == [site["num_steps"] for site in sites] == [4, 2]
+    assert noisy_steps.call_count == 6
+
+
+@pytest.mark.slow
+def test_a_final_model_measures_nothing_on_its_training_patients(tmp_path, monkeypatch):
+    volumes = make_images(tmp_path)
+    changes = {"crop_vox": [8, 16, 16], "try_largest_component": ["liver"]}
+    experiment = volumes.write_experiment(**PRIVATE, **changes)
+    measured = mock.create_autospec(SampleSet.image, side_effect=SampleSet.image)
+    monkeypatch.setattr(SampleSet, "image", measured)
+    predicted = mock.create_autospec(
+        WholeImageSegmenter.segment, side_effect=WholeImageSegmenter.segment
+    )
+    monkeypatch.setattr(WholeImageSegmenter, "segment", predicted)
+
+    volumes.train(experiment, tmp_path, fold=NUM_FOLDS)
+    assert load_record(tmp_path / "record.json").num_patients == NUM_FOLDS - 1
+    for method in (measured, predicted):
+        assert {call.args[1] for call in method.call_args_list} == {0}, "the validation fold"
 
 
 def test_one_sample_changes_the_weights_by_a_bounded_amount():
@@ -125,6 +169,9 @@ def test_weights_that_may_have_seen_the_patients_are_refused(cohort, tmp_path):
         ({"intensity_window": "auto"}, "outside the privacy budget"),
         ({"strategy": PRIVATE["strategy"] | {"delta": 0.5}}, "delta"),
         ({"clinical": ["age"]}, "their mean values"),
+        ({"lesion_crop_share": 0.3}, "where other patients have lesions"),
+        ({"strategy": AT_EACH_SITE | {"proximal": 0.1}}, "FedProx"),
+        ({"strategy": AT_EACH_SITE, "has_validation_fold": False}, "more than the weights"),
     ],
 )
 def test_what_the_budget_does_not_cover_is_refused_before_training(changes, message):

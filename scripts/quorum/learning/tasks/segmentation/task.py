@@ -428,7 +428,11 @@ class WholeImageTask(SegmentationTask[WholeImageCalibration]):
         """Return a random batch spec, in which some crops are near the foreground."""
         spec = super().sample_batch(store, key)
         generator = key.rng(Stream.LOCATIONS)
-        whole_images.oversample_foreground(spec, store, self.settings.train_crop_vox, generator)
+        crop_vox = self.settings.train_crop_vox
+        if self.settings.is_private:
+            whole_images.oversample_independently(spec, store, crop_vox, generator)
+        else:
+            whole_images.oversample_foreground(spec, store, crop_vox, generator)
         if self.settings.lesion_crop_share:
             whole_images.oversample_lesions(spec, store, self.settings, generator)
         return spec

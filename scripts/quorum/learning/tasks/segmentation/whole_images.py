@@ -68,6 +68,19 @@ def oversample_foreground(
         _move_near(voxels, spec, row, store, crop_vox, generator)
 
 
+def oversample_independently(
+    spec: BatchSpec, store: Store, crop_vox: Sequence[int], generator: np.random.Generator
+) -> None:
+    """Move each crop near a structure by chance, whatever the other samples are, in place.
+
+    Differential privacy needs this: adding a patient to a batch must change no other's crop.
+    """
+    for row, index in enumerate(spec.sample.tolist()):
+        voxels = foreground_voxels(store, index)
+        if generator.random() < 1 / _CROPS_PER_FOREGROUND_CROP and len(voxels):
+            _move_near(voxels, spec, row, store, crop_vox, generator)
+
+
 def oversample_lesions(
     spec: BatchSpec, store: Store, settings: TrainingConfig, generator: np.random.Generator
 ) -> None:

@@ -21,6 +21,8 @@ class PrivacyConfig(PrivacySettings, Strategy):
     """Differential privacy by DP-SGD (Abadi 2016, arXiv 1607.00133)."""
 
     extension_packages = ("opacus",)
+    # Also without an epsilon, so that a run to compare with has the same patients and crops.
+    is_private = True
 
     def describe(self) -> str:
         """Return a phrase for reports."""
@@ -78,6 +80,12 @@ class PrivacyConfig(PrivacySettings, Strategy):
                 "purpose, to oversample difficult nodules",
                 "batches that are drawn entirely at random, as differential privacy requires",
                 f"set task.{settings.task.oversampling[0]} to false in the experiment's YAML file",
+            )
+        if settings.lesion_crop_share:
+            raise InputError(
+                "the setting lesion_crop_share moves crops to where other patients have lesions",
+                "crops that each depend on one patient, as differential privacy requires",
+                "set lesion_crop_share to 0 in the experiment's YAML file",
             )
         if settings.clinical:
             raise InputError(
