@@ -61,6 +61,7 @@ def main() -> None:
         "lgg-slices": _lgg_slices,
         "lgg": _lgg,
         "lgg_sites": _lgg_sites,
+        "lgg_sites_coarse": _lgg_sites,
         "metastases": lay_out_metastases,
         "monuseg": _monuseg,
         "quarter_dose": lay_out_quarter_dose,

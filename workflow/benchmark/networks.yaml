@@ -31,9 +31,18 @@ sets:
   lgg_sites:
     title: LGG, gliomas in FLAIR, at four hospitals
     measure: Dice
-    # Differential privacy allows nothing to be chosen from the data, so no budget applies to all runs.
     config:
       - "make_samples={spacing_mm: [5, 1.8, 1.8]}"
+      - "split_patients={site: site}"
+      - "train_model={budget: null}"
+    sources:
+      lgg: the folder kaggle_3m of https://www.kaggle.com/datasets/mateuszbuda/lgg-mri-segmentation
+  lgg_sites_coarse:
+    title: LGG, the same in coarser voxels
+    measure: Dice
+    # Differential privacy allows no setting to be planned from the data, so no budget applies.
+    config:
+      - "make_samples={spacing_mm: [5, 3.6, 3.6]}"
       - "split_patients={site: site}"
       - "train_model={budget: null}"
     sources:
@@ -149,32 +158,44 @@ sites:
     sites_apart: {budget: 0.3, strategy: {name: federated, rounds: 40}}
     largest_site_alone: {budget: 0.3, training_samples: {site: DU}}
     smallest_site_alone: {budget: 0.3, training_samples: {site: FG}}
+  # These settings were tuned on the training patients.
+  lgg_sites_coarse:
     sites_with_privacy: &private
-      strategy: {name: private, epsilon: 8, delta: 0.001}
+      # Every gradient is clipped, so that none is needlessly small beside the noise.
+      strategy: &privacy {name: private, epsilon: 8, delta: 0.001, max_norm: 0.01}
       has_validation_fold: true
-      # The noise grows with the number of weights, and shrinks with the patients in a batch.
-      network: {name: strided_unet, channels: [8, 16, 32], strides: [[1, 2, 2], [1, 2, 2]], num_res_units: 0}
-      crop_vox: [4, 128, 128]
-      training_crop_vox: [4, 64, 64]
-      max_shift_vox: [4, 20, 20]
-      intensity_window: [0, 1000]
-      losses: {cross_entropy: 1, batch_dice: 1}
+      # The noise grows with the number of weights.
+      network: {name: strided_unet, channels: [4, 4], strides: [[1, 2, 2]], num_res_units: 0}
+      # The whole image, since instance normalisation makes a crop without a tumour look like one with.
+      crop_vox: [30, 64, 64]
+      training_crop_vox: null
+      max_shift_vox: [0, 0, 0]
+      # These images have 8 bits.
+      intensity_window: [0, 255]
+      intensity: {max_shift: 5, max_scale: 0.2, noise_std: 0}
+      losses: {cross_entropy: 1, dice: 1}
       batch_size: 24
-      max_steps: 150
-      validate_every_steps: 150
-      optimizer: {name: adamw, learning_rate: 0.01}
-      schedule: {name: polynomial, warmup_steps: 10}
+      max_steps: 50
+      validate_every_steps: 50
+      optimizer: {name: adamw, learning_rate: 0.1}
+      schedule: {name: polynomial, warmup_steps: 0}
       ema_decay: 0
     sites_without_privacy: {<<: *private, strategy: {name: private, epsilon: null}}
+    sites_apart_with_privacy:
+      <<: *private
+      strategy: {<<: *privacy, name: private_federated, rounds: 10}
+    sites_apart_without_privacy:
+      <<: *private
+      strategy: {name: private_federated, epsilon: null, rounds: 10}
 
 # The extension `restoration`: its default, and RED-CNN with the same budget.
 restoration:
   quarter_dose:
-    denoiser: {task: &pairs {name: image_to_image}, budget: 0.5}
+    denoiser: {task: &pairs {name: image_to_image}, budget: 1}
     # Its window is that of the held-out images, since padding them would double its time.
     red_cnn_same_budget:
       task: *pairs
-      budget: 0.5
+      budget: 1
       network: {name: red_cnn}
       training_crop_vox: [1, 64, 64]
       crop_vox: [1, 256, 512]

@@ -3,6 +3,13 @@
 A scan is three adjacent slices of its original DICOM files: those of its largest nodule if it is
 LIDC-IDRI's and has one, and else the middle ones. Of a held-out scan, the middle half of the rows
 is kept, because RED-CNN takes many seconds for a slice.
+
+Four patients have been reconstructed in several ways. These are the series that are used:
+
+    A042359        that of 296 slices
+    Lung_Dx-A0002  that of the kernel B70f
+    Lung_Dx-A0126  1.3.6.1.4.1.14519.5.2.1.6655.2359.225323615702827621378472472256
+    Lung_Dx-A0001  1.3.6.1.4.1.14519.5.2.1.6655.2359.257508444832901632590301540805
 """
 
 from pathlib import Path

@@ -62,7 +62,7 @@ def readme_rows(published: Path) -> Iterator[dict[str, object]]:
         filtered = scores["filtered_psnr"].mean()
         yield {
             "Task": "[Restoration](docs/guides/restoration.md)",
-            "Data set": f"{title}, trained on half the budget",
+            "Data set": title,
             "Score": f"PSNR {_psnr(scores, 'restored')} dB; the best filter {filtered:.1f}",
             "Published": "",
         }
