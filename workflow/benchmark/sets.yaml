@@ -9,30 +9,30 @@
 #   heat_maps       what a classifier learns from, if its heat maps are scored too
 #   part            the held-out set whose score is its row's, if there are several
 breast:
-  title: BrEaST, after learning from benign and malignant alone
-  measure: AUROC
-  seeds: {}  # no run is published; name it in RUNS
-  config: []
-  published: ""
-  heat_maps: BUSI, benign and malignant
-  part: BrEaST
-  sources: &breast
-    busi: &busi benign, malignant and normal of https://scholar.cu.edu.eg/?q=afahmy/pages/dataset
-    breast_usg: the images' folder and the workbook of https://www.cancerimagingarchive.net/collection/breast-lesions-usg
-breast-normal:
   title: BrEaST, cancer in ultrasound, at an unseen hospital
   measure: AUROC
   seeds: {1: [0]}
   config: []
   published: ""
   readme_task: "[Classification](docs/guides/classifier.md)"
+  heat_maps: BUSI, benign and malignant
+  part: BrEaST
+  sources: &breast
+    busi: &busi benign, malignant and normal of https://scholar.cu.edu.eg/?q=afahmy/pages/dataset
+    breast_usg: the images' folder and the workbook of https://www.cancerimagingarchive.net/collection/breast-lesions-usg
+breast-normal:
+  title: BrEaST, after learning from normal images too
+  measure: AUROC
+  seeds: {1: [0]}
+  config: []
+  published: ""
   heat_maps: BUSI, with its normal images
   part: BrEaST
   sources: *breast
 lgg-slices:
   title: LGG, slices with a glioma, at two unseen hospitals
   measure: AUROC
-  seeds: {}  # no run is published; name it in RUNS
+  seeds: {1: [0]}
   config: []
   published: ""
   heat_maps: LGG's slices, at three hospitals
