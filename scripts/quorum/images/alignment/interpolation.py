@@ -57,7 +57,7 @@ def _blend_pairs(
     values: Sequence[FloatArray], fraction: FloatArray
 ) -> tuple[list[FloatArray], list[FloatArray]]:
     """Return a point on the line through each two arrays, and their difference, in their place."""
-    lower, upper = values[::2], values[1::2]
+    lower, upper = list(values[::2]), list(values[1::2])
     for below, above in zip(lower, upper, strict=True):
         above -= below
         below += fraction * above
