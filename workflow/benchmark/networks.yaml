@@ -184,9 +184,15 @@ sites:
     sites_apart_with_privacy:
       <<: *private
       strategy: {<<: *privacy, name: private_federated, rounds: 10}
-    sites_apart_without_privacy:
+    sites_apart_without_privacy: &control
       <<: *private
       strategy: {name: private_federated, epsilon: null, rounds: 10}
+    # Without clipping and noise to damp them, a site's steps must be shorter, and so more.
+    sites_apart_without_privacy_longer:
+      <<: *control
+      max_steps: 150
+      validate_every_steps: 150
+      optimizer: {name: adamw, learning_rate: 0.03}
 
 # The extension `restoration`: its default, and RED-CNN with the same budget.
 restoration:
