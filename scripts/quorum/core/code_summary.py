@@ -183,7 +183,12 @@ def _may_be_lookup(names: set[str], imports: dict[str, list[str]]) -> bool:
 
 
 def _looks_up_computed_names(statements: list[ast.stmt], imports: dict[str, list[str]]) -> bool:
-    names = (_dotted_name(node) for statement in statements for node in ast.walk(statement))
+    nodes = [node for statement in statements for node in ast.walk(statement)]
+    # A comparison, as in `name in sys.modules`, reaches no code.
+    compared = {
+        each for node in nodes if isinstance(node, ast.Compare) for each in node.comparators
+    }
+    names = (_dotted_name(node) for node in nodes if node not in compared)
     return any(_full_name(name, imports) in _COMPUTED_LOOKUPS for name in names if name)
 
 
