@@ -67,7 +67,9 @@ def gallery(browser, report) -> Iterator[Page]:
 
 
 def wait_for_cards(page: Page, count: int) -> None:
-    page.wait_for_function(f"document.querySelectorAll('#gallery-cards .card').length === {count}")
+    # A page that is still loading may have just that many.
+    num_cards = "document.querySelectorAll('#gallery-cards .card').length"
+    page.wait_for_function(f"document.readyState === 'complete' && {num_cards} === {count}")
 
 
 @pytest.mark.parametrize("name", slow_except(PAGE_NAMES, PAGE_NAMES[0]))
