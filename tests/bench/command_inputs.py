@@ -53,6 +53,7 @@ def many_cases(folder: Path, scale: int) -> None:
 def many_labels(folder: Path, scale: int) -> None:
     """Three readers' masks of 8 cases, with four labels."""
     _write_readings(folder, num_cases=8, num_labels=4 * scale)
+    (folder / "quorum.yaml").write_text("instances: false\n")
 
 
 def dicom_slices(folder: Path, scale: int) -> None:
