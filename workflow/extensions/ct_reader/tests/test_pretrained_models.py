@@ -226,7 +226,7 @@ def test_the_tight_mask_agrees_with_other_algorithms(real_data, tmp_path):
     folder = unpack(real_data / "qin-lung-ct" / "QIN-LSC-0064.tar.xz").folder
     read_scan(image=folder, out_folder=tmp_path / "out", config=ReadingConfig())
     findings = read_table(tmp_path / "out" / "details.csv", "scan_findings")
-    assert {file.reason for file in survey(folder).unused} == {"segmentation"}, "none is damaged"
+    assert not survey(folder).unused, "none is damaged"
     tumour_lps_mm = [52.3, -85.8, 277.4]
     is_tumour = [math.dist(center, tumour_lps_mm) < 10 for center in findings["center_lps_mm"]]
     (rank,) = findings.loc[is_tumour, "rank"]
