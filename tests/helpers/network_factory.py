@@ -41,7 +41,9 @@ def small_crop(name: str) -> tuple[int, ...]:
     """
     config = NETWORKS.parse({"name": name})
     divisors = config.crop_divisors()
-    smallest_vox = (16 if config.dimensions == 3 else 1, 32, 32)
+    # RED-CNN doesn't pad its convolutions.
+    num_slices = 24 if name == "red_cnn" else 16
+    smallest_vox = (num_slices if config.dimensions == 3 else 1, 32, 32)
     z, y, x = (
         ceil(side / divisor) * divisor for side, divisor in zip(smallest_vox, divisors, strict=True)
     )

@@ -1,10 +1,15 @@
 """RED-CNN, the usual baseline for low-dose CT."""
 
-from typing import ClassVar
+from collections.abc import Sequence
+from typing import ClassVar, override
 
 from pydantic import PositiveInt
 
 from quorum.config.network import NETWORKS, NetworkConfig, Sizes
+from quorum.core.errors import InputError
+
+# Five unpadded convolutions of five voxels take 20 from each side's length.
+_MIN_SIDE_VOX = 21
 
 
 @NETWORKS.register
@@ -23,3 +28,13 @@ class RedCnnConfig(NetworkConfig):
 
     num_channels: PositiveInt = 96
     """Channels of each hidden layer."""
+
+    @override
+    def check_crop(self, crop_vox: Sequence[int]) -> None:
+        super().check_crop(crop_vox)
+        if min(crop_vox[-self.dimensions :]) < _MIN_SIDE_VOX:
+            raise InputError(
+                f"a crop of {list(crop_vox)} voxels (z, y, x) is too small for RED-CNN",
+                f"at least {_MIN_SIDE_VOX} voxels along each of its {self.dimensions} dimensions",
+                "set a larger crop_vox and training_crop_vox, or train on single slices",
+            )
