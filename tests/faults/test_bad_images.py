@@ -281,7 +281,7 @@ def test_pixels_longer_than_the_file_are_refused(tmp_path):
 @pytest.mark.parametrize("preamble", [132, 0])
 def test_a_deflate_bomb_is_refused_without_filling_the_memory(tmp_path, monkeypatch, preamble):
     """With the 132 bytes of DICOM's preamble and "DICM", and without them."""
-    monkeypatch.setattr("quorum.images.limits._MAX_INFLATED_BYTES", 128 << 20)
+    monkeypatch.setattr("quorum.images.dicom.limits._MAX_INFLATED_BYTES", 128 << 20)
     (path,) = write_series(tmp_path, z_values=[0.0])
     recode(path, uid.DeflatedExplicitVRLittleEndian)
     meta = path.read_bytes()[:preamble] + meta_bytes(path)

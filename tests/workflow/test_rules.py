@@ -191,3 +191,11 @@ def test_reading_a_folder_imports_simpleitk_only_for_a_volume():
     code = "import sys, scripts.filter.list_samples, quorum.data.datasets.folder.samples\n"
     code += "assert 'SimpleITK' not in sys.modules"
     subprocess.run([sys.executable, "-c", code], cwd=ROOT, check=True)
+
+
+@pytest.mark.slow
+def test_the_steps_that_only_read_shards_import_no_reader_of_image_files():
+    rules = ("split_patients", "train_model", "predict_samples", "measure_fit", "write_report")
+    code = f"import sys, {', '.join(map(step_module, rules))}\n"
+    code += "assert not {'pydicom', 'tifffile', 'nibabel', 'SimpleITK'} & set(sys.modules)"
+    subprocess.run([sys.executable, "-c", code], cwd=ROOT, check=True)

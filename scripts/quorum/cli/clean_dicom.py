@@ -20,7 +20,9 @@ from quorum.core.walking import UnusedFile, unreadable_among, walk, warn_of_unre
 from quorum.folders.file_table import warn_of_outside_files
 from quorum.images.burned_in_text import has_text
 from quorum.images.dicom.files import read_dicom
-from quorum.images.limits import PARSE_ERRORS, BadFile, check_bounds, unreadable
+from quorum.images.dicom.limits import check_bounds
+from quorum.images.limits import BadFile
+from quorum.images.parse_errors import PARSE_ERRORS, unreadable
 from quorum.results.export.identity import deidentify
 
 # Without these, patients or series would be mixed up.

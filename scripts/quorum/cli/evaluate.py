@@ -14,7 +14,7 @@ from quorum.core.user_code import allow_classes
 from quorum.folders.settings import settings_from_flags
 from quorum.folders.summary import summarize
 from quorum.inference.batch import count_reasons, warning_lines
-from quorum.inference.classes import parse_thresholds
+from quorum.inference.class_thresholds import parse_thresholds
 from quorum.inference.description import describe_scales
 from quorum.inference.external_test.page import ExternalTestPage
 from quorum.inference.listing import with_registration_of

@@ -19,7 +19,7 @@ from quorum.core.user_code import allow_classes
 from quorum.folders.facts import joined
 from quorum.images.points import Point
 from quorum.inference.batch import count_reasons, warning_lines
-from quorum.inference.classes import parse_thresholds
+from quorum.inference.class_thresholds import parse_thresholds
 from quorum.inference.clinical import with_clinical_data
 from quorum.inference.description import describe_scales
 from quorum.inference.image_result import DicomFormat, Outputs

@@ -10,6 +10,7 @@ _INVISIBLE = re.compile("[\u00ad\u200b-\u200f\u2060\ufeff]")
 _DASH = re.compile("[\u2010-\u2015]")
 _SEPARATORS = r"[\s_.,/\\^'-]+"
 _MAX_PADDED_DIGITS = 10
+_SERIAL_NUMBER = re.compile(r"(?:image|img)?[_ -]?\(?\d{1,5}\)?", re.I)
 
 
 def plain_number(cell: str) -> str:
@@ -34,6 +35,11 @@ def person_key(name: str) -> str:
     text = re.sub(r"(?<!\d)0+(?=\d)", "", _folded(name))
     words = re.sub(_SEPARATORS, " ", text)
     return re.sub(r"(?<!\d) | (?!\d)", "", words) or name
+
+
+def is_serial_number(name: str) -> bool:
+    """Return whether a name is like `7` or `img_007`."""
+    return bool(_SERIAL_NUMBER.fullmatch(name))
 
 
 def common_spellings(name: str) -> set[str]:

@@ -22,8 +22,9 @@ from quorum.images import tiff_files, volume_files
 from quorum.images.dicom.images_2d import read_header_2d, read_image_2d
 from quorum.images.geometry import Geometry
 from quorum.images.itk import import_itk
-from quorum.images.limits import FETCH_AGAIN, BadFile, check_size, unreadable
+from quorum.images.limits import FETCH_AGAIN, BadFile, check_size
 from quorum.images.nifti_forms import FORM_FIELDS, RAS_TO_LPS
+from quorum.images.parse_errors import unreadable
 from quorum.images.suffixes import IMAGE_SUFFIXES, RASTER_SUFFIXES, VOLUME_SUFFIXES
 from quorum.images.volume_files import ImageHeader
 

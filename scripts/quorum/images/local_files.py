@@ -30,7 +30,8 @@ from quorum.images.dicom.search import (
     read_file,
     read_frames,
 )
-from quorum.images.limits import BadFile, is_uid, unreadable
+from quorum.images.limits import BadFile, is_uid
+from quorum.images.parse_errors import unreadable
 from quorum.images.suffixes import VOLUME_SUFFIXES
 from quorum.images.volume_files import read_volume_header
 

@@ -12,7 +12,8 @@ from PIL import Image
 
 from quorum.core.arrays import Array
 from quorum.images.geometry import Geometry
-from quorum.images.limits import BadFile, check_size, unreadable
+from quorum.images.limits import BadFile, check_size
+from quorum.images.parse_errors import unreadable
 from quorum.images.volume_files import ImageHeader
 
 SUFFIXES = (".tif", ".tiff")

@@ -26,9 +26,10 @@ from quorum.core.logs import LOG
 from quorum.images.dicom.pixels import local_path
 from quorum.images.geometry import Box, Geometry
 from quorum.images.itk import import_itk
-from quorum.images.limits import FETCH_AGAIN, PARSE_ERRORS, BadFile, check_size, unreadable
+from quorum.images.limits import FETCH_AGAIN, BadFile, check_size
 from quorum.images.nifti_forms import SHEARED, NiftiForms, direction_of
 from quorum.images.padding import PADDING_BELOW_HU
+from quorum.images.parse_errors import PARSE_ERRORS, unreadable
 from quorum.images.suffixes import NIFTI_SUFFIXES, TEXT_HEADER_SUFFIXES, VOLUME_SUFFIXES
 
 if TYPE_CHECKING:

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from pathlib import Path
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 import numpy as np
 from markupsafe import Markup
@@ -16,6 +16,7 @@ from quorum.folders.preview.planes import Outline, draw_planes
 from quorum.folders.settings import SETTINGS_FILE
 from quorum.folders.tables.class_names import healthy_classes
 from quorum.images.legend import Legend, Structure
+from quorum.inference.class_thresholds import Threshold, predict_classes
 from quorum.inference.class_windows import WindowPooling, window_starts
 from quorum.inference.description import ClassifierDescription
 from quorum.inference.heat_maps import (
@@ -32,9 +33,6 @@ from quorum.inference.networks import Networks, require_finite
 from quorum.inference.page import draw_contours
 from quorum.inference.preparation import NewImage
 from quorum.inference.results import Prediction
-
-Threshold: TypeAlias = float | Mapping[str, float]
-"""The probability from which a class is predicted: the only output's, or some outputs' by name."""
 
 
 class ClassifierEnsemble(NamedTuple):
@@ -289,41 +287,6 @@ class ClassifiedImage(ImageResult):
         )
         heat = self.image.to_original_grid(joined)
         return heat if self._model.has_lesion_maps else heat / (float(heat.max()) or 1)
-
-
-def parse_thresholds(flags: Sequence[str]) -> Threshold | None:
-    """Return the values of the flag --threshold: one such as `0.3`, or some such as `mass=0.3`.
-
-    Raises:
-        InputError: If one is no number, or a class has two.
-    """
-    expected = "one number such as 0.3, or one for each class such as malignant=0.3"
-    error = InputError(
-        f"--threshold is {', '.join(flags)}, which can't be understood",
-        expected,
-        "write it as --threshold 0.3, or as --threshold malignant=0.3 with the name of your class",
-    )
-    pairs = (flag.rpartition("=") for flag in flags)
-    try:
-        by_name = {name.strip(): float(number) for name, _, number in pairs}
-    except ValueError:
-        raise error from None
-    if len(by_name) < len(flags) or ("" in by_name and len(flags) > 1):
-        raise error
-    return by_name.get("", by_name or None)
-
-
-def predict_classes(
-    probabilities: FloatArray, thresholds: FloatArray, is_exclusive: bool
-) -> BoolArray:
-    """Return which outputs are predicted, for probabilities (n, output).
-
-    Of exclusive classes, that is the most probable one, whatever the thresholds.
-    """
-    if not is_exclusive:
-        return probabilities >= thresholds
-    is_predicted: BoolArray = np.arange(probabilities.shape[1]) == probabilities.argmax(1)[:, None]
-    return is_predicted
 
 
 def share_of_runs_agreeing(predicted_by_run: BoolArray, is_predicted: BoolArray) -> float | None:

@@ -26,7 +26,8 @@ from quorum.images.geometry import Geometry
 from quorum.images.nifti_forms import IN_DOUBT, REPAIR_ADVICE
 from quorum.inference.batch import Batch, PredictCase
 from quorum.inference.card import ModelCard
-from quorum.inference.classes import ClassifiedImage, Threshold
+from quorum.inference.class_thresholds import Threshold
+from quorum.inference.classes import ClassifiedImage
 from quorum.inference.description import ModelDescription
 from quorum.inference.image_result import DicomFormat, ImageResult, Outputs
 from quorum.inference.in_memory import (

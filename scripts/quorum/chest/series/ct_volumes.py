@@ -8,9 +8,10 @@ import numpy as np
 from quorum.core.arrays import Array, FloatArray
 from quorum.images.dicom.image_kinds import ORTHONORMAL_TOLERANCE
 from quorum.images.dicom.series_geometry import perpendicular_directions
-from quorum.images.limits import BadFile, check_size, unreadable
+from quorum.images.limits import BadFile, check_size
 from quorum.images.nifti_forms import RAS_TO_LPS, NiftiForms, is_identity
 from quorum.images.padding import whole_hu
+from quorum.images.parse_errors import unreadable
 from quorum.images.regular_volume import SliceStack
 from quorum.images.volume_files import (
     has_one_byte_per_voxel,

@@ -43,7 +43,7 @@ _MIN_PATIENTS_BY_PATTERN = {
 _NAME_AND_DATE = re.compile(rf"^{_NO_GROUP}(\D+?)[_ -]{_DATE}$", re.I)
 _PERSON_IN_PATH = re.compile(rf".*(?:{_PERSON}|(?<![^/])pt?[_-]?\d+)(?![^\W_])", re.I)
 # Each folder may number its files anew, so such a name is no patient's.
-_SERIAL_NUMBER = re.compile(r"(?:image|img)?[_ -]?\(?\d{1,5}\)?", re.I)
+
 # These folders have long numbers too, as train2017 and images_001 do.
 _BATCH = re.compile(
     r"^(?:im(?:age|g)s|batch|subset|site|cent(?:er|re)|hosp|task|job|data|fold|part(?!i)|split"
@@ -82,11 +82,6 @@ def person_in_path(path: str) -> str:
     """Return a path up to the last word that clearly names a patient, such as `ulm/patient07`."""
     match = _PERSON_IN_PATH.match(path)
     return match[0] if match else ""
-
-
-def is_serial_number(name: str) -> bool:
-    """Return whether a name is like `7` or `img_007`."""
-    return bool(_SERIAL_NUMBER.fullmatch(name))
 
 
 def are_batches(folders: Collection[str]) -> bool:

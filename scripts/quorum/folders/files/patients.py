@@ -20,7 +20,7 @@ from quorum.folders.files.grouping import RowsByCase
 from quorum.folders.names import PART_NAME, find_patient, published_part
 from quorum.folders.parsers.spreadsheets import column_name
 from quorum.folders.settings import SETTINGS_FILE, FolderSettings, OpenQuestionError
-from quorum.folders.spellings import person_key, usual_spellings
+from quorum.folders.spellings import is_serial_number, person_key, usual_spellings
 from quorum.folders.tables.cells import is_missing
 from quorum.folders.tables.columns import CATEGORY_COLUMNS, find_columns, repeats_like_an_id
 from quorum.folders.tables.side_tables import fill_from_tables
@@ -56,7 +56,7 @@ def assign_patients(rows_by_case: RowsByCase, table: FileTable, query: FolderQue
         _exclude_unnamed(heads.values(), table, settings)
     is_stated = any(row.patient for row in heads.values())
     for name, row in heads.items():
-        is_serial = not row.case or (row.case != name and patient_names.is_serial_number(row.case))
+        is_serial = not row.case or (row.case != name and is_serial_number(row.case))
         row.patient = row.patient or (name if is_serial else row.case)
 
     if is_stated:
@@ -190,9 +190,7 @@ def _find_in_names(heads: Collection[FileRow], table: FileTable) -> None:
 def _join_spellings(heads: _Heads) -> None:
     # The files 1.png and 01.png only count images.
     named = [
-        row
-        for name, row in heads.items()
-        if not (row.patient == name and patient_names.is_serial_number(name))
+        row for name, row in heads.items() if not (row.patient == name and is_serial_number(name))
     ]
     usual = usual_spellings((row.patient for row in named), person_key)
     for row in named:

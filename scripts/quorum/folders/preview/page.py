@@ -6,14 +6,16 @@ from pathlib import Path
 import numpy as np
 from markupsafe import Markup
 
+from quorum.core.arrays import Array
 from quorum.core.errors import Dropped, InputError
 from quorum.core.logs import progress
 from quorum.folders.cases import FolderCase
 from quorum.folders.described import FolderDescription
 from quorum.folders.names import shared_folders
 from quorum.folders.preview.outliers import StatisticsByStructure
-from quorum.folders.preview.planes import contour_colors, draw_case, has_own_colors
+from quorum.folders.preview.planes import case_outlines, contour_colors, draw_planes, has_own_colors
 from quorum.folders.summary import list_facts
+from quorum.folders.voxels.reading import open_scans, read_channels, read_masks
 from quorum.pages.formatting import MISSING, Record, capitalize
 from quorum.pages.page import Page
 from quorum.pages.parts import Bullets, CasePicture, Gallery, PageSection, Part, excluded_section
@@ -162,7 +164,7 @@ def _format_quantiles(sizes: Sequence[float], unit: str) -> list[str]:
 
 def _show(case: FolderCase, remarks: Sequence[str], root: Path) -> CasePicture:
     try:
-        return CasePicture(_title(case), draw_case(case, root), remarks=remarks)
+        return CasePicture(_title(case), _draw_case(case, root), remarks=remarks)
     except (Dropped, InputError) as error:
         return CasePicture(_title(case), remarks=[*remarks, str(error)])
 
@@ -172,3 +174,12 @@ def _title(case: FolderCase) -> str:
     folder = Path(*shared_folders(slices[0] for slices in case.series_files))
     name = f"{case.patient}, {folder}" if case.is_series else case.name
     return f"{name} ({case.category})" if case.category else name
+
+
+def _draw_case(case: FolderCase, root: Path) -> list[Markup]:
+    scans = open_scans(case, root)
+    masks = read_masks(case, root, scans)
+    image: Array = np.zeros((1, *masks.geometry.shape), np.uint8)
+    if case.images:
+        image = read_channels(case, root, scans).values
+    return draw_planes(case, image, masks.geometry, list(case_outlines(case, masks)))

@@ -1,15 +1,13 @@
 """Pictures of a case: whole planes through its masks, in their true proportions."""
 
 from collections.abc import Iterator, Sequence
-from pathlib import Path
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 from markupsafe import Markup
 
 from quorum.core.arrays import Array, FloatArray
 from quorum.folders.cases import FolderCase
-from quorum.folders.voxels.reading import CaseMasks, open_scans, read_channels, read_masks
 from quorum.images.burned_in_text import cover_text
 from quorum.images.display import Display, best_slices, choose_display
 from quorum.images.geometry import Geometry
@@ -27,6 +25,9 @@ from quorum.pages.pictures import (
     resize_plane,
     structure_color,
 )
+
+if TYPE_CHECKING:
+    from quorum.folders.voxels.reading import CaseMasks
 
 _SIDE_PX = 320
 _OBJECTS_SIDE_PX = 640
@@ -73,6 +74,18 @@ def object_outlines(
     ]
 
 
+def case_outlines(case: FolderCase, masks: CaseMasks) -> Iterator[Outline]:
+    """Yield the outlines of all readers' masks, and of the ignored voxels."""
+    for reader, instances in masks.instances.items():
+        yield from object_outlines(instances, case.legend, reader)
+    for structure, by_reader in () if masks.instances else masks.by_structure.items():
+        for reader, mask in by_reader.items():
+            name = reader if _is_by_reader(case.legend) else structure
+            yield Outline(name, f"{structure}, {reader}", mask)
+    if masks.ignored is not None:
+        yield Outline(_IGNORED, _IGNORED, Mask.of(masks.ignored), is_reference=True, color=_WHITE)
+
+
 def has_own_colors(legend: Legend) -> bool:
     """Return whether colours tell instances apart, because there is only one class."""
     return legend.object_kind == "instances" and len(legend.structures) == 1
@@ -90,22 +103,6 @@ def contour_colors(legend: Legend) -> dict[str, str]:
     return colors | ({_IGNORED: _WHITE} if has_ignored else {})
 
 
-def draw_case(case: FolderCase, root: Path) -> list[Markup]:
-    """Return a 2D image with its contours as SVG, or three planes through a volume's masks.
-
-    The first plane is that of the volume's slices, if they are thick.
-
-    Raises:
-        Dropped: If a file is unusable.
-    """
-    scans = open_scans(case, root)
-    masks = read_masks(case, root, scans)
-    image: Array = np.zeros((1, *masks.geometry.shape), np.uint8)
-    if case.images:
-        image = read_channels(case, root, scans).values
-    return draw_planes(case, image, masks.geometry, list(_outlines(case, masks)))
-
-
 def draw_planes(
     case: FolderCase,
     image: Array,
@@ -115,10 +112,11 @@ def draw_planes(
     heat: FloatArray | None = None,
     slices: Sequence[int] = (),
 ) -> list[Markup]:
-    """Return the pictures of `draw_case` for an image (channel, z, y, x).
+    """Return a 2D image with its contours as SVG, or three planes through a volume's masks.
 
-    The display and the slices along z, y and x suit the outlines, unless they are given. `heat` is
-    a map (z, y, x) from 0 to 1 to draw on the image.
+    The image is (channel, z, y, x). The first plane is that of a volume's slices, if they are
+    thick. The display and the slices along z, y and x suit the outlines, unless they are given.
+    `heat` is a map (z, y, x) from 0 to 1 to draw on the image.
     """
     masks = [outline.mask for outline in outlines if outline.name != _IGNORED]
     display = display or choose_display(image, masks, case.legend.channels)
@@ -253,17 +251,6 @@ def _contours(
         if outline.has_halo:
             halos.append(ContourPath("halo", outline.label, path))
     return halos + lines
-
-
-def _outlines(case: FolderCase, masks: CaseMasks) -> Iterator[Outline]:
-    for reader, instances in masks.instances.items():
-        yield from object_outlines(instances, case.legend, reader)
-    for structure, by_reader in () if masks.instances else masks.by_structure.items():
-        for reader, mask in by_reader.items():
-            name = reader if _is_by_reader(case.legend) else structure
-            yield Outline(name, f"{structure}, {reader}", mask)
-    if masks.ignored is not None:
-        yield Outline(_IGNORED, _IGNORED, Mask.of(masks.ignored), is_reference=True, color=_WHITE)
 
 
 def _is_by_reader(legend: Legend) -> bool:

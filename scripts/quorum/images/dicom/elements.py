@@ -7,7 +7,7 @@ from typing import Any
 from pydicom.datadict import keyword_dict
 from pydicom.dataset import Dataset
 
-from quorum.images.limits import PARSE_ERRORS
+from quorum.images.parse_errors import PARSE_ERRORS
 
 GROUP_KEYWORDS = ("SharedFunctionalGroupsSequence", "PerFrameFunctionalGroupsSequence")
 """What must be read of a header, besides the elements themselves, to find a frame's."""

@@ -29,17 +29,16 @@ from quorum.images.dicom.frame_geometry import (
     is_mosaic,
 )
 from quorum.images.dicom.jpeg_decoder import register_jpeg_decoder
-from quorum.images.dicom.series_info import INFO_KEYWORDS, SeriesInfo, series_info
-from quorum.images.dicom.vendors import VENDOR_ELEMENTS, b_value
-from quorum.images.limits import (
-    PARSE_ERRORS,
-    BadFile,
+from quorum.images.dicom.limits import (
     check_bounds,
     check_inflated_size,
     check_pixel_bytes,
     count_frames,
-    unreadable,
 )
+from quorum.images.dicom.series_info import INFO_KEYWORDS, SeriesInfo, series_info
+from quorum.images.dicom.vendors import VENDOR_ELEMENTS, b_value
+from quorum.images.limits import BadFile
+from quorum.images.parse_errors import PARSE_ERRORS, unreadable
 
 # Here, because whatever decodes pixels has opened the file with this module.
 register_jpeg_decoder()

@@ -9,8 +9,9 @@ from pydicom import uid
 from pydicom.dataset import Dataset
 
 from quorum.images.dicom.elements import FrameElements, as_number, value_of
+from quorum.images.dicom.limits import count_frames
 from quorum.images.dicom.vendors import mosaic_layout
-from quorum.images.limits import BadFile, count_frames
+from quorum.images.limits import BadFile
 
 GEOMETRY_KEYWORDS = (
     "ImagePositionPatient",

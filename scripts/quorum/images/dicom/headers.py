@@ -14,9 +14,9 @@ from pydicom.dataset import Dataset
 from quorum.core.table_schemas import column_names
 from quorum.core.yaml_files import Block
 from quorum.images.dicom.files import independent_elements, read_elements
+from quorum.images.dicom.limits import UNDEFINED_LENGTH
 from quorum.images.dicom.pixels import local_path
 from quorum.images.dicom.series_info import SEXES, age_years, names_contrast_agent
-from quorum.images.limits import UNDEFINED_LENGTH
 
 UNKNOWN = "not known"
 

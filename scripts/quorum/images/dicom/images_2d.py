@@ -16,7 +16,8 @@ from quorum.images.dicom.image_kinds import is_cross_section
 from quorum.images.dicom.pixels import drop_unused_bits, find_padding, missing_decoder
 from quorum.images.dicom.search import read_frames
 from quorum.images.geometry import Geometry
-from quorum.images.limits import BadFile, check_size, unreadable
+from quorum.images.limits import BadFile, check_size
+from quorum.images.parse_errors import unreadable
 
 _FRAME_PATH = re.compile(r"(.*)#frame=([1-9]\d{0,5})", re.DOTALL)
 

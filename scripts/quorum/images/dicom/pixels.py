@@ -27,8 +27,9 @@ from quorum.images.dicom.files import (
     read_dicom,
 )
 from quorum.images.geometry import Range
-from quorum.images.limits import FETCH_AGAIN, BadFile, unreadable
+from quorum.images.limits import FETCH_AGAIN, BadFile
 from quorum.images.padding import OUTSIDE_HU, PADDING_BELOW_HU, whole_hu
+from quorum.images.parse_errors import unreadable
 
 # An interpolated pixel is measured if all of it is, but for rounding.
 MIN_MEASURED_SHARE = 1 - 1e-3

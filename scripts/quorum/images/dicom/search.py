@@ -35,7 +35,8 @@ from quorum.images.dicom.series_info import (
     join_across_midnight,
     series_info,
 )
-from quorum.images.limits import BadFile, unreadable
+from quorum.images.limits import BadFile
+from quorum.images.parse_errors import unreadable
 
 OTHER_MODALITY = "other modality"
 """Why a file isn't used: it is a report, a plan, an index, or another object without an image."""

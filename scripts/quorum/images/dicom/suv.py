@@ -21,7 +21,8 @@ from quorum.core.arrays import FloatArray
 from quorum.core.errors import Dropped
 from quorum.images.dicom.elements import GROUP_KEYWORDS, FrameElements, value_of
 from quorum.images.dicom.files import open_header
-from quorum.images.limits import PARSE_ERRORS, BadFile
+from quorum.images.limits import BadFile
+from quorum.images.parse_errors import PARSE_ERRORS
 
 NO_SUV = "no SUV"
 """The reason of `Dropped` for a PET series that can't be converted."""

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from quorum.images.dicom.elements import FrameElements, as_number, as_numbers, value_of
-from quorum.images.limits import PARSE_ERRORS
+from quorum.images.parse_errors import PARSE_ERRORS
 
 # Creators reserve their blocks from 0x10 on, and a group seldom has more than a few.
 _BLOCKS = range(0x10, 0x14)

@@ -19,11 +19,12 @@ from quorum.images.dicom.elements import FrameElements
 from quorum.images.dicom.files import SliceHeader, open_header, read_dicom
 from quorum.images.dicom.frame_sets import FrameKey, frame_keys
 from quorum.images.dicom.image_kinds import is_cross_section
+from quorum.images.dicom.limits import check_bounds, count_frames
 from quorum.images.dicom.series_geometry import perpendicular_directions
 from quorum.images.dicom.series_info import VOLUME_MARK
 from quorum.images.dicom_masks.references import are_on_frames, closed_contours, references_of
 from quorum.images.geometry import MAX_SLICE_OFFSET, Geometry
-from quorum.images.limits import BadFile, check_bounds, count_frames
+from quorum.images.limits import BadFile
 from quorum.images.mask import Mask
 from quorum.images.scans import Scan
 from quorum.images.whole_series import series_slices

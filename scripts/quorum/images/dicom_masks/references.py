@@ -9,7 +9,8 @@ from pydicom.dataset import Dataset
 from quorum.images.dicom.elements import FrameElements
 from quorum.images.dicom.files import open_header
 from quorum.images.dicom.frame_sets import FrameKey
-from quorum.images.limits import BadFile, check_bounds, count_frames
+from quorum.images.dicom.limits import check_bounds, count_frames
+from quorum.images.limits import BadFile
 
 References: TypeAlias = dict[int, list[frozenset[FrameKey]]]
 """By the number of a segment, the frames that each of its planes refers to."""

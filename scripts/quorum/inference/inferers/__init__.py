@@ -13,7 +13,7 @@ from quorum.core.errors import InputError
 from quorum.core.registry import Registry
 from quorum.folders.cases import FolderCase
 from quorum.inference.card import ModelCard
-from quorum.inference.classes import Threshold
+from quorum.inference.class_thresholds import Threshold
 from quorum.inference.clinical import clinical_columns
 from quorum.inference.description import ModelDescription, clinical_constants
 from quorum.inference.image_result import ImageResult, Outputs

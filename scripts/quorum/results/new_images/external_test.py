@@ -19,7 +19,7 @@ from quorum.folders.issues.checks import SCATTERED_OBJECTS
 from quorum.folders.settings import SETTINGS_FILE, FolderSettings, read_settings
 from quorum.folders.voxels.duplicates import join_duplicates
 from quorum.inference.batch import Batch
-from quorum.inference.classes import Threshold
+from quorum.inference.class_thresholds import Threshold
 from quorum.inference.external_test.matching import (
     match_classes,
     match_lesions,

@@ -27,8 +27,8 @@ from quorum.core.table_schemas import column_names
 from quorum.data.samples.shards import SampleSet
 from quorum.folders.tables.class_names import healthy_classes
 from quorum.inference import diagnostic_measures
+from quorum.inference.class_thresholds import predict_classes
 from quorum.inference.class_windows import WindowPooling, window_starts
-from quorum.inference.classes import predict_classes
 from quorum.learning.networks.dinov2_probe import has_lesion_map
 from quorum.learning.tasks.classification import (
     MULTI_LABEL,

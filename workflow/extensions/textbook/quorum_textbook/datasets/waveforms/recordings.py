@@ -14,7 +14,8 @@ from quorum.core.errors import Dropped, InputError
 from quorum.data.samples.sample import ListedSample
 from quorum.folders.names import plain_name
 from quorum.images.dicom.files import read_dicom
-from quorum.images.limits import PARSE_ERRORS, BadFile
+from quorum.images.limits import BadFile
+from quorum.images.parse_errors import PARSE_ERRORS
 
 # ASSUME: an ECG's waves lie between 1 and 64 Hz (choice).
 FREQUENCIES_HZ = np.geomspace(64, 1, 32)
