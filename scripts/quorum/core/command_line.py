@@ -134,8 +134,7 @@ def as_command() -> Iterator[None]:
     its own exit status, instead of a traceback. No Python that the block starts, however
     indirectly, imports from the working directory.
     """
-    # Garbage collections then skip all that has been imported.
-    gc.freeze()
+    _exempt_from_garbage_collection()
     gc.set_threshold(_GC_THRESHOLD_WORKING)
     handler = logging.StreamHandler(sys.stderr)
     handler.setFormatter(PrintableFormatter())
@@ -162,12 +161,15 @@ def as_command() -> Iterator[None]:
         _discard_stdout()
         sys.exit(EXIT_BROKEN_PIPE)
     finally:
-        # Spares a last collection of all objects as Python exits. But Triton, which torch's
-        # optimizers import, would then print a page about leaked objects.
-        if "triton" in sys.modules:
-            gc.unfreeze()
-        else:
-            gc.freeze()
+        # Python collects once more as it exits.
+        _exempt_from_garbage_collection()
+
+
+def _exempt_from_garbage_collection() -> None:
+    """Let later collections skip the objects that exist, most of which come from imports."""
+    # Triton, which torch's optimizers import, would print a page about its leaked objects.
+    if "triton" not in sys.modules:
+        gc.freeze()
 
 
 def _complete_switches(argv: list[str], signature: inspect.Signature) -> list[str]:
