@@ -45,9 +45,8 @@ from quorum.learning.planning.costs import (
     affordable_voxels,
 )
 from quorum.learning.planning.draft import Draft
-from quorum.learning.planning.fingerprint import Fingerprint
+from quorum.learning.planning.fingerprint import MIN_LESION_DIAMETER_VOX, Fingerprint
 from quorum.learning.planning.linear_probe import plan_linear_probe
-from quorum.learning.planning.resolution import MIN_LESION_DIAMETER_VOX
 from quorum.learning.planning.restoration import plan_restoration
 from quorum.learning.planning.topology import (
     MIN_SIDE_VOX,

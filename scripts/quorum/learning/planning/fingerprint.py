@@ -45,6 +45,8 @@ Triple: TypeAlias = tuple[float, float, float]
 
 EIGHT_BIT_WINDOW = (0.0, 255.0)
 
+# ASSUME: a lesion with this diameter survives resampling, wherever it lies between the voxels.
+MIN_LESION_DIAMETER_VOX = 2.5
 # ASSUME: it takes this many cases with a structure, and as many without, to learn when it is
 # absent (choice).
 MIN_CASES_OF_EACH_KIND = 5

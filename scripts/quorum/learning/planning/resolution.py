@@ -23,6 +23,7 @@ from quorum.images.orientation import THICK_SLICES_RATIO, are_slices_thick, find
 from quorum.learning.networks.blocks.settings import DINOV2_PATCH_PX
 from quorum.learning.planning.costs import affordable_crop_voxels, affordable_voxels, probed_voxels
 from quorum.learning.planning.fingerprint import (
+    MIN_LESION_DIAMETER_VOX,
     StructureFingerprint,
     measure_structures,
     spread_out,
@@ -34,8 +35,6 @@ _THICK_SLICES_PERCENTILE = 10
 # thinnest this many to be learned at all.
 _MIN_TYPICAL_THICKNESS_VOX = 5
 _MIN_THICKNESS_VOX = 2
-# ASSUME: a lesion with this diameter survives resampling, wherever it lies between the voxels.
-MIN_LESION_DIAMETER_VOX = 2.5
 # ASSUME: a crop should hold an organ, and within a slice as much again around it, unless that
 # leaves the typical structure thinner than this.
 _CONTEXT_IN_SLICES = 2

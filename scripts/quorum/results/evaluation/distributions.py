@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 import numpy as np
-from scipy.ndimage import distance_transform_edt
+import scipy
 
 from quorum.agreement.voting import share_of_readers
 from quorum.core.arrays import BoolArray, FloatArray, ReaderBits
@@ -88,7 +88,7 @@ def band_around(readers: ReaderBits, coverage: BoolArray, spacing_mm: Sequence[f
     window = tight_box(union, margin=int(np.ceil(BAND_MM / min(spacing_mm))))
     if not union.any():
         return Band(window, np.zeros(union[window].shape, bool))
-    distances_mm = distance_transform_edt(~union[window], sampling=spacing_mm)
+    distances_mm = scipy.ndimage.distance_transform_edt(~union[window], sampling=spacing_mm)
     return Band(window, (distances_mm <= BAND_MM + _ROUNDING_MM) & coverage[window])
 
 
