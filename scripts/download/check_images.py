@@ -12,11 +12,12 @@ Example, after that of simulate_images.py:
 
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import numpy as np
 import pandas as pd
 
 from quorum.core.arrays import FloatArray
-from quorum.core.command_line import run_step
 from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.table_schemas import column_names

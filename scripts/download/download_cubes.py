@@ -10,6 +10,7 @@ Example:
 from pathlib import Path
 
 from quorum.core.command_line import run_step
+
 from quorum.core.output_folders import atomic_folder
 from quorum.core.provenance import step
 from quorum.core.tables import read_table

@@ -12,9 +12,10 @@ import shutil
 from pathlib import Path
 from typing import Annotated
 
+from quorum.core.command_line import json_flag, run_step
+
 from quorum.config.downloads import PublishedFiles
 from quorum.core.archives import unpack
-from quorum.core.command_line import json_flag, run_step
 from quorum.core.logs import LOG
 from quorum.core.output_folders import atomic_folder
 from quorum.core.provenance import step

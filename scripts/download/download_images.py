@@ -13,9 +13,10 @@ Example:
 
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import pandas as pd
 
-from quorum.core.command_line import run_step
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG, log_counts
 from quorum.core.provenance import step

@@ -11,6 +11,7 @@ from collections import Counter
 from pathlib import Path
 
 from quorum.core.command_line import run_step
+
 from quorum.core.errors import InputError
 from quorum.core.logs import log_counts
 from quorum.core.provenance import step

@@ -14,6 +14,7 @@ from collections import defaultdict
 from pathlib import Path
 
 from quorum.core.command_line import run_step
+
 from quorum.core.logs import log_counts, progress
 from quorum.core.output_folders import atomic_folder
 from quorum.core.provenance import step

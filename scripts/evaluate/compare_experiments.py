@@ -18,12 +18,13 @@ Example:
 from collections.abc import Sequence
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import pandas as pd
 
 from quorum.agreement.lesion_scores.summary import LesionScores
 from quorum.agreement.summarizing import separate_absent_structures
 from quorum.config.evaluation import BootstrapConfig
-from quorum.core.command_line import run_step
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import step

@@ -16,11 +16,12 @@ Example:
 from collections.abc import Sequence
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import torch
 
 from quorum.config.evaluation import ExplanationConfig
 from quorum.config.experiment import Experiment
-from quorum.core.command_line import run_step
 from quorum.core.errors import InputError
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step

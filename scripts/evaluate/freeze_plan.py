@@ -11,6 +11,7 @@ import datetime
 from pathlib import Path
 
 from quorum.core.command_line import run_step
+
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import current_provenance, step

@@ -13,10 +13,11 @@ Example:
 from collections.abc import Mapping
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import pandas as pd
 from pydantic import ValidationError
 
-from quorum.core.command_line import run_step
 from quorum.core.errors import InputError, reading
 from quorum.core.files import atomic_file
 from quorum.core.logs import LOG, log_counts, progress

@@ -13,12 +13,13 @@ Example:
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import numpy as np
 import pandas as pd
 import torch
 
 from quorum.agreement.lesion_scores.instances import InstanceScorer
-from quorum.core.command_line import run_step
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_file
 from quorum.core.logs import log_counts, progress

@@ -11,11 +11,12 @@ Example:
 from collections.abc import Sequence
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import numpy as np
 import torch
 
 from quorum.config.evaluation import PredictionConfig
-from quorum.core.command_line import run_step
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_file
 from quorum.core.logs import LOG, progress

@@ -13,13 +13,14 @@ Example:
 from collections.abc import Sequence
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import numpy as np
 import pandas as pd
 import torch
 
 from quorum.config.evaluation import PredictionConfig
 from quorum.config.experiment import Experiment
-from quorum.core.command_line import run_step
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_file
 from quorum.core.logs import LOG, log_counts, progress

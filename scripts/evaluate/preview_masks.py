@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Annotated
 
 from quorum.core.command_line import json_flag, run_step
+
 from quorum.core.errors import DiskError, InputError
 from quorum.core.logs import LOG
 from quorum.core.output_folders import atomic_folder

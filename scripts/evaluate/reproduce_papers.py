@@ -13,8 +13,9 @@ Example:
 from collections.abc import Sequence
 from pathlib import Path
 
-from quorum.config.published import read_published_file
 from quorum.core.command_line import run_step
+
+from quorum.config.published import read_published_file
 from quorum.core.errors import check_name
 from quorum.core.files import write_text
 from quorum.core.logs import LOG

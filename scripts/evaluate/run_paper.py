@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Annotated
 
 from quorum.core.command_line import json_flag, run_step
+
 from quorum.core.files import remove
 from quorum.core.logs import LOG
 from quorum.core.provenance import step

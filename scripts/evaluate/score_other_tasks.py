@@ -15,12 +15,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
+from quorum.core.command_line import run_step
+
 import pandas as pd
 import torch
 
 from quorum.config.evaluation import BootstrapConfig
 from quorum.config.experiment import Experiment
-from quorum.core.command_line import run_step
 from quorum.core.logs import log_counts, progress
 from quorum.core.output_folders import atomic_folder
 from quorum.core.provenance import step

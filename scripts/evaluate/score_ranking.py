@@ -12,13 +12,14 @@ Example:
 from collections.abc import Sequence
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import numpy as np
 import pandas as pd
 
 from quorum.agreement.summarizing import model_against
 from quorum.chest.rating_scales import SCALE_ENDS, SCALES
 from quorum.config.evaluation import BootstrapConfig
-from quorum.core.command_line import run_step
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import step

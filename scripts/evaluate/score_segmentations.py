@@ -20,6 +20,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import numpy as np
 import pandas as pd
 
@@ -38,7 +40,6 @@ from quorum.agreement.scoring import (
 from quorum.agreement.summarizing import model_against
 from quorum.agreement.voting import reader_indices
 from quorum.config.types import Consensus
-from quorum.core.command_line import run_step
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import step

@@ -10,9 +10,10 @@ Example:
 
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import pandas as pd
 
-from quorum.core.command_line import run_step
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.table_schemas import column_names

@@ -17,10 +17,11 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Annotated
 
+from quorum.core.command_line import json_flag, run_step
+
 import pandas as pd
 
 from quorum.config.samples import SamplesConfig
-from quorum.core.command_line import json_flag, run_step
 from quorum.core.content_digests import DigestCache
 from quorum.core.errors import Dropped, InputError
 from quorum.core.files import private_files, sha256_text, write_text

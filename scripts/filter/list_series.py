@@ -8,9 +8,10 @@ Example:
 
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import pandas as pd
 
-from quorum.core.command_line import run_step
 from quorum.core.errors import InputError
 from quorum.core.logs import log_counts
 from quorum.core.provenance import record_inputs, step

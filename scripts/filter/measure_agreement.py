@@ -12,10 +12,11 @@ Example:
 import multiprocessing
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import pandas as pd
 
 from quorum.agreement.measures import COMMON_MEASURES
-from quorum.core.command_line import run_step
 from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.table_schemas import column_names

@@ -13,10 +13,11 @@ from collections.abc import Mapping
 from contextlib import nullcontext
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import pandas as pd
 
 from quorum.config.samples import ShardsConfig
-from quorum.core.command_line import run_step
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_text
 from quorum.core.logs import LOG, log_counts

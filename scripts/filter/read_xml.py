@@ -15,9 +15,10 @@ Example:
 
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import pandas as pd
 
-from quorum.core.command_line import run_step
 from quorum.core.logs import LOG, log_counts
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, write_table

@@ -11,10 +11,11 @@ Example:
 
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import pandas as pd
 
 from quorum.config.cohort import INSIDE_LOCAL_VOLUME, IS_LOCAL_SERIES, CohortConfig
-from quorum.core.command_line import run_step
 from quorum.core.errors import InputError
 from quorum.core.logs import log_counts
 from quorum.core.provenance import step

@@ -13,10 +13,11 @@ Example:
 from collections.abc import Sequence
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import pandas as pd
 
 from quorum.config.evaluation import BootstrapConfig
-from quorum.core.command_line import run_step
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import step

@@ -14,8 +14,9 @@ import os
 from collections.abc import Sequence
 from pathlib import Path
 
-from quorum.config.evaluation import ReportConfig
 from quorum.core.command_line import run_step
+
+from quorum.config.evaluation import ReportConfig
 from quorum.core.errors import InputError
 from quorum.core.files import write_text
 from quorum.core.logs import LOG

@@ -9,6 +9,7 @@ Example:
 from pathlib import Path
 
 from quorum.core.command_line import run_step
+
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import step

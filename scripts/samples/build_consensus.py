@@ -10,11 +10,12 @@ Example:
 from contextlib import closing
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import numpy as np
 
 from quorum.agreement.consensus import ConsensusMethod, consensus_method
 from quorum.config.types import Consensus
-from quorum.core.command_line import run_step
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
 from quorum.data.samples.consensus_files import SampleConsensus, write_consensus_file

@@ -21,10 +21,11 @@ import contextlib
 from collections.abc import Sequence
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import pandas as pd
 import yaml
 
-from quorum.core.command_line import run_step
 from quorum.core.files import write_text
 from quorum.core.logs import LOG, progress
 from quorum.core.provenance import step

@@ -17,8 +17,9 @@ from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from quorum.config.samples import SamplesConfig
 from quorum.core.command_line import run_step
+
+from quorum.config.samples import SamplesConfig
 from quorum.core.errors import Dropped, DropReason
 from quorum.core.files import atomic_file
 from quorum.core.logs import log_counts, progress

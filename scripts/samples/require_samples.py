@@ -12,6 +12,7 @@ Example:
 from pathlib import Path
 
 from quorum.core.command_line import run_step
+
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import read_tables, write_table

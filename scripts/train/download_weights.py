@@ -10,9 +10,10 @@ Example:
 import re
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 from quorum.config.experiment import Experiment
 from quorum.config.start_from import PretrainedConfig
-from quorum.core.command_line import run_step
 from quorum.core.files import sha256_file, write_text
 from quorum.core.logs import LOG
 from quorum.core.provenance import step

@@ -12,12 +12,13 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import pandas as pd
 import yaml
 
 from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
-from quorum.core.command_line import run_step
 from quorum.core.logs import log_counts
 from quorum.core.provenance import step
 from quorum.core.table_schemas import column_names

@@ -13,12 +13,13 @@ from itertools import cycle
 from pathlib import Path
 from typing import Annotated
 
+from quorum.core.command_line import json_flag, run_step
+
 import yaml
 
 from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
 from quorum.config.types import list_windows
-from quorum.core.command_line import json_flag, run_step
 from quorum.core.errors import InputError
 from quorum.core.files import write_text
 from quorum.core.logs import LOG

@@ -9,10 +9,11 @@ Example:
 from collections.abc import Sequence
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import pandas as pd
 
 from quorum.config.cohort import SplitConfig
-from quorum.core.command_line import run_step
 from quorum.core.errors import check_name
 from quorum.core.logs import LOG, log_counts
 from quorum.core.provenance import step

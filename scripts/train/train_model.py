@@ -21,6 +21,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Annotated
 
+from quorum.core.command_line import json_flag, run_step
+
 import numpy as np
 import torch
 from pydantic import TypeAdapter
@@ -28,7 +30,6 @@ from pydantic import TypeAdapter
 from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
 from quorum.config.types import KeepModels
-from quorum.core.command_line import json_flag, run_step
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import step

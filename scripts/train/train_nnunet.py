@@ -24,11 +24,12 @@ from itertools import chain
 from pathlib import Path
 from typing import Annotated
 
+from quorum.core.command_line import json_flag, run_step
+
 from quorum.config.evaluation import PredictionConfig
 from quorum.config.nnunet import NNUNET_VARIANTS, NnUNetConfig
 from quorum.config.types import Consensus, KeepModels
 from quorum.core.code_digest import code_digest
-from quorum.core.command_line import json_flag, run_step
 from quorum.core.errors import InputError, check_name
 from quorum.core.files import atomic_file
 from quorum.core.logs import LOG, log_counts, progress

@@ -3,6 +3,8 @@
 from pathlib import Path
 from types import SimpleNamespace
 
+from quorum.core.command_line import call_with_flags
+
 import numpy as np
 import pytest
 import SimpleITK as sitk
@@ -14,7 +16,6 @@ from PIL import Image
 from plain_dice import dice
 
 from quorum.cli.register import register_images
-from quorum.core.command_line import call_with_flags
 from quorum.core.errors import DiskError, InputError
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_volume

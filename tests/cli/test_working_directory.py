@@ -3,12 +3,13 @@
 import subprocess
 import sys
 
+from quorum.core.command_line import as_command
+
 import pytest
 from workflow_copy import ROOT, call
 
 from quorum.cli import main
 from quorum.config.experiment import replacing_files
-from quorum.core.command_line import as_command
 from quorum.learning.training.monitoring import git_state
 
 PAYLOAD = "open('ran', 'a').write(__name__)"

@@ -9,13 +9,14 @@ import subprocess
 import sys
 from pathlib import Path
 
+from quorum.core.command_line import as_command, call_with_flags, parse_flags
+
 import pytest
 from needs import require_dev_full
 
 from quorum import __version__
 from quorum.config.cohort import SplitConfig
 from quorum.core import logs
-from quorum.core.command_line import as_command, call_with_flags, parse_flags
 from quorum.core.errors import InputError, Preempted
 from quorum.core.provenance import Provenance, current_provenance, step
 

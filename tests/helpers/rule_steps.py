@@ -4,11 +4,11 @@ import ast
 import importlib
 import re
 
+from quorum.core.command_line import parse_flags
+
 from needs import ROOT
 from script_files import script_files
 from steps_in_process import Command
-
-from quorum.core.command_line import parse_flags
 
 EXTENSION_SCRIPTS = sorted(ROOT.glob("workflow/extensions/*/scripts/*.py"))
 SCRIPTS = script_files(ROOT) | {path.stem: path for path in EXTENSION_SCRIPTS}

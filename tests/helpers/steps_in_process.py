@@ -70,8 +70,9 @@ def call_steps(flags: list[str], skipped_rules: tuple[str, ...]) -> None:
 def _plan(flags: list[str]) -> subprocess.CompletedProcess:
     """Make the call of Snakemake that `quorum train` would make, in a fork."""
     # Each fork imports this script again, and needs none of these.
-    from quorum.cli import workflow
     from quorum.core.command_line import parse_flags
+
+    from quorum.cli import workflow
     from quorum.core.user_code import allow_classes
     from quorum.jobs.call import snakemake_environment
 

@@ -5,13 +5,13 @@ import subprocess
 import sys
 from pathlib import Path
 
+from quorum.core.command_line import parse_flags
+
 import pytest
 from rule_steps import SCRIPTS, parse_command, step_module, step_of
 from script_files import script_files
 from steps_in_process import Command, planned_commands
 from workflow_copy import ROOT, copy_project, planned_jobs, shared_dry_run, snakemake
-
-from quorum.core.command_line import parse_flags
 
 RULE_FILES = [*ROOT.glob("workflow/rules/**/*.smk"), *ROOT.glob("workflow/extensions/*/rules.smk")]
 RULES = {

@@ -2,11 +2,12 @@
 
 import shlex
 
+from quorum.core.command_line import parse_flags
+
 import pytest
 from rule_steps import SCRIPTS, example_of, step_of
 from workflow_copy import ROOT, call
 
-from quorum.core.command_line import parse_flags
 from quorum.data.samples.shards import open_shards
 
 

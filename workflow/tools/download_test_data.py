@@ -9,13 +9,14 @@ import tempfile
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 from lidc_vois import list_volumes
 from pydantic import Field
 
 from quorum.chest.series.opening import open_series
 from quorum.config.downloads import DownloadSource
 from quorum.core.archives import unpack
-from quorum.core.command_line import run_step
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_file
 from quorum.core.http import HttpClient, TransferError

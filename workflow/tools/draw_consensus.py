@@ -3,6 +3,8 @@
 from pathlib import Path
 from typing import NamedTuple
 
+from quorum.core.command_line import run_step
+
 import numpy as np
 import pandas as pd
 from matplotlib.axes import Axes
@@ -13,7 +15,6 @@ from PIL import Image
 from quorum.agreement.consensus import consensus_method
 from quorum.agreement.consensus.readings import ImageReadings
 from quorum.core.arrays import Array, BoolArray
-from quorum.core.command_line import run_step
 from quorum.core.paths import CONFIG
 from quorum.data.samples.shards import open_shards
 from quorum.data.splits.split import TEST_PART

@@ -9,6 +9,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import numpy as np
 from draw_consensus import draw_consensus
 from draw_object_limits import draw_object_limits
@@ -20,7 +22,6 @@ from playwright.sync_api import Page, sync_playwright
 
 from quorum.agreement.voting import leave_one_out_mask
 from quorum.core.arrays import Array, BoolArray, ReaderBits
-from quorum.core.command_line import run_step
 from quorum.core.errors import InputError, check_name
 from quorum.core.paths import PROJECT
 from quorum.data.datasets.lidc.ratings import NUM_READERS

@@ -2,9 +2,10 @@
 
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import pandas as pd
 
-from quorum.core.command_line import run_step
 from quorum.core.errors import InputError
 from quorum.core.provenance import step
 from quorum.core.tables import read_benchmarks, write_table

@@ -15,6 +15,8 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, TypeAlias
 
+from quorum.core.command_line import run_step
+
 import docstring_parser
 from pydantic.json_schema import GenerateJsonSchema, models_json_schema
 from pydantic_core.core_schema import ModelSchema
@@ -29,7 +31,6 @@ from quorum.config.planned import AUTO, AUTO_KEYS
 from quorum.config.strategy import STRATEGIES, StrategyConfig
 from quorum.config.task import TASKS, TaskConfig
 from quorum.config.training import TrainingConfig
-from quorum.core.command_line import run_step
 from quorum.core.extensions import EXTENSIONS_VARIABLE
 from quorum.core.files import write_text
 from quorum.core.paths import PROJECT

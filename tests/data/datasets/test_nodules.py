@@ -1,5 +1,7 @@
 """Nodules' cubes: synthetic series with known results, and bad input."""
 
+from quorum.core.command_line import call_with_flags
+
 import numpy as np
 import pytest
 from cut_out_factory import (
@@ -19,7 +21,6 @@ from cut_out_factory import (
 from needs import require_dev_full
 
 from quorum.config.samples import SamplesConfig
-from quorum.core.command_line import call_with_flags
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.data.samples.listing import write_listing

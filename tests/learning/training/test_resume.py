@@ -10,6 +10,8 @@ import sys
 import time
 from pathlib import Path
 
+from quorum.core.command_line import EXIT_PREEMPTED
+
 import h5py
 import pandas as pd
 import pytest
@@ -19,7 +21,6 @@ from needs import ROOT
 from tensorboard.backend.event_processing.event_accumulator import EventAccumulator
 from terminations import sigterm_in_validation
 
-from quorum.core.command_line import EXIT_PREEMPTED
 from quorum.core.errors import InputError, Preempted
 from quorum.learning.training import fit, loop, restoring, runs, state
 from quorum.learning.training.checkpoints import list_checkpoints

@@ -3,13 +3,14 @@
 import json
 import re
 
+from quorum.core.command_line import call_with_flags
+
 import pytest
 import yaml
 from model_factory import TINY, tiny_experiment
 
 from quorum.config.experiment import Experiment, experiment_paths
 from quorum.config.training import TrainingConfig
-from quorum.core.command_line import call_with_flags
 from quorum.core.errors import InputError
 from quorum.learning.planning.fingerprint import Fingerprint
 from quorum.learning.training.experiments import complete_experiment

@@ -1,12 +1,13 @@
 """train_model: the outputs of a run, what it learns, and its refusal of bad inputs."""
 
+from quorum.core.command_line import call_with_flags
+
 import h5py
 import pandas as pd
 import pytest
 from model_factory import QUICK, history_of
 from shard_factory import make_consensus
 
-from quorum.core.command_line import call_with_flags
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.learning.training.model_files import load_model

@@ -10,6 +10,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Annotated, NamedTuple, TypeAlias
 
+from quorum.core.command_line import json_flag
+
 import pandas as pd
 
 from quorum.agreement.consensus import ConsensusMethod, consensus_method
@@ -19,7 +21,6 @@ from quorum.config.experiment import Experiment
 from quorum.config.network import REDUCED
 from quorum.config.sweeps import SWEEP_SEPARATOR
 from quorum.core.arrays import FloatArray
-from quorum.core.command_line import json_flag
 from quorum.core.data_kinds import label_of
 from quorum.core.errors import InputError, reading
 from quorum.core.tables import make_table, read_tables

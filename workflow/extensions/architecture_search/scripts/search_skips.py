@@ -17,13 +17,14 @@ Example:
 from collections.abc import Sequence
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import numpy as np
 import pandas as pd
 import torch
 import yaml
 
 from quorum.config.experiment import Experiment
-from quorum.core.command_line import run_step
 from quorum.core.errors import InputError
 from quorum.core.files import write_text
 from quorum.core.logs import LOG, log_counts

@@ -14,9 +14,10 @@ from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from quorum.core.command_line import run_step
+
 import pandas as pd
 
-from quorum.core.command_line import run_step
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_file
 from quorum.core.output_folders import atomic_folder

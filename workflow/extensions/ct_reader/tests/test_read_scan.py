@@ -7,6 +7,8 @@ import json
 import shutil
 from pathlib import Path
 
+from quorum.core.command_line import parse_flags
+
 import numpy as np
 import pytest
 import SimpleITK as sitk
@@ -20,7 +22,6 @@ from scipy import ndimage
 import quorum
 from quorum.chest.rating_scales import CATEGORIES, SCALE_ENDS
 from quorum.chest.series.opening import open_series
-from quorum.core.command_line import parse_flags
 from quorum.core.errors import InputError
 from quorum.core.onnx_sessions import open_session
 from quorum.core.tables import read_table

@@ -14,6 +14,8 @@ Example:
 from collections.abc import Sequence
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import numpy as np
 import pandas as pd
 import torch
@@ -21,7 +23,6 @@ import torch
 from quorum.config.evaluation import BootstrapConfig
 from quorum.config.experiment import Experiment
 from quorum.core.arrays import FloatArray
-from quorum.core.command_line import run_step
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step
 from quorum.core.tables import Row, read_table, write_table

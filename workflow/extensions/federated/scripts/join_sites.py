@@ -22,10 +22,11 @@ import time
 from collections.abc import Sequence
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import torch
 
 from quorum.config.experiment import Experiment
-from quorum.core.command_line import run_step
 from quorum.core.errors import check_name
 from quorum.core.provenance import step
 from quorum.core.tables import read_table

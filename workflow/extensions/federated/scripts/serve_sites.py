@@ -12,6 +12,7 @@ import json
 from pathlib import Path
 
 from quorum.core.command_line import run_step
+
 from quorum.core.files import write_text
 from quorum.core.provenance import step
 from quorum_federated.site_list import parse_sites

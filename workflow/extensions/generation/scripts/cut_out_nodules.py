@@ -10,9 +10,10 @@ Example:
 import math
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import numpy as np
 
-from quorum.core.command_line import run_step
 from quorum.core.errors import InputError
 from quorum.core.logs import log_counts, progress
 from quorum.core.output_folders import atomic_folder

@@ -13,12 +13,13 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
 
+from quorum.core.command_line import run_step
+
 import numpy as np
 import torch
 from scipy import ndimage
 
 from quorum.core.arrays import BoolArray, FloatArray
-from quorum.core.command_line import run_step
 from quorum.core.errors import InputError
 from quorum.core.logs import log_counts
 from quorum.core.output_folders import atomic_folder

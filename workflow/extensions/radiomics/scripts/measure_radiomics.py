@@ -10,8 +10,9 @@ Example:
 import importlib.util
 from pathlib import Path
 
-from quorum.core import advice
 from quorum.core.command_line import run_step
+
+from quorum.core import advice
 from quorum.core.errors import InputError
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import step

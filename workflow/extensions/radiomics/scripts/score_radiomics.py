@@ -11,12 +11,13 @@ Example:
 
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import numpy as np
 import pandas as pd
 
 from quorum.config.evaluation import BootstrapConfig
 from quorum.core.arrays import IntArray
-from quorum.core.command_line import run_step
 from quorum.core.logs import LOG, log_counts
 from quorum.core.output_folders import atomic_folder
 from quorum.core.provenance import step

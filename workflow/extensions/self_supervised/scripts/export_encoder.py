@@ -13,9 +13,10 @@ Example:
 from collections.abc import Sequence
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import pandas as pd
 
-from quorum.core.command_line import run_step
 from quorum.core.files import sha256_file, write_text
 from quorum.core.logs import LOG
 from quorum.core.provenance import step

@@ -10,11 +10,12 @@ Example:
 from collections.abc import Sequence
 from pathlib import Path
 
+from quorum.core.command_line import run_step
+
 import numpy as np
 import torch
 
 from quorum.config.experiment import Experiment
-from quorum.core.command_line import run_step
 from quorum.core.provenance import step
 from quorum.core.tables import Row, write_table
 from quorum.learning.training.loop import Trainer
