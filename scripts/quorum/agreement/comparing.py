@@ -3,6 +3,7 @@
 import io
 from collections.abc import Mapping
 from contextlib import nullcontext
+from logging import LogRecord
 from pathlib import Path
 
 from quorum.agreement.consensus import method_name
@@ -11,6 +12,7 @@ from quorum.agreement.measurements.groups import choose_controls
 from quorum.agreement.page.writing import write_page
 from quorum.agreement.ratings import read_ratings
 from quorum.agreement.settings import ComparisonConfig
+from quorum.agreement.shared_warnings import recording_warnings
 from quorum.agreement.subgroups import divide_cases, read_case_columns
 from quorum.agreement.tables import (
     CASE_TABLES,
@@ -82,8 +84,9 @@ def compare(
 
     source = None
     log = io.StringIO()
+    logged: list[LogRecord] = []
     if folder:
-        with recording_libraries(log):
+        with recording_libraries(log), recording_warnings(logged):
             source = ComparedFolder.describe(
                 Path(folder), model_folders, overrides, config.reader_names
             )
@@ -96,10 +99,14 @@ def compare(
         patients = {} if rating_table is None else {case: case for case in rating_table["case"]}
         cases = source.cases if source else ()
         patients |= {case.name: case.patient for case in cases if case.masks and not case.dropped}
-        groups = divide_cases(read_case_columns(Path(subgroups), encoding, patients), patients)
+        with recording_warnings(logged):
+            groups = divide_cases(read_case_columns(Path(subgroups), encoding, patients), patients)
     groupings = choose_controls(groups, config.control)
 
-    with fill_folder(out_folder, kind="compare") if out_folder else nullcontext() as out:
+    with (
+        fill_folder(out_folder, kind="compare") if out_folder else nullcontext() as out,
+        recording_warnings(logged),
+    ):
         if source:
             tables = source.measure(config, out / _CONSENSUS if out else None)
         else:
@@ -109,7 +116,7 @@ def compare(
         comparison = summarize(tables, models_cases, rating_table, groupings, config, lesions)
         if out:
             comparison.write(out)
-            write_page(comparison, source, config, out)
+            write_page(comparison, source, config, logged, out)
             # It names files, and so perhaps their readers.
             if log.getvalue() and config.reader_names == "kept":
                 write_text(out / "log.txt", log.getvalue())

@@ -20,6 +20,7 @@ from quorum.agreement.measuring import measure_structure
 from quorum.agreement.objects import CaseObjects
 from quorum.agreement.scoring import CONSENSUS
 from quorum.agreement.settings import COMPARED_METHODS, MeasuringConfig, ReaderNames
+from quorum.agreement.shared_warnings import PublicText, folder_warnings
 from quorum.agreement.structure import StructureMasks
 from quorum.agreement.tables import CASE_TABLES, COVARIATE_PREFIX, FolderLesions, as_tables
 from quorum.agreement.two_readers import AVERAGE, UNION
@@ -65,6 +66,7 @@ class ComparedFolder:
         has_spacing: False if lengths are in pixels.
         lesions: The structures that the folder's description takes for lesions.
         facts: Lines that say how the folder was read.
+        warnings: The warnings among them, in words that may be shared.
     """
 
     root: Path
@@ -74,6 +76,7 @@ class ComparedFolder:
     has_spacing: bool
     lesions: FolderLesions
     facts: tuple[str, ...]
+    warnings: tuple[str, ...]
 
     @staticmethod
     def describe(
@@ -110,8 +113,10 @@ class ComparedFolder:
             )
         letters = _assign_letters(readers, models) if reader_names == "letters" else {}
         excluded = description.excluded
+        warnings = folder_warnings(description, facts)
         if letters:
-            facts = _with_letters(facts, letters)
+            facts = _facts_with_letters(facts, letters)
+            warnings = [_with_letters(warning, letters) for warning in warnings]
             excluded = _without_paths(excluded)
         cases = _name_series(description.cases + excluded)
         shown = {old.name: new.name for old, new in zip(description.cases, cases, strict=False)}
@@ -130,6 +135,7 @@ class ComparedFolder:
                 description.legend.object_kind,
             ),
             facts=tuple(map(str, facts)),
+            warnings=tuple(warnings),
         )
 
     def measure(self, config: MeasuringConfig, consensus: Path | None) -> dict[str, pd.DataFrame]:
@@ -220,7 +226,7 @@ class ComparedFolder:
         masks = read_masks(case, self.root, scans)
         repairs = masks.scan.repairs if masks.scan else None
         if repairs:
-            LOG.warning("warning: %s: %s", case.name, repairs)
+            LOG.warning("warning: %s: %s", case.name, PublicText(repairs))
         if masks.without(self.models).is_sparse:
             raise Dropped(
                 "sparse masks",
@@ -358,13 +364,16 @@ def _write_instances(
         writer.write_instances(folder, number_masks(of_class, masks.geometry.shape), structure)
 
 
-def _with_letters(facts: Iterable[Fact], letters: Mapping[str, str]) -> list[Fact]:
+def _with_letters(text: str, letters: Mapping[str, str]) -> str:
+    names = rf"(?<!\w)(?:{'|'.join(map(re.escape, letters))})(?!\w)"
+    return re.sub(names, lambda name: letters[name[0]], text)
+
+
+def _facts_with_letters(facts: Iterable[Fact], letters: Mapping[str, str]) -> list[Fact]:
     """Return the facts that name no reader, and the warnings with letters in place of names."""
-    names = re.compile(rf"(?<!\w)(?:{'|'.join(map(re.escape, letters))})(?!\w)")
 
     def with_letters(warning: Fact) -> Fact:
-        text = names.sub(lambda name: letters[name[0]], without_example(warning.value))
-        return warning._replace(value=text)
+        return warning._replace(value=_with_letters(without_example(warning.value), letters))
 
     return [
         with_letters(fact) if fact.topic == "warning" else fact

@@ -1,10 +1,12 @@
 """The command `quorum evaluate`."""
 
 from dataclasses import replace
+from logging import LogRecord
 from pathlib import Path
 
 import tyro
 
+from quorum.agreement.shared_warnings import folder_warnings, recording_warnings, shared_warnings
 from quorum.core.cpus import resolve_threads
 from quorum.core.logs import LOG
 from quorum.core.output_folders import check_output_folder
@@ -12,7 +14,7 @@ from quorum.core.provenance import command
 from quorum.core.terminal import say
 from quorum.core.user_code import allow_classes
 from quorum.folders.settings import settings_from_flags
-from quorum.folders.summary import summarize
+from quorum.folders.summary import label_warnings, list_facts, summarize
 from quorum.inference.batch import count_reasons, warning_lines
 from quorum.inference.class_thresholds import parse_thresholds
 from quorum.inference.description import describe_scales
@@ -98,7 +100,9 @@ def evaluate(
     settings = with_registration_of(
         loaded.predictor.models, settings_from_flags(description, images, masks)
     )
-    described = describe_for(loaded, folder, settings, threads)
+    logged: list[LogRecord] = []
+    with recording_warnings(logged):
+        described = describe_for(loaded, folder, settings, threads)
     say(*summarize(described))
     test = prepare_test(loaded, described, rules, threads, user_threshold)
     say(*(f"note: {note}" for note in test.notes))
@@ -106,8 +110,11 @@ def evaluate(
     criteria = plan.criteria.with_declared_lesions(described.settings.lesions)
     if test.predictor.models[0].legend.object_kind:
         criteria = replace(criteria, objects_iou=rules.pairs_iou)
+    # The test's own warnings include the one about shortcuts.
+    facts = list_facts(described, checks_labels=False) + label_warnings(described)
+    warnings = [*test.warnings, *shared_warnings(folder_warnings(described, facts), logged, {})]
     page = ExternalTestPage(
-        test.predictor, described, criteria, test.warnings, test.notes, max(max_cases, 0)
+        test.predictor, described, criteria, warnings, test.notes, max(max_cases, 0)
     )
     excluded = test.batch.predict(page, out_folder)
     for line in [*test.warnings, *count_reasons(excluded)]:

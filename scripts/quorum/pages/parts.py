@@ -138,6 +138,12 @@ def link_tables(files: Iterable[str]) -> Markup:
     return Markup("Tables: {}.").format(Markup(", ").join(links))
 
 
+def warning_paragraphs(warnings: Iterable[str], names: PrivateNames) -> list[Paragraph]:
+    """Return a paragraph with pseudonyms for each warning, a sentence without a full stop."""
+    warning = Markup("<strong>Warning:</strong> {}.")
+    return [Paragraph(warning.format(names.in_text(text))) for text in warnings]
+
+
 def excluded_section(
     title: str,
     noun: str,

@@ -3,7 +3,8 @@
 import dataclasses
 import functools
 import shutil
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
+from logging import LogRecord
 from pathlib import Path
 
 import jinja2
@@ -24,6 +25,7 @@ from quorum.agreement.page.sections import (
 from quorum.agreement.page.styles import reader_colors
 from quorum.agreement.page.verdicts import box_verdicts, difference_sentences, overall_verdicts
 from quorum.agreement.settings import ComparisonConfig
+from quorum.agreement.shared_warnings import shared_warnings
 from quorum.agreement.structure import StructureMasks
 from quorum.agreement.summarizing import BOOTSTRAP
 from quorum.agreement.tables import ReaderComparison
@@ -35,7 +37,7 @@ from quorum.metrics.scale import MICROMETRE, is_microscopic, length_factor, pixe
 from quorum.pages.figures import RenderedChart
 from quorum.pages.formatting import format_number, python_rows
 from quorum.pages.page import Page
-from quorum.pages.parts import CasePicture, PageSection, excluded_section
+from quorum.pages.parts import CasePicture, PageSection, excluded_section, warning_paragraphs
 from quorum.pages.private_names import PrivateNames
 from quorum.pages.templating import open_templates, render_texts
 
@@ -46,12 +48,14 @@ def write_page(
     comparison: ReaderComparison,
     source: ComparedFolder | None,
     config: ComparisonConfig,
+    logged: Sequence[LogRecord],
     folder: Path,
 ) -> None:
     """Write index.html, methods.md, checklist_grras.md, references.bib, figures and tables.
 
     They have pseudonyms, for which the page shows the real names if names.js lies beside it.
     The worst cases are read from `source` again, for their pictures. It is None without masks.
+    The page begins with that folder's warnings, and those that were `logged`.
     """
     names = set(comparison.measurements.query("source_type != 'consensus'")["source"])
     readers = sorted(names.difference(source.models if source else ()), key=natural_order)
@@ -110,6 +114,7 @@ def write_page(
     texts = render_texts(COMPARISON_TEMPLATES / "texts.html.j2", **values)
     skipped = comparison.skipped[["name", "reason", "detail"]].fillna("").itertuples(index=False)
     title = "Agreement of models and readers" if models else "Agreement between readers"
+    warnings = shared_warnings(source.warnings if source else (), logged, private_names.pseudonyms)
     page = Page(
         "Measurements" if len(names) == 1 and not sections else title,
         texts["lead"],
@@ -120,7 +125,7 @@ def write_page(
             PageSection("Definitions", [texts["definitions"]], "definitions"),
             PageSection("Files", [texts["files"]], "files"),
         ],
-        header=[texts["color_key"]],
+        header=[*warning_paragraphs(warnings, private_names), texts["color_key"]],
         names=private_names,
         has_downloads=True,
     )
