@@ -233,6 +233,28 @@ def test_the_page_and_its_figures_name_no_patient(tmp_path):
     assert '"anon-1": "ZwickyAnna"' in (out / "names.js").read_text(encoding="utf-8")
 
 
+def test_the_shared_page_has_the_warnings_without_their_names(tmp_path, caplog):
+    cases = ("ZwickyAnna", "ZwickyBen", "ZwickyCleo")
+    masks = {
+        f"{reader}/{case}": bar(length)
+        for reader, length in (("ann", 3), ("bob", 30))
+        for case in cases
+    }
+    folder = write(tmp_path / "in", masks)
+    (folder / "quorum.yaml").write_text("masks: '{reader}/{case}.nii.gz'")
+    (folder / "Zwicky Dan.xml").write_text("<annotations><version>1.1</version></annotations>")
+    model = write(tmp_path / "Zwicky", dict.fromkeys([*cases, "Zwicky Eve"], bar(0)))
+    table = tmp_path / "subgroups.csv"
+    table.write_text("case,site\nZwickyAnna,north\nZwickyBen,south\n")
+    quorum.compare(folder, tmp_path / "out", models={"net": model}, subgroups=table, num_charted=0)
+    page = (tmp_path / "out/index.html").read_text(encoding="utf-8")
+    warnings = " ".join(re.findall("Warning:</strong>(.*?)</p>", page))
+    for words in ("hardly agree", "CVAT", "of net are empty", "belong to no case", "lacks 1 of"):
+        assert words in warnings
+    assert "Zwicky" not in page
+    assert "Zwicky Eve" in caplog.text
+
+
 def test_ratings_need_no_masks(tmp_path):
     (tmp_path / "r.csv").write_text("case,reader,<b>\na,x,no\na,y,no\nb,x,yes\nb,y,yes\n")
     result = quorum.compare(ratings=tmp_path / "r.csv", out_folder=tmp_path / "out")

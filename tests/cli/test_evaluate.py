@@ -129,6 +129,16 @@ def test_the_page_names_no_test_or_training_patient(tmp_path):
     assert "Ben" in shown_cases(tmp_path)[0]
 
 
+def test_the_shared_page_has_the_folders_warnings(tmp_path):
+    for category, seeds in (("benign", (0, 1)), ("malignant", (0, 2))):
+        for seed in seeds:
+            save(tmp_path / "other" / category / f"Zwicky {category} {seed}.png", image_2d(seed))
+    score(tmp_path / "other", save_classifier(tmp_path / "model.pt"))
+    page = (tmp_path / "out/index.html").read_text()
+    assert "duplicates have conflicting labels" in page
+    assert "Zwicky" not in page
+
+
 @pytest.mark.parametrize("names", [("Benign", "MALIGNANT"), ("healthy", "cancer"), ("0", "1")])
 def test_a_classifier_is_scored_at_its_own_threshold_and_by_site(tmp_path, names, caplog):
     folder, model = tmp_path / "other", save_classifier(tmp_path / "model.pt")

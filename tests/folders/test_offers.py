@@ -220,9 +220,9 @@ def test_a_warning_reaches_the_reports_checks_and_a_comparison_with_letters(tmp_
     _, out = make_data_set(tmp_path / "out", kind="folder", root=tmp_path / "data", **PAIRS)
     assert read_table(out / "checks.csv", "checks")["detail"].str.contains("hardly agree").any()
     quorum.compare(tmp_path / "data", tmp_path / "page", description=PAIRS, reader_names="letters")
-    page = "".join((tmp_path / "page" / name).read_text() for name in ("index.html", "names.js"))
+    page, script = ((tmp_path / "page" / name).read_text() for name in ("index.html", "names.js"))
     assert "hardly agree" in page
-    assert "cyst" not in page
+    assert "cyst" not in page + script
 
 
 def test_masks_with_the_names_of_their_images_make_no_classes(tmp_path):
