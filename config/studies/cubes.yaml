@@ -17,8 +17,5 @@ make_samples:
 # Consensus: models are scored against what at least half of a lesion's readers labelled.
 consensus: majority
 
+# The planner chooses the crops, the intensity window and the target from the training cases.
 experiments: [threshold, ball, unet]
-
-# The crops and the intensity window follow the training cases.
-train_model:
-  target: soft  # the fraction of readers who labelled each voxel

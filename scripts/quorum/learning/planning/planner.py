@@ -102,7 +102,7 @@ def make_plan(
 
 
 class _MaskRules(NamedTuple):
-    """The choices that depend on the kind of sample. Cubes, and other tasks, have none."""
+    """The choices that depend on the kind of sample. Other tasks than masks have none."""
 
     before_network: tuple[_Rule, ...] = ()
     after_network: tuple[_Rule, ...] = ()
@@ -110,10 +110,13 @@ class _MaskRules(NamedTuple):
 
 
 def _mask_rules(draft: Draft) -> _MaskRules:
-    if draft.data.are_cubes or not draft.settings.task.predicts_masks:
+    if not draft.settings.task.predicts_masks:
         return _MaskRules()
+    if draft.data.are_cubes:
+        return _MaskRules(before_network=(_choose_target,))
+    for_labels = (_choose_activation, _choose_target)
     return _MaskRules(
-        before_network=(_choose_object_outputs if draft.data.object_kind else _choose_outputs,),
+        before_network=(_choose_object_outputs,) if draft.data.object_kind else for_labels,
         after_network=(_choose_losses, _choose_lesion_sampling),
         after_schedule=(_choose_postprocessing,),
     )
@@ -299,8 +302,7 @@ def _choose_object_outputs(draft: Draft) -> None:
     draft.choose({"target": "consensus"}, "it learns the objects that most readers marked")
 
 
-def _choose_outputs(draft: Draft) -> None:
-    """Choose how the outputs become probabilities, and what they learn."""
+def _choose_activation(draft: Draft) -> None:
     data = draft.data
     settings = draft.settings
     if data.num_structures == 1:
@@ -309,8 +311,11 @@ def _choose_outputs(draft: Draft) -> None:
         draft.choose({"activation": "softmax"}, "the structures never overlap, so they compete")
     else:
         draft.choose({"activation": "sigmoid"}, "structures may overlap, so each is decided alone")
+
+
+def _choose_target(draft: Draft) -> None:
     # Where two readers disagree, a share of a half would teach their union.
-    is_vote = draft.consensus == MAJORITY and not data.has_reader_pairs
+    is_vote = draft.consensus == MAJORITY and not draft.data.has_reader_pairs
     if is_vote and not draft.settings.has_label_map_loss:
         reason = "it learns the share of the readers who labelled each voxel"
         draft.choose({"target": "soft"}, reason)
