@@ -10,24 +10,23 @@ from guides import PAPER_ROWS
 from image_folders import write
 from network_factory import names_of_kind
 from network_runs import FIRST_RUNS
+from prose_figures import Phrase
 from score import score_boxes, score_instances, score_masks
 from summarize import (
     FIFTH_READER,
     NEW_PATIENTS,
-    PROJECT,
     PUBLISHED,
     SETS,
     format_networks,
     format_table,
     measure,
     read_runs,
-    with_current_tables,
+    with_current_figures,
 )
 
 from quorum.cli.workflow import clean
 from quorum.core.output_folders import file_digests
 from quorum.jobs.results_folder import is_claimed, known_results
-from quorum.metrics.bootstrap import Bootstrap
 from quorum.results.papers.paper import find_paper
 
 
@@ -126,13 +125,13 @@ def test_a_networks_row_says_that_it_is_reduced_and_a_missing_run_isnt_hidden(tm
 
 
 @pytest.mark.slow
-def test_the_documents_tables_show_the_published_scores():
+def test_the_documents_show_the_published_scores():
     """If this fails, run `make docs`."""
     runs = read_runs(PUBLISHED)
     for name, entry in SETS.items():
         assert set(entry["seeds"]) <= set(runs.loc[runs["set"] == name, "budget"]), name
     assert not runs["has_uncommitted_changes"].any()
-    for path, text in with_current_tables(runs).items():
+    for path, text in with_current_figures(runs).items():
         assert path.read_text(encoding="utf-8") == text
 
 
@@ -146,31 +145,16 @@ def test_the_main_result_is_the_mean_of_the_published_nodules_scores(part):
     pd.testing.assert_frame_equal(means, endpoints.loc[part][["model", "reader"]], atol=1e-5)
 
 
-def test_the_caveats_give_the_published_gain_of_the_ct_over_the_pet_alone():
-    pet, pet_ct = (
-        pd.read_csv(PUBLISHED / f"sarcomas-{name}_budget1_seed0/scores.csv", index_col="patient")
-        for name in ("pet", "petct")
-    )
-    gains = (pet_ct[["value"]] - pet[["value"]]).reset_index()
-    gain = Bootstrap().mean_difference(gains["value"], gains["patient"])
-    low, high = gain.low, gain.high
-    text = (PROJECT / "docs/explanations/benchmarks.md").read_text("utf-8")
-    stated = f"{gains['value'].mean():+.3f} (95 % interval {low:+.3f} to {high:+.3f})"
-    assert stated.replace("-", "\N{MINUS SIGN}") in text
-    assert f"higher in {(gains['value'] > 0).sum()} of the {len(gains)} patients" in text
+def test_a_phrase_gets_new_figures_and_keeps_its_line_breaks():
+    phrase = Phrase("changes by {} (from {}).", ("+0.25", "commit `abc`"))
+    text = "The Dice changes\nby -0.013 (from 7 commits). It is 0.7."
+    assert phrase.fill_into(text) == "The Dice changes\nby +0.25 (from commit `abc`). It is 0.7."
 
 
-def test_the_readme_gives_the_published_time_of_a_fold():
-    trainings = pd.read_json(FIFTH_READER / "trainings.json", orient="index")
-    minutes = trainings["training_cpu_s"].mean() / 60
-    assert f"trains in **{minutes:.1f} minutes" in (PROJECT / "README.md").read_text("utf-8")
-
-
-def test_the_readme_gives_the_published_dice_of_the_original_recipe():
-    scores = pd.read_csv(PUBLISHED / "recipes/recipe2021_cpu/scores.csv")
-    model, reader = scores[["value", "reader_value"]].mean()
-    readme = (PROJECT / "README.md").read_text("utf-8")
-    assert f"a Dice of {model:.3f}, and the radiologists {reader:.3f}" in readme
+@pytest.mark.parametrize("text", ["It needs 3 minutes.", "It took 3 minutes.\nIt took 4 minutes."])
+def test_a_reworded_or_repeated_phrase_is_an_error_and_no_stale_figure(text):
+    with pytest.raises(SystemExit, match="took"):
+        Phrase("took {} minutes", (5,)).fill_into(text)
 
 
 @pytest.mark.parametrize("paper", ["zhang2021_cpu", "wang2021_short", "wang2021_weights"])

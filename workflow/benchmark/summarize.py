@@ -12,9 +12,10 @@ import pandas as pd
 import yaml
 from matplotlib.figure import Figure
 from network_runs import CLINICAL_RUNS, FIRST_RUNS, NETWORK_SETS, PAIRED_RUNS, SITE_RUNS, NetworkRun
+from prose_figures import benchmark_phrases, readme_phrases
 from registration_rows import registration_rows, registration_task
 from restoration_rows import readme_rows, restoration_rows
-from sklearn.metrics import roc_auc_score
+from scipy.stats import rankdata
 
 from quorum.agreement.fifth_reader.wording import format_advantage, format_value
 from quorum.config.network import NETWORKS
@@ -23,6 +24,8 @@ from quorum.pages.formatting import python_rows
 from quorum.results.papers.paper import find_paper
 
 PROJECT = Path(__file__).resolve().parents[2]
+README = PROJECT / "README.md"
+BENCHMARKS = PROJECT / "docs/explanations/benchmarks.md"
 PUBLISHED = PROJECT / "results/published"
 RECIPES = PUBLISHED / "recipes"
 FIFTH_READER = PUBLISHED / "fifth_reader"
@@ -32,8 +35,8 @@ README_HEAT_MAPS = "breast-normal"
 NUM_RESAMPLES = 1000
 RECALLS = np.linspace(0, 1, 101)
 RECIPE_TITLES = {
-    "unet": "today's default",
-    "recipe2021_cpu": "our first recipe, on an older processor",
+    "unet": "the default",
+    "recipe2021_cpu": "the original recipe, on an older processor",
     "nnunet_small": "nnU-Net's own trainer, cut short",
 }
 ENDPOINT_TITLES = {
@@ -58,7 +61,7 @@ NEW_PATIENTS = "new_patients"
 def main() -> None:
     """Bring the documents up to date, and print the table of all runs."""
     runs = read_runs(PUBLISHED)
-    for path, text in with_current_tables(runs).items():
+    for path, text in with_current_figures(runs).items():
         path.write_text(text, encoding="utf-8")
     _draw(runs, PROJECT / "docs/images/score_by_time.svg")
     _draw_validation(PROJECT / "docs/images/recipes.svg")
@@ -79,16 +82,16 @@ def read_runs(published: Path) -> pd.DataFrame:
     return pd.DataFrame(rows)
 
 
-def with_current_tables(runs: pd.DataFrame) -> dict[Path, str]:
-    """Return the text of each document, with its table made from the result of `read_runs`."""
+def with_current_figures(runs: pd.DataFrame) -> dict[Path, str]:
+    """Return the text of each document, with the figures of `read_runs` and of the other runs."""
     tables = {
-        PROJECT / "README.md": [
+        README: [
             _format_endpoints("test"),
             _format_first_runs(runs)
             + _markdown_rows([registration_task(PUBLISHED), *readme_rows(PUBLISHED)]),
             _format_polyps(),
         ],
-        PROJECT / "docs/explanations/benchmarks.md": [
+        BENCHMARKS: [
             format_table(runs),
             _format_heat_maps(),
             _format_polyps_by_measure(),
@@ -111,13 +114,16 @@ def with_current_tables(runs: pd.DataFrame) -> dict[Path, str]:
             texts[path], count = re.subn(rf"{re.escape(header)}\n(\|.*\n)+", table, texts[path])
             if count != 1:
                 raise SystemExit(f"{path} must have one table with the header {header}")
+    for path, phrases in {README: readme_phrases, BENCHMARKS: benchmark_phrases}.items():
+        for phrase in phrases(PUBLISHED):
+            texts[path] = phrase.fill_into(texts[path])
     return texts
 
 
 def measure(scores: pd.DataFrame, name: str) -> float:
     """Return a set's measure from rows of score.py; for a mean of cases, one row per case."""
     if name == "AUROC":
-        return float(roc_auc_score(scores["is_true"], scores["value"]))
+        return _area_under_roc(scores["value"].to_numpy(), scores["is_true"].to_numpy(bool))
     if name == "AP50":
         labels, values, is_true = (scores[key].to_numpy() for key in ("label", "value", "is_true"))
         classes = [labels == label for label in sorted(set(labels[is_true]))]
@@ -386,7 +392,9 @@ def _measure_resamples(scores: pd.DataFrame, name: str, draws: np.ndarray) -> li
     """Return the measure for each row of `draws`, which numbers the patients in sorted order."""
     patients = list(scores.groupby("patient").indices.values())
     resamples = (np.concatenate([patients[number] for number in draw]) for draw in draws)
-    measured = scores.filter(["label", "value", "is_true"])
+    columns = scores.filter(["label", "value", "is_true"])
+    # Numbers are much faster to compare than names.
+    measured = columns.assign(label=pd.factorize(scores["label"])[0]) if name == "AP50" else columns
     return [measure(measured.iloc[rows], name) for rows in resamples]
 
 
@@ -410,6 +418,13 @@ def _compare_with_readers(scores: pd.DataFrame) -> str:
         f" counts {scores['count'].mean():.0f} per image, and they {counts.min():.0f} to"
         f" {counts.max():.0f}"
     )
+
+
+def _area_under_roc(values: np.ndarray, is_true: np.ndarray) -> float:
+    """Return the AUROC by Mann and Whitney's U; scikit-learn's checks outlast it many times."""
+    num_positive, num_negative = is_true.sum(), (~is_true).sum()
+    u = rankdata(values)[is_true].sum() - num_positive * (num_positive + 1) / 2
+    return float(u / (num_positive * num_negative))
 
 
 def _average_precision(confidences: np.ndarray, is_true: np.ndarray) -> float:
