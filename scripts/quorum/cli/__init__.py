@@ -95,7 +95,7 @@ _OWN_SUBCOMMANDS = {
     "export masks": Subcommand(
         "write masks as DICOM SEG and SR, or NIfTI",
         "quorum.cli.export_masks:export_masks",
-        extra="train,export",
+        extra="train",
     ),
     "export model": Subcommand(
         "write a model as a MONAI bundle with ONNX",
