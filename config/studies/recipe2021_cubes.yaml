@@ -1,4 +1,4 @@
-# Quorum's original recipe versus today's, on a CPU: fold 0 of the study nodules, a download of 0.2 GB.
+# Quorum's original recipe versus its default, on a CPU: fold 0 of the study nodules, a download of 0.2 GB.
 # The original takes 7 minutes on a core with bf16, and an estimated half hour on an older one. It learns
 # the 50 % consensus; for STAPLE as the ground truth, add: --config consensus=staple
 #   quorum train --study recipe2021_cubes
@@ -12,7 +12,7 @@ source:
 select_nodules:
   num_patients: null
 
-# Today's recipe, as in nodules.yaml. The original's file replaces these.
+# The default recipe, as in nodules.yaml. The original's file replaces these.
 train_model:
   target: soft
   max_steps: 2000

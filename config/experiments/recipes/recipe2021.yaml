@@ -1,4 +1,4 @@
-# The recipe that Quorum began with: a 3D U-Net on random crops, augmented by flips and shifts alone.
+# Quorum's original recipe: a 3D U-Net on random crops, augmented by flips and shifts alone.
 network: {name: strided_unet, channels: [32, 64, 128, 256], strides: [2, 2, 2], num_res_units: 2, norm: instance}
 target: consensus
 crop_vox: [32, 64, 64]

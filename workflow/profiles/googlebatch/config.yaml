@@ -1,6 +1,6 @@
 # The pipeline on Google Batch: snakemake --workflow-profile workflow/profiles/googlebatch
 # Needs: pip install snakemake-executor-plugin-googlebatch snakemake-storage-plugin-gcs, a gcloud
-# login, a bucket, and an OCI image in a registry that the machines can reach: python:3.11 with
+# login, a bucket, and an OCI image in a registry that the machines can reach: python:3.14 with
 # `pip install -r envs/requirements.txt -c envs/constraints.txt snakemake-storage-plugin-gcs`.
 # Tested with a dry run of the plugin 0.5.1, never on Google's machines: see ../README.md.
 

@@ -1,6 +1,6 @@
 # The pipeline on Kubernetes: snakemake --workflow-profile workflow/profiles/kubernetes
 # Needs: pip install snakemake-executor-plugin-kubernetes snakemake-storage-plugin-s3, a working
-# kubectl, a bucket, and an OCI image in a registry that the pods can reach: python:3.11 with
+# kubectl, a bucket, and an OCI image in a registry that the pods can reach: python:3.14 with
 # `pip install -r envs/requirements.txt -c envs/constraints.txt snakemake-storage-plugin-s3`.
 # Tested with a dry run of the plugin 0.5.1, never on a cluster: see ../README.md.
 
