@@ -64,6 +64,11 @@ class Registry[PluginT]:
             )
         return self._plugins[name]
 
+    def has(self, name: str) -> bool:
+        """Return whether there is a plugin of this name, without importing it."""
+        # Listing the folders takes a millisecond, and some callers ask for every sample.
+        return name in self._plugins or name in self.modules()
+
     def all(self) -> dict[str, type[PluginT]]:
         """Import all plugins, and return them by name in alphabetical order."""
         for module in self.modules().values():

@@ -121,8 +121,8 @@ def method_name(setting: Setting) -> str:
         return "reader"
     if re.fullmatch(r"\d*\.?\d+", text) and 0 < float(text) <= 1:
         return "share"
-    names = CONSENSUS_METHODS.modules().keys() - _EXAMPLE_BY_METHOD.keys()
-    if text not in names:
+    if text in _EXAMPLE_BY_METHOD or not CONSENSUS_METHODS.has(text):
+        names = CONSENSUS_METHODS.modules().keys() - _EXAMPLE_BY_METHOD.keys()
         raise InputError(
             f"the consensus {text!r} is unknown as a method of combining several readers' masks",
             suggest_name(text, [*sorted(names), *_EXAMPLE_BY_METHOD.values()]),
