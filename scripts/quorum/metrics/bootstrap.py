@@ -370,12 +370,12 @@ def significant_signs(differences: Sequence[Difference]) -> list[int | None]:
     With many comparisons, some intervals exclude 0 by chance alone, so all of them are corrected
     together (Holm 1979). A difference without a p value, for want of patients, gets None.
     """
-    from statsmodels.stats.multitest import multipletests
-
     p_values = np.array([difference.p_value for difference in differences], float)
     tested = np.flatnonzero(np.isfinite(p_values)).tolist()
     signs: list[int | None] = [None] * len(differences)
     if tested:
+        from statsmodels.stats.multitest import multipletests
+
         rejections = multipletests(p_values[tested], SIGNIFICANCE_LEVEL, method="holm")[0]
         for index, is_significant in zip(tested, rejections, strict=True):
             signs[index] = int(np.sign(differences[index].value)) if is_significant else 0
