@@ -10,6 +10,7 @@ _OTHER_SCORES = (
     "brier_band",
     "conformity_index",
     "dice_others",
+    "dice_within",
     "others_dice",
     "pairs_dice",
     "readers_diversity",

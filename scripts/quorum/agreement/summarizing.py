@@ -6,11 +6,13 @@ however many readers it has. Folds contain different cases, and are pooled.
 """
 
 import math
-from collections.abc import Iterable, Sequence
+from collections import defaultdict
+from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import replace
 from typing import Literal, NamedTuple, TypeAlias
 
 import pandas as pd
+from numpy.typing import ArrayLike
 
 from quorum.agreement.bounds import bounds_of
 from quorum.agreement.measures import MEASURES
@@ -27,6 +29,7 @@ _CASE = ["sample_id", "case", "patient_id", "is_truncated"]
 _RUN_AND_CASE = ["fold", "seed", *_CASE]
 # Measures that are the mean of a boolean column.
 _RATES = {"hit_rate": "is_hit", "share_empty": "is_empty"}
+_NO_ESTIMATE = CohortEstimate(math.nan, math.nan, math.nan, 0, 0)
 
 Side: TypeAlias = Literal["model", "reader", "difference"]
 """Whose result a row of the summary is. A difference is the model's minus the reader's."""
@@ -83,7 +86,7 @@ def estimate_means(
     """Return the mean over the cases of each of any table's columns, with its interval."""
     columns = list(columns)
     if rows.empty:
-        return dict.fromkeys(columns, CohortEstimate(math.nan, math.nan, math.nan, 0, 0))
+        return dict.fromkeys(columns, _NO_ESTIMATE)
     cases = average_seeds(run_means(rows, columns), columns)
     return {
         column: _estimate(bootstrap, column, cases[column], cases["patient_id"])
@@ -96,6 +99,34 @@ def estimate_mean(
 ) -> CohortEstimate:
     """Return one of `estimate_means`."""
     return estimate_means(rows, [column], bootstrap)[column]
+
+
+def estimate_group_means(
+    rows: pd.DataFrame, keys: Sequence[str], columns: Sequence[str]
+) -> dict[Hashable, dict[str, CohortEstimate]]:
+    """Return the `estimate_means` of each group of rows. For many groups, this is much faster.
+
+    Args:
+        rows: Those of a single run.
+        keys: The columns that name a group; `structure` must be one of them.
+        columns: Those to average.
+
+    Returns:
+        The estimates by the value of a single key, or by the tuple of several. Those of a group
+        without rows are nan.
+    """
+    names = [rows[name] for name in (*keys, *_among(_CASE, rows))]
+    cases = rows[list(columns)].astype(float).groupby(names, sort=False).mean()
+    values = cases.to_numpy()
+    patients = cases.index.get_level_values("patient_id").to_numpy()
+    estimates: dict[Hashable, dict[str, CohortEstimate]]
+    estimates = defaultdict(lambda: dict.fromkeys(columns, _NO_ESTIMATE))
+    for key, members in cases.groupby(list(keys), sort=False).indices.items():
+        estimates[key] = {
+            column: _estimate(BOOTSTRAP, column, values[members, number], patients[members])
+            for number, column in enumerate(columns)
+        }
+    return estimates
 
 
 def interval_columns(name: str, estimate: Estimate) -> Row:
@@ -214,7 +245,7 @@ def split_measure(name: str) -> tuple[Side, str]:
 
 
 def _estimate(
-    bootstrap: Bootstrap, name: str, values: pd.Series, patients: pd.Series
+    bootstrap: Bootstrap, name: str, values: ArrayLike, patients: ArrayLike
 ) -> CohortEstimate:
     """Return a measure's mean. That of a distance has no interval if it may miss rare failures."""
     mean = bootstrap.mean(values, patients, bounds_of(name))
@@ -230,6 +261,8 @@ def _among(names: Iterable[str], table: pd.DataFrame) -> list[str]:
 
 
 def _count_cases(scores: pd.DataFrame, side: Side) -> int:
+    if scores.empty:
+        return 0
     if side != "difference":
         scores = scores[(scores["subject"] == MODEL) == (side == "model")]
     return len(scores.drop_duplicates(_among(_CASE, scores)))

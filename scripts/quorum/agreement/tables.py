@@ -1,9 +1,10 @@
 """The tables of a comparison: those of its cases, and their summaries with intervals."""
 
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+import functools
+from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import pandas as pd
 
@@ -25,17 +26,20 @@ from quorum.agreement.settings import ComparisonConfig
 from quorum.agreement.subgroups import label_subgroups, list_subgroups
 from quorum.agreement.summarizing import (
     BOOTSTRAP,
+    estimate_group_means,
     estimate_mean,
     estimate_means,
     interval_columns,
     separate_absent_structures,
     summarize_cases,
 )
+from quorum.core.arrays import BoolArray
 from quorum.core.errors import InputError, check_name
 from quorum.core.tables import Row, make_table, round_table, write_table
 from quorum.folders.names import natural_order
 from quorum.images.legend import ObjectKind
 from quorum.metrics import reliability
+from quorum.metrics.bootstrap import Estimate
 
 _MASK_TABLES = ("pairs", "repeats", "scores", "votes", "masks", "lesions", "sides")
 CASE_TABLES = (*_MASK_TABLES, "object_pairs", MEASUREMENTS, "cases", "skipped")
@@ -135,7 +139,7 @@ class ReaderComparison:
 
     def filled_tables(self) -> dict[str, pd.DataFrame]:
         """Return the tables that have rows, by name. Boxes lack the volumes of `cases`."""
-        tables = {name: each for name, each in vars(self).items() if isinstance(each, pd.DataFrame)}
+        tables = self._tables()
         if self.object_kind == "boxes":
             del tables["cases"]
         return {name: table for name, table in tables.items() if len(table)}
@@ -144,6 +148,18 @@ class ReaderComparison:
         """Write each table that has rows as `<name>.csv`."""
         for name, table in self.filled_tables().items():
             write_table(round_table(table), folder / f"{name}.csv", _schema_of(name))
+
+    def of_structure(self, structure: str) -> ReaderComparison:
+        """Return it with only one structure's rows, in the tables that name structures."""
+        rows: dict[str, Any] = self._by_structure.rows_of(structure)
+        return replace(self, **rows)
+
+    @functools.cached_property
+    def _by_structure(self) -> _TablesByStructure:
+        return _TablesByStructure(self._tables())
+
+    def _tables(self) -> dict[str, pd.DataFrame]:
+        return {name: each for name, each in vars(self).items() if isinstance(each, pd.DataFrame)}
 
 
 def as_tables(rows: Mapping[str, Sequence[Row]]) -> dict[str, pd.DataFrame]:
@@ -199,8 +215,7 @@ def summarize(
 
     rows: dict[str, list[Row]] = {name: [] for name in _SUMMARY_TABLES}
     rows["objects"] += _object_summaries(tables["object_pairs"], subgroups, lesions.object_kind)
-    with_masks = tables["masks"]["structure"].unique()
-    for structure in (_StructureTables(name, tables) for name in with_masks):
+    for structure in _structures_with_masks(tables):
         is_lesion = "all" in named or structure.key["structure"] in named
         rows["structures"].append(structure.summary() | {"is_lesion": is_lesion})
         rows["readers"] += map(structure.reader_summary, structure.names())
@@ -236,10 +251,7 @@ def summarize(
 
 def mean_columns(rows: pd.DataFrame, columns: Iterable[str]) -> Row:
     """Return each column's `estimate_mean`, as `<column>`, `<column>_low` and `_high`."""
-    means: Row = {}
-    for column, mean in estimate_means(rows, columns).items():
-        means |= interval_columns(column, mean)
-    return means
+    return _as_columns(estimate_means(rows, columns))
 
 
 def both_ways(pairs: pd.DataFrame) -> pd.DataFrame:
@@ -254,27 +266,71 @@ def both_ways(pairs: pd.DataFrame) -> pd.DataFrame:
 
 
 def where_present(pairs: pd.DataFrame) -> pd.DataFrame:
-    """Return a structure's `pairs` without the cases that no reader marked, as in a study."""
-    present = both_ways(pairs).query("volume_b_mm3 > 0")["case"]
-    return pairs[pairs["case"].isin(present)]
+    """Return rows of `pairs` without the cases that no reader marked, as in a study."""
+    is_marked = (pairs["volume_b_mm3"] > 0) | ((pairs["volume_a_mm3"] > 0) & ~pairs["is_model"])
+    return pairs[_is_among(pairs, pairs[is_marked])]
+
+
+class _TablesByStructure:
+    """Tables that are divided once, since a search for each structure takes quadratic time."""
+
+    def __init__(self, tables: Mapping[str, pd.DataFrame]) -> None:
+        named = {name: table for name, table in tables.items() if "structure" in table}
+        self._empty = {name: table.iloc[:0] for name, table in named.items()}
+        self._rows: dict[object, dict[str, pd.DataFrame]] = {}
+        for name, table in named.items():
+            for structure, rows in table.groupby("structure", sort=False):
+                self._rows.setdefault(structure, {})[name] = rows
+
+    def rows_of(self, structure: str) -> dict[str, pd.DataFrame]:
+        """Return a structure's rows of each table that has the column `structure`."""
+        return self._empty | self._rows.get(structure, {})
+
+
+class _GroupMeans:
+    """The means with intervals in the table `structures` or `readers`, for all of its rows at once.
+
+    Args:
+        keys: The columns that name a group: its `structure`, and perhaps its `reader`.
+        pairs: In both orders. They count for `reader_a`.
+        *others: Further rows, each with the columns to average.
+    """
+
+    def __init__(
+        self, keys: list[str], pairs: pd.DataFrame, *others: tuple[pd.DataFrame, Sequence[str]]
+    ) -> None:
+        pairs = pairs.rename(columns={"reader_a": "reader"})
+        is_penalized = (pairs["volume_a_mm3"] == 0) != (pairs["volume_b_mm3"] == 0)
+        self._num_penalized = pairs[is_penalized].groupby(keys)["case"].nunique().to_dict()
+        averaged = [(pairs, PAIR_MEASURES), *others]
+        self._means = [estimate_group_means(rows, keys, columns) for rows, columns in averaged]
+
+    def columns(self, group: Hashable) -> Row:
+        """Return a group's means, and its number of cases with a penalty as a distance."""
+        row: Row = {"num_penalized": self._num_penalized.get(group, 0)}
+        for by_group in self._means:
+            row |= _as_columns(by_group[group])
+        return row
 
 
 class _StructureTables:
     """The rows of one structure in the `CASE_TABLES`."""
 
-    def __init__(self, structure: str, tables: Mapping[str, pd.DataFrame]) -> None:
-        def rows_of(name: str) -> pd.DataFrame:
-            return tables[name][tables[name]["structure"] == structure]
-
-        self.pairs = both_ways(where_present(rows_of("pairs")))
-        masks = rows_of("masks")
-        is_present = masks["case"].isin(self.pairs["case"])
-        self.masks = masks.assign(dice_others=masks["dice_others"].where(is_present))
-        self.scores = rows_of("scores")
-        self.repeats = rows_of("repeats")
-        self.lesions = rows_of("lesions")
-        self.cases = rows_of("cases")
-        kinds = self.cases.drop_duplicates("is_2d")
+    def __init__(
+        self,
+        structure: str,
+        tables: Mapping[str, pd.DataFrame],
+        structure_means: _GroupMeans,
+        reader_means: _GroupMeans,
+    ) -> None:
+        self._name = structure
+        self._structure_means = structure_means
+        self._reader_means = reader_means
+        self.pairs = tables["pairs"]
+        self.masks = tables["masks"]
+        self.scores = tables["scores"]
+        self.lesions = tables["lesions"]
+        kinds = tables["cases"].drop_duplicates("is_2d")
         if len(kinds) > 1:
             raise InputError(
                 f"the cases {' and '.join(kinds['case'])} mix 2D with 3D images",
@@ -301,10 +357,7 @@ class _StructureTables:
             "num_cases": len(volumes),
             "num_patients": patients.nunique(),
             "num_empty_masks": (masks["volume_mm3"] == 0).sum(),
-            **_pair_means(_of_readers(self.pairs)),
-            **mean_columns(self.cases, ["conformity_index"]),
-            **mean_columns(masks, ["dice_others"]),
-            **interval_columns("dice_within", estimate_mean(self.repeats, "dice")),
+            **self._structure_means.columns(self._name),
         }
         for statistic in icc_statistics(volumes.to_numpy(float)):
             icc = reliability.allowing_for_skew(statistic.estimate(patients, BOOTSTRAP))
@@ -319,7 +372,6 @@ class _StructureTables:
     def reader_summary(self, name: str) -> Row:
         """Return a reader's or model's row of the table `readers`."""
         masks = self.masks[self.masks["reader"] == name]
-        repeats = self.repeats[self.repeats["reader"] == name]
         return {
             **self.key,
             "reader": name,
@@ -327,10 +379,8 @@ class _StructureTables:
             "num_cases": len(masks),
             "num_patients": masks["patient_id"].nunique(),
             "num_empty_masks": (masks["volume_mm3"] == 0).sum(),
-            **masks[_LESION_COUNTS].sum(min_count=1),
-            **_pair_means(self.pairs[self.pairs["reader_a"] == name]),
-            **interval_columns("dice_within", estimate_mean(repeats, "dice")),
-            **mean_columns(masks, ["dice_others", "volume_mm3", "volume_bias"]),
+            **{column: masks[column].sum(min_count=1) for column in _LESION_COUNTS},
+            **self._reader_means.columns((self._name, name)),
         }
 
     def model_summaries(self) -> Iterator[Row]:
@@ -349,6 +399,32 @@ class _StructureTables:
             if dice.num_samples:
                 counts = {"num_cases": dice.num_samples, "num_patients": dice.num_patients}
                 yield {**self.key, "subgroup": label, **interval_columns("dice", dice), **counts}
+
+
+def _structures_with_masks(tables: Mapping[str, pd.DataFrame]) -> Iterator[_StructureTables]:
+    """Yield each one's rows. Its pairs are in both orders, and only those `where_present`."""
+    if tables["masks"].empty:
+        return
+    pairs = both_ways(where_present(tables["pairs"]))
+    repeats = tables["repeats"].rename(columns={"dice": "dice_within"})
+    masks = tables["masks"]
+    masks = masks.assign(dice_others=masks["dice_others"].where(_is_among(masks, pairs)))
+    structure_means = _GroupMeans(
+        ["structure"],
+        _of_readers(pairs),
+        (tables["cases"], ["conformity_index"]),
+        (_of_readers(masks), ["dice_others"]),
+        (repeats, ["dice_within"]),
+    )
+    reader_means = _GroupMeans(
+        ["structure", "reader"],
+        pairs,
+        (repeats, ["dice_within"]),
+        (masks, ["dice_others", "volume_mm3", "volume_bias"]),
+    )
+    by_structure = _TablesByStructure({**tables, "pairs": pairs})
+    for name in masks["structure"].unique():
+        yield _StructureTables(name, by_structure.rows_of(name), structure_means, reader_means)
 
 
 def _object_summaries(
@@ -378,13 +454,17 @@ def _schema_of(name: str) -> str:
     return name if name in _SHARED_TABLES else f"compared_{name}"
 
 
-def _pair_means(pairs: pd.DataFrame) -> Row:
-    """Return the means of `PAIR_MEASURES`, and the number of cases with a penalty as a distance."""
-    is_penalized = (pairs["volume_a_mm3"] == 0) != (pairs["volume_b_mm3"] == 0)
-    return {
-        **mean_columns(pairs, PAIR_MEASURES),
-        "num_penalized": pairs.loc[is_penalized, "case"].nunique(),
-    }
+def _as_columns(means: Mapping[str, Estimate]) -> Row:
+    row: Row = {}
+    for column, mean in means.items():
+        row |= interval_columns(column, mean)
+    return row
+
+
+def _is_among(rows: pd.DataFrame, others: pd.DataFrame) -> BoolArray:
+    """Return which rows are of a case and a structure that some other rows have too."""
+    keys = ["case", "structure"]
+    return pd.MultiIndex.from_frame(rows[keys]).isin(pd.MultiIndex.from_frame(others[keys]))
 
 
 def _of_readers(rows: pd.DataFrame) -> pd.DataFrame:

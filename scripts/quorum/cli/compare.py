@@ -129,11 +129,10 @@ def _print_results(comparison: ReaderComparison) -> None:
     for sentences in (difference_sentences(comparison), training_remarks(comparison)):
         if sentences:
             say("", *sentences)
-    measured = measurement_sections(comparison)
-    if len(measured) > MAX_LISTED:
+    if comparison.measurements["structure"].nunique() > MAX_LISTED:
         say("", "The page and measurements.csv have each structure's count, size and intensity.")
     else:
-        for structure in measured:
+        for structure in measurement_sections(comparison):
             say("", *structure.console_lines())
     ratings = ratings_table(comparison).rows
     for rating, scale in rating_scales(comparison).items():

@@ -84,10 +84,10 @@ def python_value(value: Any) -> Any:
 
 def python_rows(frame: pd.DataFrame) -> list[Record]:
     """Return a table's rows as dicts of plain Python values, with None for missing values."""
-    return [
-        {column: python_value(value) for column, value in row.items()}
-        for row in frame.to_dict("records")
-    ]
+    columns = frame.columns.tolist()
+    # `to_dict` makes a series of each column, which is slow for many small tables.
+    rows = frame.to_numpy(object).tolist()
+    return [dict(zip(columns, map(python_value, row), strict=True)) for row in rows]
 
 
 def _default_digits(value: float) -> int:

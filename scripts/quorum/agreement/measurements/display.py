@@ -190,13 +190,13 @@ def measured_structures(
     by_structure: dict[str, list[Quantity]] = {}
     for quantity in list_quantities(measurements):
         by_structure.setdefault(quantity.structure, []).append(quantity)
+    agreement_of: dict[str, list[Record]] = {name: [] for name in by_structure}
+    for row in python_rows(agreement):
+        agreement_of[row["structure"]].append(row)
+    differences_of = dict(list(differences.groupby("structure", sort=False)))
+    none = differences.iloc[:0]
     return [
-        MeasuredStructure(
-            name,
-            quantities,
-            python_rows(agreement[agreement["structure"] == name]),
-            differences[differences["structure"] == name],
-        )
+        MeasuredStructure(name, quantities, agreement_of[name], differences_of.get(name, none))
         for name, quantities in by_structure.items()
     ]
 

@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
+import numpy as np
 import pandas as pd
 
 from quorum.agreement.measurements import SourceType
@@ -68,9 +69,12 @@ class Quantity:
 
     def beside_readers(self, source: str) -> pd.DataFrame:
         """Return a source's `value` and the other readers' mean, `reference`, where both exist."""
-        others = [name for name in self.readers if name != source]
-        reference = self.values[others].mean(axis="columns")
-        return pd.DataFrame({"value": self.values[source], "reference": reference}).dropna()
+        is_other = [kind == "reader" and name != source for name, kind in self.source_types.items()]
+        own = self.values[source].to_numpy()
+        others = self.values.to_numpy()[:, is_other]
+        has_both = ~np.isnan(own) & ~np.isnan(others).all(axis=1)
+        pairs = {"value": own[has_both], "reference": np.nanmean(others[has_both], axis=1)}
+        return pd.DataFrame(pairs, index=self.values.index[has_both])
 
 
 def list_quantities(measurements: pd.DataFrame) -> list[Quantity]:
@@ -93,16 +97,23 @@ def _quantities(structure: str, rows: pd.DataFrame) -> Iterator[Quantity]:
         del units["mean_size"]
         if rows["count"].min() == 1:
             del units["count"]
-    numbers = rows.set_index(["image", "patient_id", "source"])[list(units)].astype(float)
+    numbers = {name: rows[name].to_numpy(float, na_value=np.nan) for name in units}
     if rows["size_unit"].nunique() > 1:
         factors = rows["size_unit"].map(_TO_MM).fillna(1).to_numpy(float)
-        for name in numbers.columns.intersection(_SIZES):
-            numbers[name] *= factors
+        for name in numbers.keys() & _SIZES:
+            numbers[name] = numbers[name] * factors
             units[name] = units[name].replace("µ", "m")
-    by_source = numbers.unstack("source")
+    # This is `unstack`, which would take most of the time for each structure of an atlas.
+    by_image = rows.groupby(["image", "patient_id"], dropna=False)
+    images = by_image.size().index
+    columns = pd.Index(sources, name="source")
+    cells = by_image.ngroup().to_numpy(), [sources.index(name) for name in rows["source"].tolist()]
     for measure, unit in units.items():
-        if numbers[measure].notna().any():
-            yield Quantity(structure, measure, unit, by_source[measure][sources], types)
+        if np.isnan(numbers[measure]).all():
+            continue
+        values = np.full((len(images), len(sources)), np.nan)
+        values[cells] = numbers[measure]
+        yield Quantity(structure, measure, unit, pd.DataFrame(values, images, columns), types)
 
 
 def _units(rows: pd.DataFrame) -> dict[str, str]:

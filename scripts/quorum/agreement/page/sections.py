@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import replace
+from functools import cached_property
 
 import numpy as np
 
@@ -51,8 +52,8 @@ class StructureSection(StructureVerdicts):
 
     def __init__(self, comparison: ReaderComparison, name: str) -> None:
         super().__init__(comparison, name)
-        (self.summary,) = python_rows(self._rows(comparison.structures))
-        cases = self._rows(comparison.cases)
+        (self.summary,) = python_rows(self._own.structures)
+        cases = self._own.cases
         typical_mm3 = cases["volume_any_mm3"].median()
         self.pixel_mm = float(cases["pixel_mm"].median())
         self.units = Units.of(
@@ -72,19 +73,19 @@ class StructureSection(StructureVerdicts):
             return "All readers’ masks are empty."
         cases = format_count(summary["num_cases"], "case")
         readers = f"{summary['num_readers']} readers"
-        if self._comparison.object_kind:
+        if self._own.object_kind:
             cases += ", with each reader’s objects joined into one mask"
         return f"On {cases}, {readers} agree with {self._scores(summary)}.{within}"
 
     def model_scores(self) -> list[str]:
         """Return a sentence with each model's means against the readers."""
-        readers = self._rows(self._comparison.readers)
-        cases = format_count(len(self._rows(self._comparison.cases)), "case")
+        cases = format_count(len(self._own.cases), "case")
         return [
             f"{row['reader']} has a mask for {row['num_cases']:,} of {cases}, of which "
             f"{row['num_empty_masks']:,} are empty. It has {self._scores(row)}."
             + self._false_positives(row["reader"])
-            for row in python_rows(readers[readers["is_model"]])
+            for row in python_rows(self._own.readers)
+            if row["is_model"]
         ]
 
     def lesion_counts(self) -> list[str]:
@@ -92,8 +93,8 @@ class StructureSection(StructureVerdicts):
         if not self.summary["is_lesion"]:
             return []
         lines = []
-        readers = self._rows(self._comparison.readers).dropna(subset="num_lesions_found")
-        masks = self._rows(self._comparison.masks).dropna(subset="num_lesions_found")
+        readers = self._own.readers.dropna(subset="num_lesions_found")
+        masks = self._own.masks.dropna(subset="num_lesions_found")
         for row in python_rows(readers):
             counts = describe_counts(
                 row["num_lesions_found"],
@@ -110,16 +111,15 @@ class StructureSection(StructureVerdicts):
 
     def figures(self, colors: Mapping[str, str]) -> list[RenderedChart]:
         """Return the charts that its data allow."""
-        comparison = self._comparison
         figures = super().figures(colors)
-        pairs = self._rows(comparison.pairs).dropna(subset="dice")
+        pairs = self._own.pairs.dropna(subset="dice")
         if pairs.empty:
             return figures
-        masks = self._rows(comparison.masks)
+        masks = self._own.masks
         for chart in charts.reader_charts(self.key, pairs, masks, colors, self.units):
             needs_note = chart.name.endswith(("-pairs", "-bias"))
             figures.append(replace(chart, note=chart.description) if needs_note else chart)
-        if len(sides := self._rows(comparison.sides)):
+        if len(sides := self._own.sides):
             figures.append(charts.distance_by_side(f"{self.key}-sides", sides, self.units))
         return figures
 
@@ -129,21 +129,19 @@ class StructureSection(StructureVerdicts):
         tables = [
             *super().tables(colors),
             Table.of_texts(
-                f"{key}-subgroups", "Readers’ agreement by subgroup", self._subgroup_rows()
+                f"{key}-subgroups", "Readers’ agreement by subgroup", self._subgroup_rows
             ),
-            Table.of_texts(f"{key}-agreement", "Agreement between readers", self._agreement_rows()),
+            Table.of_texts(f"{key}-agreement", "Agreement between readers", self._agreement_rows),
             Table.of_texts(
-                f"{key}-readers", "Each reader against the others", self._reader_rows(), colors
+                f"{key}-readers", "Each reader against the others", self._reader_rows, colors
             ),
-            Table.of_texts(
-                f"{key}-lesions", "Largest lesions that were missed", self._lesion_rows()
-            ),
+            Table.of_texts(f"{key}-lesions", "Largest lesions that were missed", self._lesion_rows),
         ]
         return [table for table in tables if table.rows]
 
     def _false_positives(self, model: str) -> str:
         """Return a sentence on the cases without the structure, which no mean includes."""
-        for row in python_rows(self._rows(self._comparison.summary)):
+        for row in python_rows(self._own.summary):
             if (row["name"], row["measure"]) == (model, SPECIFICITY):
                 num_marked = round((1 - row["value"]) * row["num_samples"])
                 cases = format_count(row["num_samples"], "case")
@@ -161,6 +159,7 @@ class StructureSection(StructureVerdicts):
             hd95 += f", with the penalty for an empty mask in {format_count(num_penalized, 'case')}"
         return f"{dice} and {hd95}"
 
+    @cached_property
     def _subgroup_rows(self) -> list[dict[str, str]]:
         return [
             {
@@ -168,9 +167,10 @@ class StructureSection(StructureVerdicts):
                 "Cases": format_number(row["num_cases"]),
                 "Dice": format_score(row, "dice", 3),
             }
-            for row in python_rows(self._rows(self._comparison.subgroups))
+            for row in python_rows(self._own.subgroups)
         ]
 
+    @cached_property
     def _agreement_rows(self) -> list[dict[str, str]]:
         if not self.summary["num_cases"]:
             return []
@@ -195,16 +195,17 @@ class StructureSection(StructureVerdicts):
         }
         if num_penalized := self.summary["num_penalized"]:
             values["Cases with the penalty for an empty mask"] = format_number(num_penalized)
-        cases = self._rows(self._comparison.cases)
+        cases = self._own.cases
         for name in COMPARED_METHODS:
             mean_mm3 = cases[f"volume_{name}_mm3"].mean()
             label = f"Mean {units.size_noun} of the consensus “{name}”, {units.size}"
             values[label] = self._size(mean_mm3)
         return [{"Measure": label, "Value": value} for label, value in values.items()]
 
+    @cached_property
     def _reader_rows(self) -> list[dict[str, str]]:
         has_repeats = self.summary["dice_within"] is not None
-        counts = {} if self._comparison.object_kind else _LESION_HEADINGS
+        counts = {} if self._own.object_kind else _LESION_HEADINGS
         return [
             {
                 "Reader": row["reader"],
@@ -217,11 +218,12 @@ class StructureSection(StructureVerdicts):
                 "Empty masks": format_number(row["num_empty_masks"]),
                 **{heading: format_number(row[column], 0) for column, heading in counts.items()},
             }
-            for row in python_rows(self._rows(self._comparison.readers))
+            for row in python_rows(self._own.readers)
         ]
 
+    @cached_property
     def _lesion_rows(self) -> list[dict[str, str]]:
-        lesions = self._rows(self._comparison.lesions)
+        lesions = self._own.lesions
         missed = lesions[lesions["missed_by"].fillna("") != ""]
         return [
             {

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import replace
+from functools import cached_property
 
 import pandas as pd
 
@@ -45,12 +46,12 @@ class StructureVerdicts:
         self.name = name
         self.title = "Region of interest" if name == UNNAMED_STRUCTURE else name
         self.key = safe_file_name(name)
-        self._comparison = comparison
-        self._tests = _by_model(self._rows(comparison.fifth_reader))
+        self._own = comparison.of_structure(name)
+        self._tests = _by_model(self._own.fifth_reader)
         self.statements = {
             model: wording.Statement.of(model, rows) for model, rows in self._tests.items()
         }
-        self.power = python_rows(self._rows(comparison.power))
+        self.power = python_rows(self._own.power)
 
     def sample_size_advice(self) -> str:
         """Return how many patients a study needs, in a sentence; empty if that isn't known."""
@@ -73,14 +74,12 @@ class StructureVerdicts:
         """Return the tables that have rows, with the `colors` of the readers and models."""
         key = self.key
         tables = [
-            Table.of_texts(f"{key}-models", "Fifth-reader test", self._test_rows(), colors),
-            Table.of_texts(f"{key}-sensitivity", "Sensitivity analyses", self._part_rows(), colors),
+            Table.of_texts(f"{key}-models", "Fifth-reader test", self._test_rows, colors),
+            Table.of_texts(f"{key}-sensitivity", "Sensitivity analyses", self._part_rows, colors),
         ]
         return [table for table in tables if table.rows]
 
-    def _rows(self, table: pd.DataFrame) -> pd.DataFrame:
-        return table[table["structure"] == self.name] if len(table) else table
-
+    @cached_property
     def _test_rows(self) -> list[dict[str, str]]:
         return [
             {
@@ -93,13 +92,14 @@ class StructureVerdicts:
                 "Margin": wording.format_value(row["endpoint"], -row["margin"], has_sign=True),
                 "Answer": wording.ANSWERS[row["answer"]],
             }
-            for row in python_rows(self._rows(self._comparison.fifth_reader))
+            for row in python_rows(self._own.fifth_reader)
         ]
 
+    @cached_property
     def _part_rows(self) -> list[dict[str, str]]:
         """Return a row per sensitivity analysis, with the endpoint that does worst in it."""
         rows = []
-        table = self._rows(self._comparison.sensitivity)
+        table = self._own.sensitivity
         for (model, analysis), results in table.groupby(["name", "analysis"], sort=False):
             endpoints = python_rows(results.dropna(subset="difference"))
             worst = min(endpoints, key=lambda row: row["difference"] / row["margin"])
