@@ -31,7 +31,9 @@ def measure(model, reader, geometry, **options) -> dict[str, float]:
     masks = StructureMasks({"ann": ann}, {MODEL: Mask.of(model)}, geometry, **options)
     by_method = dict.fromkeys(COMPARED_METHODS, ann)
     scored = score_case(masks, ScoringRules(readers_distance_mm=1.7), ALL_SCORES)
-    (pair,) = measure_structure(masks, by_method, MeasuringConfig(), has_instances=True)["pairs"]
+    (pair,) = measure_structure(
+        masks, by_method, MeasuringConfig(), ScoringRules(), has_instances=True
+    )["pairs"]
     votes = scored.votes()
     return {
         **{name: scored.rows()[0][name] for name in MEASURES},

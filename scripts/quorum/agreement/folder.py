@@ -18,6 +18,7 @@ from quorum.agreement.measurements import MEASUREMENTS
 from quorum.agreement.measurements.measuring import ImageMeasurer
 from quorum.agreement.measuring import measure_structure
 from quorum.agreement.objects import CaseObjects
+from quorum.agreement.rules import ScoringRules
 from quorum.agreement.scoring import CONSENSUS
 from quorum.agreement.settings import COMPARED_METHODS, MeasuringConfig, ReaderNames
 from quorum.agreement.shared_warnings import PublicText, folder_warnings
@@ -261,6 +262,7 @@ class ComparedFolder:
             masks.geometry, self.has_spacing, image, case.legend, config.min_lesion, masks.coverage
         )
         key["image"] = case.name
+        rules = ScoringRules(min_lesion=config.min_lesion)
         soft = []
         for structure in case.legend.structures:
             if not masks.by_structure.get(structure.name, {}).keys() - self.models.keys():
@@ -279,7 +281,7 @@ class ComparedFolder:
             compared = self.structure_masks(case, masks, structure.name, reference)
             combined = {name: each[structure.name] for name, each in by_method.items()}
             measured = measure_structure(
-                compared, combined, config, has_instances=kind == "instances"
+                compared, combined, config, rules, has_instances=kind == "instances"
             )
             if not kind:
                 measured[MEASUREMENTS] = measurer.mask_rows(

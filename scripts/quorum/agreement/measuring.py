@@ -6,8 +6,15 @@ from functools import partial
 import numpy as np
 
 from quorum.agreement.measures import COMMON_MEASURES, DICE, EmptyMasks, Measure
-from quorum.agreement.rules import ScoringRules
-from quorum.agreement.scoring import ALL_SCORES, CaseScores, Measurer, lesion_scorer, score_case
+from quorum.agreement.rules import Reference, ScoringRules
+from quorum.agreement.scoring import (
+    ALL_SCORES,
+    CaseScores,
+    Measurer,
+    all_measures,
+    lesion_scorer,
+    score_case,
+)
 from quorum.agreement.settings import COMPARED_METHODS, MeasuringConfig
 from quorum.agreement.structure import StructureMasks
 from quorum.core.arrays import BoolArray
@@ -20,6 +27,12 @@ from quorum.metrics.scale import pixel_size_mm
 
 PAIR_MEASURES = (*COMMON_MEASURES, "surface_dice", "added_path_length_mm")
 
+# Against single readers, a model's summary has only the Dice. The table `pairs` has the distances.
+_SUMMARIZED_SCORES: Mapping[Reference, Measurer] = {
+    **ALL_SCORES,
+    "readers": partial(all_measures, has_distances=False),
+}
+
 # The negative and the positive end of the axes x, y and z.
 _PATIENT_SIDES = ("right", "left", "anterior", "posterior", "inferior", "superior")
 _IMAGE_SIDES = ("left", "right", "top", "bottom", "first slices", "last slices")
@@ -29,6 +42,7 @@ def measure_structure(
     structure: StructureMasks,
     consensus: Mapping[str, Mask],
     config: MeasuringConfig,
+    rules: ScoringRules,
     *,
     has_instances: bool,
 ) -> dict[str, list[Row]]:
@@ -38,7 +52,6 @@ def measure_structure(
     instances, their connected components don't count as lesions, and their votes are left to
     `CaseObjects`.
     """
-    rules = ScoringRules(min_lesion=config.min_lesion)
     tolerance_mm = config.tolerance_for(pixel_size_mm(structure.spacing_mm))
     measure = partial(_measure, tolerance_mm=tolerance_mm)
     scored = score_case(
@@ -51,7 +64,7 @@ def measure_structure(
         "cases": [_case_row(structure, consensus)],
     }
     if structure.models:
-        in_full = score_case(structure, rules, ALL_SCORES)
+        in_full = score_case(structure, rules, _SUMMARIZED_SCORES)
         rows["scores"] = [
             row | {"name": name} for name in structure.models for row in in_full.rows(name)
         ]

@@ -55,8 +55,8 @@ class Mask:
         """The centroid of a mask that isn't empty, as a fractional index (z, y, x)."""
         means = []
         for axis, side in enumerate(self.box):
-            counts = np.count_nonzero(self.inside, axis=tuple({0, 1, 2} - {axis}))
-            means.append(np.average(range(side.start, side.stop), weights=counts))
+            counts = self.inside.sum(axis=tuple({0, 1, 2} - {axis}))
+            means.append(counts @ np.arange(side.start, side.stop) / counts.sum())
         return np.array(means)
 
     def part(self, box: Sequence[slice], inside: BoolArray) -> Self:

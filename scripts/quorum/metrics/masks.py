@@ -41,6 +41,7 @@ class GridPoints:
         self._flat_indices = np.flatnonzero(self._is_point)
         indices = np.unravel_index(self._flat_indices, is_point.shape)
         self.positions_mm: FloatArray = np.transpose(indices) * spacing_mm
+        self._min_step_mm = float(spacing_mm.min()) if slice_z_mm is None else 0.0
         if slice_z_mm is not None:
             self.positions_mm[:, 0] = slice_z_mm[indices[0]]
 
@@ -55,9 +56,11 @@ class GridPoints:
         """
         # Similar surfaces share many points, and these need no search.
         is_apart = ~self.values_in(other._is_point)
-        apart_mm = self.positions_mm[is_apart]
-        distances_mm = np.zeros(len(is_apart))
-        distances_mm[is_apart], _ = other._tree.query(apart_mm, distance_upper_bound=reach_mm)
+        distances_mm = np.where(is_apart, np.inf, 0.0)
+        # Nor do the others, if no neighbour on the grid is within reach.
+        if reach_mm >= self._min_step_mm:
+            apart_mm = self.positions_mm[is_apart]
+            distances_mm[is_apart], _ = other._tree.query(apart_mm, distance_upper_bound=reach_mm)
         return distances_mm
 
     @functools.cached_property
@@ -159,9 +162,9 @@ class GridMask:
         areas_by_code = _element_areas(tuple(spacing_mm))
         all_inside = len(areas_by_code) - 1
         is_surface = (codes > 0) & (codes < all_inside)
-        is_known = np.ones_like(self.mask) if self.coverage is None else self.coverage
-        known_codes = _corner_codes(is_known.squeeze(flat_axes), beyond=True)
-        is_surface &= known_codes == all_inside
+        if self.coverage is not None and not self.coverage.all():
+            known_codes = _corner_codes(self.coverage.squeeze(flat_axes), beyond=True)
+            is_surface &= known_codes == all_inside
         corners = GridPoints(is_surface, spacing_mm)
         return _SurfaceElements(corners, areas_by_code[corners.values_in(codes)])
 
@@ -326,10 +329,12 @@ def volume_error_share(pair: MaskPair) -> float:
 
 def _corner_codes(mask: BoolArray, *, beyond: bool) -> Array:
     """Return for each corner between voxels which of the 8 around it (4 in 2D) are set, as bits."""
-    codes = np.pad(mask, 1, constant_values=beyond).astype(np.uint8)
+    codes = np.full(np.add(mask.shape, 2), beyond, np.uint8)
+    codes[(slice(1, -1),) * mask.ndim] = mask
     for step, axis in enumerate(reversed(range(mask.ndim))):
         along = codes.swapaxes(axis, 0)
-        codes = (along[:-1] << 2**step | along[1:]).swapaxes(axis, 0)
+        # This shifts the bits. NumPy multiplies bytes faster than it shifts them.
+        codes = (along[:-1] * 2 ** (2**step) | along[1:]).swapaxes(axis, 0)
     return codes
 
 

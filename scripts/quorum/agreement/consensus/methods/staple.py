@@ -87,10 +87,12 @@ def _staple_of_patterns(votes: BoolArray, counts: IntArray) -> NDArray[np.float6
     prior = np.average(shares, weights=counts)
     probability = shares
     previous = np.full((2, votes.shape[1]), np.inf)
+    no_votes = ~votes
     for _ in range(_MAX_ITERATIONS):
         inside = counts * probability
         outside = counts - inside
-        rates = np.clip([inside @ votes / inside.sum(), outside @ ~votes / outside.sum()], 0, 1)
+        rates = np.array([inside @ votes / inside.sum(), outside @ no_votes / outside.sum()])
+        rates = rates.clip(0, 1)
         sensitivity, specificity = rates
         if_inside = prior * np.where(votes, sensitivity, 1 - sensitivity).prod(axis=1)
         if_outside = (1 - prior) * np.where(votes, 1 - specificity, specificity).prod(axis=1)
