@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 import numpy as np
 from markupsafe import Markup
@@ -61,6 +61,7 @@ class ScoredImage:
     channels: tuple[Channel, ...]
     geometry: Geometry
     outlines: Sequence[Outline]
+    _covered_by_index: dict[int, Array] = field(default_factory=dict, init=False, repr=False)
 
     def draw_whole(self) -> list[Markup]:
         """Return the planes that show most of the masks."""
@@ -112,7 +113,10 @@ class ScoredImage:
         whole = [slice(0, length) for length in self.geometry.shape]
         whole[normal] = box[normal]
         part = [slice(None) if axis == normal else side for axis, side in enumerate(box)]
-        return cover_text(self.read(tuple(whole)), normal)[:, *part]
+        index = box[normal].start
+        if index not in self._covered_by_index:
+            self._covered_by_index[index] = cover_text(self.read(tuple(whole)), normal)
+        return self._covered_by_index[index][:, *part]
 
     @property
     def _case(self) -> FolderCase:

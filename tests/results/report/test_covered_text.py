@@ -4,6 +4,7 @@ import base64
 import io
 import re
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
@@ -16,6 +17,7 @@ from sample_steps import CHECKED_TABLES, make_data_set, make_single_shard
 from quorum.cli import main
 from quorum.data.samples.shards import open_shards
 from quorum.folders.cases import FolderCase
+from quorum.folders.preview import planes
 from quorum.folders.preview.planes import Outline, draw_close_ups
 from quorum.images.geometry import Geometry
 from quorum.images.legend import Legend, Structure
@@ -106,6 +108,22 @@ def test_close_ups(page):
         error = {"outcome": MISSED, "confidence": None, "diameter_mm": 8, **center}
         pictures = [scored.close_up(error, "px")[0], *scored.draw_whole()]
     assert_nothing_is_red(pictures)
+
+
+def test_close_ups_share_the_search_of_their_own_slice(monkeypatch):
+    named = np.moveaxis(named_photo(), -1, 0)
+    image = np.stack([np.full_like(named, 70), named], axis=1)
+    nothing = np.zeros_like(LESION)
+    lesions = [[LESION, nothing], [nothing, LESION], [nothing, LESION]]
+    outlines = [Outline("spot", "spot", Mask.of(np.array(lesion))) for lesion in lesions]
+    search = Mock(wraps=planes.cover_text)
+    monkeypatch.setattr(planes, "cover_text", search)
+
+    case = FolderCase("a", "a", legend=Legend(structures=(Structure("spot"),)))
+    pictures = draw_close_ups(case, image, Geometry.regular(image.shape[1:], (5, 1, 1)), outlines)
+    assert_nothing_is_red(pictures)
+    assert pictures[0] != pictures[1] == pictures[2]
+    assert search.call_count == 2
 
 
 def test_the_image_under_a_heat_map_of_predict(tmp_path):

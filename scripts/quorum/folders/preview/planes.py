@@ -133,7 +133,7 @@ def draw_planes(
     pictures = []
     for axis in axes:
         plane = _Plane(geometry, axis, slices[axis], side_px)
-        pixels = plane.pixels(image, display)
+        pixels = plane.pixels(plane.covered_slice(image), display)
         if heat is not None:
             pixels = overlay(pixels, plane.fit(heat[*plane.box].astype(np.float32)))
         contours = _contours(plane, outlines, colors)
@@ -150,12 +150,15 @@ def draw_close_ups(
     axis = upright_orientation(geometry).order[0]
     display = choose_display(image, [outline.mask for outline in outlines], case.legend.channels)
     colors = contour_colors(case.legend)
+    covered_by_index: dict[int, Array] = {}
     pictures = []
     for outline in outlines:
         mask = outline.mask
         index = best_slices([mask], geometry.shape)[axis]
         plane = _Plane(geometry, axis, index, _CLOSE_UP_PX, around=mask)
-        pixels = plane.pixels(image, display)
+        if index not in covered_by_index:
+            covered_by_index[index] = plane.covered_slice(image)
+        pixels = plane.pixels(covered_by_index[index], display)
         contours = _contours(plane, [outline], colors)
         pictures.append(Picture(outline.label, pixels, contours, is_resized=True).inline())
     return pictures
@@ -187,16 +190,17 @@ class _Plane:
             np.rint(sides_mm / sides_mm.max() * self._side_px).astype(int), 1
         )
 
-    def pixels(self, image: Array, display: Display) -> Array:
-        """Return the picture (rows, columns, colours) of an image (channel, z, y, x).
+    def covered_slice(self, image: Array) -> Array:
+        """Return its slice of an image (channel, z, y, x), with bars over burned-in text.
 
-        Burned-in text is covered. It is sought in the whole slice, since a close-up may cut it.
+        It is the whole slice, since a close-up may cut a text too short to be found.
         """
         whole = [side if axis == self._axis else slice(None) for axis, side in enumerate(self.box)]
+        return cover_text(image[:, *whole], self._axis, self._side_px if self._is_whole else None)
+
+    def pixels(self, covered: Array, display: Display) -> Array:
+        """Return the picture (rows, columns, colours) of a `covered_slice`."""
         part = [slice(None) if axis == self._axis else side for axis, side in enumerate(self.box)]
-        covered = cover_text(
-            image[:, *whole], self._axis, self._side_px if self._is_whole else None
-        )
         levels = display.levels(np.nan_to_num(covered[:, *part]))
         return np.dstack([self.fit(colour) for colour in np.moveaxis(levels, -1, 0)])
 
