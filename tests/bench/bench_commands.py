@@ -15,15 +15,10 @@ import shlex
 import shutil
 import subprocess
 import sys
-from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
 ROOT = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "scripts"), str(ROOT / "tests/helpers")]
-
-import command_inputs as inputs  # noqa: E402
-
 SCALES = (1, 10)
 SHORT = "--cores 1 --config 'train_model={max_steps: 30}'"
 SEGMENTER = "results/studies/discs1"
@@ -35,7 +30,8 @@ class Command(NamedTuple):
     """A command, in which `{input}` is the input's folder, `{name}` its name, and `{out}` new."""
 
     name: str
-    write_input: Callable[[Path, int], None]
+    source: str
+    """The function of command_inputs.py that writes its input."""
     flags: str
     needs: tuple[str, ...] = ()
     """The commands that must have run before."""
@@ -43,67 +39,67 @@ class Command(NamedTuple):
 
 TRAINED = ("train",)
 COMMANDS = [
-    Command("inspect", inputs.discs, "inspect {input} --out-folder {out}"),
-    Command("inspect, large PNGs", inputs.large_pngs, "inspect {input} --out-folder {out}"),
-    Command("compare, many cases", inputs.many_cases, "compare {input} --out-folder {out}"),
-    Command("compare, many labels", inputs.many_labels, "compare {input} --out-folder {out}"),
-    Command("plan", inputs.discs, "plan --data {input}"),
-    Command("train", inputs.discs, "train --data {input} " + SHORT),
-    Command("train, classifier", inputs.classes, "train --data {input} " + SHORT),
-    Command("status", inputs.discs, "status", TRAINED),
+    Command("inspect", "discs", "inspect {input} --out-folder {out}"),
+    Command("inspect, large PNGs", "large_pngs", "inspect {input} --out-folder {out}"),
+    Command("compare, many cases", "many_cases", "compare {input} --out-folder {out}"),
+    Command("compare, many labels", "many_labels", "compare {input} --out-folder {out}"),
+    Command("plan", "discs", "plan --data {input}"),
+    Command("train", "discs", "train --data {input} " + SHORT),
+    Command("train, classifier", "classes", "train --data {input} " + SHORT),
+    Command("status", "discs", "status", TRAINED),
     Command(
         "predict",
-        inputs.discs,
+        "discs",
         f"predict {{input}}/images --models {SEGMENTER} --out-folder {{out}}",
         TRAINED,
     ),
     Command(
         "predict --heat-maps",
-        inputs.new_images,
+        "new_images",
         f"predict {{input}} --models {CLASSIFIER} --heat-maps --out-folder {{out}}",
         ("train, classifier",),
     ),
     Command(
         "evaluate",
-        inputs.other_discs,
+        "other_discs",
         f"evaluate {{input}} --models {SEGMENTER} --out-folder {{out}}",
         TRAINED,
     ),
-    Command("export onnx", inputs.discs, f"export onnx {STUDY} --out-folder {{out}}", TRAINED),
+    Command("export onnx", "discs", f"export onnx {STUDY} --out-folder {{out}}", TRAINED),
     Command(
         "export masks",
-        inputs.discs,
+        "discs",
         f"export masks --results {STUDY} --experiment unet --out-folder {{out}}",
         TRAINED,
     ),
     Command(
         "export samples",
-        inputs.discs,
+        "discs",
         f"export samples --results {STUDY} --out-folder {{out}}",
         TRAINED,
     ),
     Command(
         "export mlflow",
-        inputs.discs,
+        "discs",
         f"export mlflow --runs {STUDY}/train_model/unet/fold0_seed0 --store sqlite:///{{out}}.db",
         TRAINED,
     ),
-    Command("clean", inputs.discs, "clean", TRAINED),
+    Command("clean", "discs", "clean", TRAINED),
     Command(
         "export dicom",
-        inputs.dicom_slices,
+        "dicom_slices",
         "export dicom --images {input} --out-folder {out} --out-removed {out}_removed.csv "
         "--out-held-back {out}_held_back.csv",
     ),
     Command(
         "register",
-        inputs.volume_pair,
+        "volume_pair",
         "register {input}/fixed.nii.gz {input}/moving.nii.gz --out-folder {out}",
     ),
-    Command("read", inputs.chests, "read {input} --out-folder {out}"),
+    Command("read", "chests", "read {input} --out-folder {out}"),
     Command(
         "score detections",
-        inputs.detections,
+        "detections",
         "score detections --submission {input}/submission.csv --annotations {input}/nodules.csv "
         "--excluded {input}/excluded.csv --series {input}/series.csv --out-froc {out}.csv",
     ),
@@ -130,12 +126,18 @@ def run(clone: Path, flags: list[str], log: Path) -> Cost | None:
     return None if status else Cost(usage.ru_utime + usage.ru_stime, usage.ru_maxrss / 1000)
 
 
+def write_input(function: str, folder: Path, scale: int) -> None:
+    """Write an input in another process, since children inherit this one's peak of memory."""
+    paths = os.pathsep.join([str(ROOT / "scripts"), str(ROOT / "tests/helpers")])
+    argv = [sys.executable, Path(__file__).with_name("command_inputs.py"), function, folder]
+    subprocess.run([*argv, str(scale)], env=os.environ | {"PYTHONPATH": paths}, check=True)
+
+
 def measure(command: Command, scale: int, clone: Path, folder: Path) -> Cost | None:
     """Return a command's cost in a clone's working folder. Its input is written beside that."""
-    source = folder.parent / "inputs" / f"{command.write_input.__name__}{scale}"
+    source = folder.parent / "inputs" / f"{command.source}{scale}"
     if not source.exists():
-        source.mkdir(parents=True)
-        command.write_input(source, scale)
+        write_input(command.source, source, scale)
     out = f"{'_'.join(command.name.replace(',', '').split())}{scale}"
     flags = command.flags
     for key, value in {"input": source, "name": source.name, "out": out}.items():

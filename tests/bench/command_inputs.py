@@ -1,6 +1,7 @@
 """The inputs of bench_commands.py. Each function fills a folder, in proportion to `scale`."""
 
 import math
+import sys
 from pathlib import Path
 
 import numpy as np
@@ -131,3 +132,9 @@ def _image_of(mask: np.ndarray, rng: np.random.Generator) -> np.ndarray:
 def _save(pixels: np.ndarray, path: Path) -> None:
     path.parent.mkdir(exist_ok=True)
     Image.fromarray(pixels.astype(np.uint8)).save(path, compress_level=1)
+
+
+if __name__ == "__main__":
+    function, folder, scale = sys.argv[1:]
+    Path(folder).mkdir(parents=True)
+    globals()[function](Path(folder), int(scale))
