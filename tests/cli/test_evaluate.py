@@ -28,6 +28,7 @@ from quorum.folders.description import describe_folder
 from quorum.images.legend import Channel, Legend, Structure
 from quorum.inference.card import HeldOutScore
 from quorum.inference.diagnostic_measures import score_table, summarize
+from quorum.inference.domain import TrainingDomain
 from quorum.learning.tasks.classification.calibration import ClassificationCalibration
 from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
 from quorum.learning.training.model_files import TrainedModel, load_model
@@ -137,6 +138,17 @@ def test_the_shared_page_has_the_folders_warnings(tmp_path):
     page = (tmp_path / "out/index.html").read_text()
     assert "duplicates have conflicting labels" in page
     assert "Zwicky" not in page
+
+
+def test_the_page_counts_the_warnings_of_images_that_it_does_not_show(tmp_path):
+    for seed, category in enumerate(("benign", "benign", "malignant")):
+        larger_than_crop = np.tile(image_2d(seed), (3, 3))
+        save(tmp_path / "other" / category / f"{seed}.png", larger_than_crop)
+    save(tmp_path / "other/malignant/3.png", image_2d(3))
+    crop = (1, 32, 32)
+    domain = TrainingDomain(min_extent_mm=crop, max_extent_mm=crop, max_tilt_deg=0, channels=())
+    score(tmp_path / "other", save_classifier(tmp_path / "model.pt", domain=domain))
+    assert "has warnings about 3 of 4 images" in (tmp_path / "out/index.html").read_text()
 
 
 @pytest.mark.parametrize("names", [("Benign", "MALIGNANT"), ("healthy", "cancer"), ("0", "1")])

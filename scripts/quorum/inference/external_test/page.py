@@ -88,6 +88,7 @@ from quorum.pages.parts import (
     Part,
     excluded_section,
     link_tables,
+    warning_paragraphs,
 )
 from quorum.pages.private_names import PrivateNames
 from quorum.pages.result_table import result_lines
@@ -277,13 +278,19 @@ class ExternalTestPage(ReviewPage):
         Page(title, _lead(len(excluded)), sections, header, names).write(folder)
 
     def _header(self, names: PrivateNames, files: Sequence[str]) -> list[Part]:
-        warning = Markup("<strong>Warning:</strong> {}.")
         return [
-            *(Paragraph(warning.format(names.in_text(text))) for text in self._warnings),
+            *warning_paragraphs([*self._warnings, *self._image_warnings()], names),
             *(f"Note: {names.in_text(note)}." for note in self._notes),
             Paragraph(link_tables(files) + f" {_REAL_NAMES}"),
             *describe_scales(self._predictor.models),
         ]
+
+    def _image_warnings(self) -> list[str]:
+        """Count the images that have warnings, since the gallery may not show them."""
+        num_warned = sum(bool(case.warnings) for case in self.cases)
+        counted = f"{num_warned:,} of {format_count(len(self.cases), 'image')}"
+        warning = f"the tables' column image_warnings has warnings about {counted}"
+        return [warning] if num_warned else []
 
     def _measures_section(self, title: str, rows: pd.DataFrame) -> PageSection:
         dice = _dice_by_structure(rows)
