@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, BinaryIO
 
 import numpy as np
+from isal.igzip import IGzipFile
 from PIL import ExifTags, Image, ImageFile, ImageMode, ImageOps, PngImagePlugin
 
 from quorum.core.arrays import Array, strips
@@ -44,7 +45,7 @@ _PNG_SIGNATURE_BYTES = 8
 _PNG_CHECKSUM_BYTES = 4
 # The field `descrip` of a NIfTI header.
 _MAX_NOTE_LENGTH = 79
-_GZIP_LEVEL = 4
+_GZIP_LEVEL = 2
 
 
 def read_image(path: str | Path) -> tuple[Array, Geometry]:
@@ -151,10 +152,14 @@ def _write_nifti(path: Path, array: Array, geometry: Geometry, note: str) -> Non
         header.set_qform(affine_ras, "scanner")
         header.set_sform(affine_ras, "scanner")
         header.set_xyzt_units("mm")
-    # By default, nibabel compresses so lightly that masks get four times as large.
-    options = {"compresslevel": _GZIP_LEVEL} if path.suffix.lower() == ".gz" else {}
-    with nibabel.openers.Opener(str(path), "wb", **options) as stream:
-        image.to_stream(stream.fobj)
+    with path.open("wb") as file:
+        if path.suffix.lower() != ".gz":
+            image.to_stream(file)
+            return
+        # For masks, ISA-L is 20 times as fast as zlib. Without a name and a time in the header,
+        # equal content gives equal bytes.
+        with IGzipFile("", "wb", _GZIP_LEVEL, file, mtime=0) as compressed:
+            image.to_stream(compressed)
 
 
 def _write_with_itk(
