@@ -26,8 +26,8 @@ def other_discs(folder: Path, scale: int) -> None:
 
 
 def large_pngs(folder: Path, scale: int) -> None:
-    """Three cases of 1.6 megapixels."""
-    _write_cases(folder, "case", 3, side_px=round(math.sqrt(1.6e6 * scale)))
+    """Three cases of 6.4 megapixels."""
+    _write_cases(folder, "case", 3, side_px=round(math.sqrt(6.4e6 * scale)))
 
 
 def classes(folder: Path, scale: int) -> None:
@@ -52,8 +52,8 @@ def many_cases(folder: Path, scale: int) -> None:
 
 
 def many_labels(folder: Path, scale: int) -> None:
-    """Three readers' masks of 8 cases, with four labels."""
-    _write_readings(folder, num_cases=8, num_labels=4 * scale)
+    """Three readers' masks of 8 cases, with ten labels."""
+    _write_readings(folder, num_cases=8, num_labels=10 * scale)
     (folder / "quorum.yaml").write_text("instances: false\n")
 
 
