@@ -312,7 +312,7 @@ def test_a_missing_package_is_named_with_the_command_that_installs_it(
         cli.main(["export", "masks", *map(str, flags), "--out-folder", str(tmp_path / "out")])
     message = capsys.readouterr().err.splitlines()[-1]
     assert "needs the package highdicom, which is not installed" in message
-    assert 'pip install ".[train,export]"' in message
+    assert "pip install --no-deps highdicom" in message
 
 
 def test_nifti_masks_of_a_rotated_series_are_on_the_grid_of_that_series(phantom, tmp_path):

@@ -183,11 +183,13 @@ def _run(name: str, subcommand: Subcommand, flags: list[str]) -> None:
             rest = "snakemake_flags" if subcommand.passes_flags_on else None
             function(**parse_flags(function, flags, program=f"quorum {name}", unknown_to=rest))
         except ModuleNotFoundError as error:
+            extra = f'".[{subcommand.extra or "train"}]"'
+            # No extra has highdicom: see docs/install.md.
+            arguments = "--no-deps highdicom" if error.name == "highdicom" else extra
             raise InputError(
                 f"quorum {name} needs the package {error.name}, which is not installed",
                 "an installation of Quorum with the optional packages for this command",
-                "go to your clone of Quorum's repository, and run: pip install "
-                f'".[{subcommand.extra or "train"}]"',
+                f"go to your clone of Quorum's repository, and run: pip install {arguments}",
             ) from error
 
 
