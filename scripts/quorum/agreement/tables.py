@@ -464,9 +464,8 @@ def _as_columns(means: Mapping[str, Estimate]) -> Row:
 def _is_among(rows: pd.DataFrame, others: pd.DataFrame) -> BoolArray:
     """Return which rows are of a case and a structure that some other rows have too."""
     keys = ["case", "structure"]
-    is_among: BoolArray = pd.MultiIndex.from_frame(rows[keys]).isin(
-        pd.MultiIndex.from_frame(others[keys])
-    )
+    known = pd.MultiIndex.from_frame(others[keys])
+    is_among: BoolArray = pd.MultiIndex.from_frame(rows[keys]).isin(known)
     return is_among
 
 

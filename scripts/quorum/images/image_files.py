@@ -158,7 +158,7 @@ def _write_nifti(path: Path, array: Array, geometry: Geometry, note: str) -> Non
             return
         # For masks, ISA-L is 20 times as fast as zlib. Without a name and a time in the header,
         # equal content gives equal bytes.
-        with IGzipFile("", "wb", _GZIP_LEVEL, file, mtime=0) as compressed:
+        with IGzipFile("", "wb", _GZIP_LEVEL, file, mtime=0) as compressed:  # type: ignore[no-untyped-call]
             image.to_stream(compressed)
 
 
