@@ -41,7 +41,7 @@ lgg-slices:
 btcv:
   title: BTCV, 13 organs in CT
   measure: Dice
-  seeds: {1: [0]}
+  seeds: {1: [0], 20: [0]}
   config: []
   published: nnU-Net 0.83
   readme_task: Segmentation

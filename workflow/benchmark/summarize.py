@@ -33,6 +33,7 @@ SETS = yaml.safe_load(Path(__file__).with_name("sets.yaml").read_text(encoding="
 MEANS_OF_CASES = ("Dice", "AJI", "F1")
 README_HEAT_MAPS = "breast-normal"
 NUM_RESAMPLES = 1000
+MINUTE_TICKS = (2, 5, 10, 20, 50, 100)
 RECALLS = np.linspace(0, 1, 101)
 RECIPE_TITLES = {
     "unet": "the default",
@@ -451,7 +452,8 @@ def _draw(runs: pd.DataFrame, path: Path) -> None:
     hollow = runs[~runs["has_bf16"]]
     axes.plot(hollow["cpu_minutes"], hollow["value"], "w.")
     time_label = "CPU minutes from the folder to the report; hollow points are without bf16"
-    axes.set(xlabel=time_label, ylabel="held-out score", xlim=0)
+    axes.set(xlabel=time_label, ylabel="held-out score", xscale="log")
+    axes.set_xticks(MINUTE_TICKS, map(str, MINUTE_TICKS))
     figure.legend(loc="outside right center", frameon=False)
     _save(figure, path)
 
