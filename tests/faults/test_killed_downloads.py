@@ -25,6 +25,7 @@ from s3_server import s3_server
 from workflow_copy import copy_project, environment_of
 
 from quorum.core.tables import read_table
+from quorum.jobs.edited_files import EDITED
 
 # One patient per shard, with thin slabs.
 PATIENTS = ["LIDC-IDRI-0037", "LIDC-IDRI-0504", "LIDC-IDRI-0507"]
@@ -131,10 +132,11 @@ def cubes_of(project) -> dict[tuple[str, str], np.ndarray]:
 
 
 def names_in(project) -> set[str]:
-    """Return the names below the results folder, except logs and timings."""
+    """Return the names below the results folder, except logs, timings and copies of edits."""
     results = project / "results"
     names = {str(path.relative_to(results)) for path in results.rglob("*")}
-    return {name for name in names if not name.startswith(("logs", "benchmarks"))}
+    # A killed Snakemake doesn't record a job's end, so that job's tables are kept as if edited.
+    return {name for name in names if not name.startswith(("logs", "benchmarks", EDITED))}
 
 
 def kill_and_compare(finished, folder, *, num_kills: int, seed: int):
