@@ -3,7 +3,7 @@
 `client` and `server` say what a site and the server do, in Flower's `Message`s. `supernode` and
 `superlink` carry these over Flower's Fleet API.
 
-They use Flower as a library, because its programs can't keep our guarantees (version 1.47):
+They use Flower as a library, because its programs can't keep our guarantees (version 1.42):
 `flower-supernode` runs whatever code the server sends, and `flower-superlink` lets anyone who
 reaches the sites' port register a site and start such code, through its Control API.
 
