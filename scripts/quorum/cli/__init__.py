@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from quorum import __version__
+from quorum.core.advice import install_package
 from quorum.core.cpus import limit_threads
 from quorum.core.entry_points import ENTRY_POINTS_FILE, entry_points
 from quorum.core.errors import InputError, one_line_errors, reading
@@ -183,13 +184,11 @@ def _run(name: str, subcommand: Subcommand, flags: list[str]) -> None:
             rest = "snakemake_flags" if subcommand.passes_flags_on else None
             function(**parse_flags(function, flags, program=f"quorum {name}", unknown_to=rest))
         except ModuleNotFoundError as error:
-            extra = f'".[{subcommand.extra or "train"}]"'
-            # No extra has highdicom: see docs/install.md.
-            arguments = "--no-deps highdicom" if error.name == "highdicom" else extra
+            remedy = install_package(error.name, subcommand.extra or "train")
             raise InputError(
                 f"quorum {name} needs the package {error.name}, which is not installed",
                 "an installation of Quorum with the optional packages for this command",
-                f"go to your clone of Quorum's repository, and run: pip install {arguments}",
+                f"go to your clone of Quorum's repository, and run: {remedy}",
             ) from error
 
 

@@ -63,6 +63,12 @@ def install_extra(extra: str) -> str:
     return f"make env-{extra}" if _uses_make() else f'pip install ".[{extra}]"'
 
 
+def install_package(name: str | None, extra: str = "train") -> str:
+    """Return pip's command that installs a missing package, as part of this extra if possible."""
+    # No extra has highdicom: see docs/install.md.
+    return "pip install --no-deps highdicom" if name == "highdicom" else f'pip install ".[{extra}]"'
+
+
 def note_on_flags(remedy: str) -> str:
     """Return a sentence for users of make if a remedy names a bare flag; otherwise ""."""
     has_flag = re.search(r"(?<![\w-])--[a-z]", remedy)

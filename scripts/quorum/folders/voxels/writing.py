@@ -7,6 +7,7 @@ from typing import Literal, NamedTuple
 import numpy as np
 from pydicom.dataset import Dataset
 
+from quorum.core.advice import install_package
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, paste
 from quorum.core.errors import InputError
 from quorum.core.files import safe_file_name
@@ -194,6 +195,6 @@ def _require_highdicom() -> None:
     try:
         import highdicom  # noqa: F401
     except ModuleNotFoundError as error:
-        remedy = f"pip install --no-deps {error.name}"
+        remedy = install_package(error.name)
         what = f"DICOM needs the package {error.name} ({remedy})"
         raise InputError(what, "an installation that has this package", f"run: {remedy}") from error

@@ -5,6 +5,7 @@ import dataclasses
 from collections.abc import Iterator
 from pathlib import Path
 
+from quorum.core.advice import install_package
 from quorum.core.data_kinds import label_of
 from quorum.core.errors import DiskError, InputError
 from quorum.core.files import raise_for_disk_error, remove
@@ -112,7 +113,7 @@ def _write_dicom(result: ScanReading, folder: Path) -> None:
         failures = [
             (
                 "no DICOM SEG and SR files were written, because a Python package is missing; to "
-                f"get them, run: pip install --no-deps {error.name}"
+                f"get them, run: {install_package(error.name)}"
             )
         ]
     except DiskError:
