@@ -138,6 +138,12 @@ def test_the_size_of_a_cube_needs_the_study_cubes(tmp_path, monkeypatch):
     assert study.config.results.name == "cts_cubes"
 
 
+def test_the_study_cubes_leaves_the_target_to_the_planner(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    study = SnakemakeCall.build([], data=write_folder(tmp_path / "cts"), study="cubes").load_study()
+    assert study.experiment("unet").settings.as_written()["target"] == "auto"
+
+
 def lesion_cubes(inside_hu: int) -> tuple[list[np.ndarray], list[np.ndarray]]:
     """Return twelve images with a lopsided lesion in tissue of 100 HU, and their masks."""
     shape = (28, 28, 28)
