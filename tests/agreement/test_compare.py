@@ -233,7 +233,7 @@ def test_the_page_and_its_figures_name_no_patient(tmp_path):
     assert '"anon-1": "ZwickyAnna"' in (out / "names.js").read_text(encoding="utf-8")
 
 
-def test_the_shared_page_has_the_warnings_without_their_names(tmp_path, caplog):
+def test_the_shared_page_and_methods_have_the_warnings_without_their_names(tmp_path, caplog):
     cases = ("ZwickyAnna", "ZwickyBen", "ZwickyCleo")
     masks = {
         f"{reader}/{case}": bar(length)
@@ -249,10 +249,35 @@ def test_the_shared_page_has_the_warnings_without_their_names(tmp_path, caplog):
     quorum.compare(folder, tmp_path / "out", models={"net": model}, subgroups=table, num_charted=0)
     page = (tmp_path / "out/index.html").read_text(encoding="utf-8")
     warnings = " ".join(re.findall("Warning:</strong>(.*?)</p>", page))
+    methods = (tmp_path / "out/methods.md").read_text(encoding="utf-8")
     for words in ("hardly agree", "CVAT", "of net are empty", "belong to no case", "lacks 1 of"):
         assert words in warnings
-    assert "Zwicky" not in page
+        assert words in methods
+    assert "Zwicky" not in page + methods
     assert "Zwicky Eve" in caplog.text
+
+
+def test_of_many_structures_the_worst_come_first(tmp_path, capsys):
+    labels = np.repeat(np.arange(1, 21, dtype=np.uint8), 2) * np.ones((8, 16, 1), np.uint8)
+    labels[:, 12:] = 0
+    of_bob, of_model = labels.copy(), labels.copy()
+    of_bob[4:][of_bob[4:] == 17] = 0
+    of_model[2:][of_model[2:] == 9] = 0
+    folder = write(tmp_path / "in", {"ann/p1": labels, "bob/p1": of_bob})
+    (folder / "quorum.yaml").write_text("instances: false")
+    model = write(tmp_path / "net", {"p1": of_model})
+    out = tmp_path / "out"
+    flags = ["--model", f"net={model}", "--num-charted", "0", "--num-pictures", "0"]
+    main(["compare", str(folder), "--out-folder", str(out), *flags])
+    overview = pd.read_csv(out / "tables/overview.csv", dtype=str)
+    assert len(overview) == 20
+    assert overview.iloc[:2].to_numpy().tolist() == [
+        ["label 9", "1.000", "0.400"],
+        ["label 17", "0.667", "0.833"],
+    ]
+    printed = re.findall(r"(label \d+): On 1 case", capsys.readouterr().out)
+    assert printed[:2] == ["label 9", "label 17"]
+    assert len(printed) == 5
 
 
 def test_ratings_need_no_masks(tmp_path):

@@ -25,7 +25,7 @@ from quorum.agreement.settings import ComparisonConfig
 from quorum.agreement.tables import ReaderComparison
 from quorum.agreement.two_readers import describe_pairs
 from quorum.core.errors import InputError
-from quorum.core.many_structures import MAX_LISTED
+from quorum.core.many_structures import MAX_LISTED, shown_structures
 from quorum.core.provenance import step
 from quorum.core.terminal import say
 from quorum.folders.settings import settings_from_flags
@@ -117,12 +117,7 @@ def _print_results(comparison: ReaderComparison) -> None:
     for row in pairs if len(pairs) <= _MAX_PRINTED_PAIRS else ():
         prefix = f"{row['Class']}, " if "Class" in row else ""
         say(f"  {prefix}{row['Pair']}: {row['Objects']} objects, {row['Matched']} matched")
-    sections = structure_sections(comparison)
-    for section in sections:
-        prefix = f"{section.name}: " if len(sections) > 1 else ""
-        _print_verdicts(section, prefix)
-        say("", f"{prefix}{section.headline()}", *section.model_scores())
-        say(*section.lesion_counts())
+    _print_structures(comparison)
     boxes = box_verdicts(comparison)
     for tested in boxes:
         _print_verdicts(tested, f"{tested.name}: " if len(boxes) > 1 else "")
@@ -142,6 +137,19 @@ def _print_results(comparison: ReaderComparison) -> None:
                 say(f"  {row['Statistic']} {row['Agreement']}: {row['Value']}")
     for reason, count in comparison.skipped["reason"].value_counts().items():
         say(f"Skipped ({reason}): {count}")
+
+
+def _print_structures(comparison: ReaderComparison) -> None:
+    sections = {section.name: section for section in structure_sections(comparison)}
+    shown = shown_structures({name: section.lowest_dice for name, section in sections.items()})
+    if len(shown) < len(sections):
+        say("", f"Of the {len(sections)} structures, these {len(shown)} have the lowest Dice:")
+    for name in shown:
+        section = sections[name]
+        prefix = f"{name}: " if len(sections) > 1 else ""
+        _print_verdicts(section, prefix)
+        say("", f"{prefix}{section.headline()}", *section.model_scores())
+        say(*section.lesion_counts())
 
 
 def _print_verdicts(structure: StructureVerdicts, prefix: str) -> None:

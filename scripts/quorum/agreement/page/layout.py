@@ -11,6 +11,7 @@ from quorum.agreement.page.sections import (
     StructureSection,
     object_sentences,
     objects_table,
+    overview_table,
     rating_scales,
     ratings_table,
 )
@@ -23,6 +24,7 @@ from quorum.agreement.page.verdicts import (
     training_remarks,
 )
 from quorum.agreement.tables import ReaderComparison
+from quorum.core.many_structures import MAX_LISTED
 from quorum.pages.figures import RenderedChart
 from quorum.pages.parts import Bullets, CasePicture, Details, Grid, PageSection, Paragraph, Part
 
@@ -60,6 +62,8 @@ def result_sections(
         part for structure in (*structures, *boxes) for part in _verdicts(structure)
     ]
     sections = [PageSection("", verdicts), _differences_section(comparison)]
+    if len(structures) > MAX_LISTED:
+        sections.append(PageSection("", [overview_table(structures)], "overview"))
     if len(figures) < len(measured):
         sections.append(PageSection("", [Paragraph(_FEW_CHARTS.format(len(figures)), "note")]))
     remarks = training_remarks(comparison)

@@ -1,10 +1,11 @@
 """What the page, the write-up and the console say of a comparison."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from functools import cached_property
 
 import numpy as np
+import pandas as pd
 
 from quorum.agreement.lesion_scores.display import describe_counts
 from quorum.agreement.measurements.display import MeasuredStructure, measured_structures
@@ -60,6 +61,19 @@ class StructureSection(StructureVerdicts):
             self.summary["unit"], typical_mm3, is_2d=cases["is_2d"].iloc[0], pixel_mm=self.pixel_mm
         )
 
+    @cached_property
+    def lowest_dice(self) -> float:
+        """The lowest of the readers' mean Dice and each model's; 1 if all masks are empty."""
+        values = [row["dice"] for row in (self.summary, *self._models)]
+        return min((value for value in values if value is not None), default=1)
+
+    def overview_row(self) -> dict[str, str]:
+        """Return the readers' mean Dice and each model's."""
+        rows = {"Between readers": self.summary}
+        rows |= {f"Model {row['reader']}": row for row in self._models}
+        scores = {heading: format_score(row, "dice", 3) for heading, row in rows.items()}
+        return {"Structure": self.title, **scores}
+
     def headline(self) -> str:
         """Return how well the readers agree, in a sentence."""
         summary = self.summary
@@ -84,8 +98,7 @@ class StructureSection(StructureVerdicts):
             f"{row['reader']} has a mask for {row['num_cases']:,} of {cases}, of which "
             f"{row['num_empty_masks']:,} are empty. It has {self._scores(row)}."
             + self._false_positives(row["reader"])
-            for row in python_rows(self._own.readers)
-            if row["is_model"]
+            for row in self._models
         ]
 
     def lesion_counts(self) -> list[str]:
@@ -138,6 +151,10 @@ class StructureSection(StructureVerdicts):
             Table.of_texts(f"{key}-lesions", "Largest lesions that were missed", self._lesion_rows),
         ]
         return [table for table in tables if table.rows]
+
+    @cached_property
+    def _models(self) -> list[Record]:
+        return [row for row in python_rows(self._own.readers) if row["is_model"]]
 
     def _false_positives(self, model: str) -> str:
         """Return a sentence on the cases without the structure, which no mean includes."""
@@ -260,6 +277,13 @@ def structure_sections(comparison: ReaderComparison) -> list[StructureSection]:
     if comparison.pairs.empty and comparison.repeats.empty:
         return []
     return [StructureSection(comparison, name) for name in comparison.structures["structure"]]
+
+
+def overview_table(sections: Iterable[StructureSection]) -> Table:
+    """Return each structure's mean Dice, from the lowest up."""
+    ranked = sorted(sections, key=lambda section: section.lowest_dice)
+    rows = pd.DataFrame(section.overview_row() for section in ranked)
+    return Table.of_texts("overview", "Mean Dice of each structure, from the lowest up", rows)
 
 
 def object_sentences(comparison: ReaderComparison) -> list[str]:

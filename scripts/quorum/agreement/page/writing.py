@@ -55,7 +55,7 @@ def write_page(
 
     They have pseudonyms, for which the page shows the real names if names.js lies beside it.
     The worst cases are read from `source` again, for their pictures. It is None without masks.
-    The page begins with that folder's warnings, and those that were `logged`.
+    The page and methods.md begin with that folder's warnings, and those that were `logged`.
     """
     names = set(comparison.measurements.query("source_type != 'consensus'")["source"])
     readers = sorted(names.difference(source.models if source else ()), key=natural_order)
@@ -76,6 +76,7 @@ def write_page(
     num_cases = comparison.cases["case"].nunique()
     gallery = [case.picture for case in worst] if num_cases > 1 or not sections else []
     facts = "\n".join(source.facts) if source else ""
+    warnings = shared_warnings(source.warnings if source else (), logged, private_names.pseudonyms)
     values = {
         "config": config,
         "defaults": ComparisonConfig(),
@@ -96,6 +97,7 @@ def write_page(
         "overall_verdicts": overall_verdicts(comparison),
         "scales": rating_scales(comparison),
         "description": private_names.withhold(facts, "description of the folder"),
+        "warnings": [private_names.in_text(warning) for warning in warnings],
         "sections": sections,
         "measured": measured,
         "has_groups": len(comparison.group_differences) > 0,
@@ -114,7 +116,6 @@ def write_page(
     texts = render_texts(COMPARISON_TEMPLATES / "texts.html.j2", **values)
     skipped = comparison.skipped[["name", "reason", "detail"]].fillna("").itertuples(index=False)
     title = "Agreement of models and readers" if models else "Agreement between readers"
-    warnings = shared_warnings(source.warnings if source else (), logged, private_names.pseudonyms)
     page = Page(
         "Measurements" if len(names) == 1 and not sections else title,
         texts["lead"],
