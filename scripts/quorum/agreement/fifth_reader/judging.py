@@ -26,6 +26,7 @@ from quorum.agreement.fifth_reader.safeguards import (
 )
 from quorum.agreement.fifth_reader.wording import ANSWERS, NOTE_SEPARATOR
 from quorum.core.tables import Row
+from quorum.pages.formatting import format_count
 
 _THIRDS = ("smallest third", "middle third", "largest third")
 
@@ -168,7 +169,7 @@ def judge(
     missing = f"it has no usable mask for {num_missing} of {num_annotated} cases"
     num_patients = results[0].advantage.num_patients
     too_few = (
-        f"{num_patients} patients were segmented by the model and at least two readers, "
+        f"the model and at least two readers segmented {format_count(num_patients, 'patient')}, "
         f"and a verdict needs {criteria.min_patients}"
     )
     reasons = [
