@@ -158,6 +158,7 @@ def train_model(
         _import_unchanged(planned.settings, expected_digests or {})
         samples = open_shards(shards, consensus_files)
         study_digest = digest_study(samples, splits)
+        digest_in_3_1 = digest_study(samples, splits, as_in_3_1=True)
         add_features(samples, features)
         split_table = read_run_splits(splits, duplicates, fold)
         task, data = prepare_run(
@@ -184,8 +185,9 @@ def train_model(
         if saved_models:
             store = ModelStore(saved_models, planned.name, run_name(fold, seed))
         key = _model_key(planned, task, data, hardware)
+        probe = _probe_inputs(data, digest_in_3_1)
         if store and _restore_equal_model(
-            store, key, data, outputs, study_digest, keep_models=keep_models
+            store, key, probe, outputs, study_digest, keep_models=keep_models
         ):
             return
 
@@ -239,20 +241,23 @@ def _model_key(
     return ModelKey(run=task.run.replace(experiment=planned), digests=digests)
 
 
+def _probe_inputs(data: TrainingData, digest_in_3_1: str) -> ProbeInputs | None:
+    if FEATURES not in data.samples.columns:
+        return None
+    features = data.samples.columns[FEATURES][data.parts.train]
+    return ProbeInputs(digest_in_3_1, features.mean(0, dtype=float).ravel())
+
+
 def _restore_equal_model(
     store: ModelStore,
     key: ModelKey | None,
-    data: TrainingData,
+    probe: ProbeInputs | None,
     outputs: RunFiles,
     study_digest: str,
     *,
     keep_models: KeepModels,
 ) -> bool:
     """Copy a saved model with this key to the outputs, and return whether there is one."""
-    probe = None
-    if FEATURES in data.samples.columns:
-        features = data.samples.columns[FEATURES][data.parts.train]
-        probe = ProbeInputs(study_digest, features.mean(0, dtype=float).ravel())
     saved = find_saved(store, key, probe, keep_models=keep_models) if key else None
     if is_first_process():
         announce_replacement(store, key, saved)

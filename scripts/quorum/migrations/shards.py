@@ -7,7 +7,9 @@
 Cubes of version 5 have a further array, `staple`. It can still be read, but no step uses it.
 """
 
+import json
 from collections.abc import Mapping
+from typing import Any
 
 import h5py
 import numpy as np
@@ -35,6 +37,16 @@ def migrate_columns(shard: h5py.File, columns: Mapping[str, Array]) -> dict[str,
 def may_lack_native_masks(shard: h5py.File) -> bool:
     """Return whether a shard of whole images can be complete without the original masks."""
     return _is_version_5(shard)
+
+
+def attributes_in_3_1(attributes: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a shard's attributes as release 3.1 would have written them for the same samples."""
+    former = {**attributes, VERSION_KEY: min(attributes[VERSION_KEY], 6)}
+    if "legend" in former:
+        legend = json.loads(former["legend"])
+        legend.pop("registers_channels", None)
+        former["legend"] = json.dumps(legend)
+    return former
 
 
 def _is_version_5(shard: h5py.File) -> bool:

@@ -12,7 +12,7 @@ from scored_runs import CLASSIFIER, TrainedRuns, make_sized_cohort
 from sklearn.linear_model import LogisticRegression
 
 from quorum.core.files import remove
-from quorum.data.samples.shards import open_shards
+from quorum.data.samples.shards import digest_study, open_shards
 from quorum.learning.networks.blocks.dinov2 import NUM_FEATURES
 from quorum.learning.networks.dinov2_probe import NUM_PATCH_FEATURES
 from quorum.learning.tasks.classification.calibration import choose_threshold
@@ -120,13 +120,15 @@ def test_a_probe_is_kept_by_an_upgrade_and_saved_when_its_features_change(tmp_pa
         return json.loads((out / "record.json").read_text())
 
     # As version 3.1 left it: without a key, and without a copy.
-    old = fit(seed=0) | {"digests": None}
+    digest = digest_study(open_shards(cohort.shards), cohort.splits, as_in_3_1=True)
+    new = fit(seed=0)
+    old = new | {"digests": None, "study_digest": digest}
     old["made_by"]["versions"]["quorum"] = "3.1.0"
     (out / "record.json").write_text(json.dumps(old))
     remove(saved)
     save_outputs(tmp_path)
 
-    assert fit(seed=0) == old
+    assert fit(seed=0) == old | {"study_digest": new["study_digest"]}
     assert fit(seed=1)["digests"]
     assert len(list_saved(saved)) == 2
 

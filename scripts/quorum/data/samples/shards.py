@@ -48,6 +48,7 @@ from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap, are_exclusive, label_dtype
 from quorum.images.legend import Channel, Legend
 from quorum.images.sample_grid import as_stored, nominal_geometry
+from quorum.migrations.shards import attributes_in_3_1
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -85,10 +86,14 @@ def open_shards(
     return SampleSet([paths] if isinstance(paths, str | Path) else paths, consensus_files)
 
 
-def digest_study(samples: SampleSet, splits: Path) -> str:
-    """Return a SHA-256 of a study's samples, their labels and the table `splits`."""
+def digest_study(samples: SampleSet, splits: Path, *, as_in_3_1: bool = False) -> str:
+    """Return a SHA-256 of a study's samples, their labels and the table `splits`.
+
+    With `as_in_3_1`, it is what that release recorded, even if the shards have been made again.
+    """
     digest = hashlib.sha256(splits.read_bytes())
-    contents = {**samples.attributes, **samples.columns}
+    attributes = attributes_in_3_1(samples.attributes) if as_in_3_1 else samples.attributes
+    contents = {**attributes, **samples.columns}
     del contents["made_by"]
     for name in sorted(contents):
         values = np.asarray(contents[name])

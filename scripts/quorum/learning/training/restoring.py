@@ -33,6 +33,7 @@ class ProbeInputs(NamedTuple):
     """What identifies a linear probe of version 3.1 or earlier, which has no key."""
 
     study_digest: str
+    """From `digest_study`, `as_in_3_1`."""
     feature_mean: FloatArray
     """The mean over its training samples, which a probe stores as its `center`."""
 
