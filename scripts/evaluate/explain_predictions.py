@@ -109,16 +109,16 @@ def explain_predictions(
             "a trained neural network, since a heat map shows where a network looks",
             "pass the files of a network, such as unet, as --model and --experiment",
         )
-    add_positions(samples, planned.settings, slices)
+    add_positions(samples, trained.settings, slices)
     add_clinical(samples, trained.run.clinical)
 
-    if samples.is_whole and not planned.settings.network.has_heat_maps:
+    if samples.is_whole and not trained.settings.network.has_heat_maps:
         config = config.replace(methods=[])
-    elif has_lesion_map(planned.settings.network):
+    elif has_lesion_map(trained.settings.network):
         # The last layer's map would explain only a part of its logit, and misses the lesions.
         methods = ["intrinsic" if name in ("cam", "grad_cam") else name for name in config.methods]
         config = config.replace(methods=list(dict.fromkeys(methods)))
-    elif planned.settings.is_linear_probe and "cam" in config.methods:
+    elif trained.settings.is_linear_probe and "cam" in config.methods:
         # Only its last layer has gradients, where Grad-CAM would repeat CAM.
         config = config.replace(methods=[name for name in config.methods if name != "grad_cam"])
 

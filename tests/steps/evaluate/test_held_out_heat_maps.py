@@ -7,7 +7,8 @@ import safetensors.torch
 import torch
 from model_factory import NUM_FOLDS, Cohort
 from network_factory import build
-from scored_runs import TrainedRuns
+from scored_runs import TrainedRuns, explain
+from workflow_copy import change
 
 from quorum.data.samples.fields import TEXT, SampleField
 from quorum.data.samples.sample import Sample
@@ -15,6 +16,7 @@ from quorum.data.samples.shard_writer import ShardWriter
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend, Structure
 from quorum.learning.networks.blocks.dinov2 import NUM_FEATURES, Dinov2
+from quorum.results.prediction.explanations.files import Explanations
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.sections.heat_map_scores import HeatMapScores
 from scripts.train.extract_features import extract_features
@@ -54,8 +56,10 @@ def write_volumes(folder):
     return Cohort(folder, [folder / "images.h5"], folder / "splits.csv")
 
 
-@pytest.mark.slow
-def test_the_maps_of_volumes_find_what_only_the_classes_told_of(tmp_path, monkeypatch):
+@pytest.fixture
+def probe(tmp_path, monkeypatch):
+    """The settings of a linear probe, whose encoder only sees brightness."""
+
     def encode(_, image):
         """Return features of each patch's brightness, and of its square."""
         brightness = torch.nn.functional.avg_pool2d(image[:, :1], 14)
@@ -64,15 +68,37 @@ def test_the_maps_of_volumes_find_what_only_the_classes_told_of(tmp_path, monkey
     monkeypatch.setattr(Dinov2, "forward", encode)
     start = tmp_path / "start.safetensors"
     safetensors.torch.save_file(build("dinov2_probe").state_dict(), start)
+    return {
+        "task": {"name": "classification", "label": "class"},
+        "network": {"name": "dinov2_probe", "num_patches": [4, 4]},
+        "start_from": {"weights": str(start)},
+        "crop_vox": CROP_VOX,
+        "has_validation_fold": False,
+    }
+
+
+@pytest.mark.slow
+def test_a_kept_probe_is_explained_as_it_was_trained_and_not_as_it_is_now_planned(tmp_path, probe):
+    def plan(has_lesion_map):
+        network = probe["network"] | {"has_lesion_map": has_lesion_map}
+        path = cohort.write_experiment("classes", **probe | {"network": network})
+        change(path, {"plan": {"choices": [], "auto": ["network"]}})
+        return path
+
     cohort = write_volumes(tmp_path)
-    experiment = cohort.write_experiment(
-        "classes",
-        task={"name": "classification", "label": "class"},
-        network={"name": "dinov2_probe", "num_patches": [4, 4]},
-        start_from={"weights": str(start)},
-        crop_vox=CROP_VOX,
-        has_validation_fold=False,
-    )
+    experiment = plan(has_lesion_map=False)
+    features = tmp_path / "features.h5"
+    extract_features(experiment=experiment, shards=cohort.shards, out_features=features)
+    model = cohort.train(experiment, tmp_path / "run", fold=0, features=features)
+
+    explain(TrainedRuns(cohort, plan(has_lesion_map=True), [model]), model, tmp_path, ["cam"])
+    assert Explanations(tmp_path / "maps.h5").methods == ["cam"]
+
+
+@pytest.mark.slow
+def test_the_maps_of_volumes_find_what_only_the_classes_told_of(tmp_path, probe):
+    cohort = write_volumes(tmp_path)
+    experiment = cohort.write_experiment("classes", **probe)
     features = tmp_path / "features.h5"
     extract_features(experiment=experiment, shards=cohort.shards, out_features=features)
     models = [
