@@ -95,11 +95,11 @@ class MeasuredStructure:
         return lines
 
     def section(
-        self, colors: Mapping[str, str], remarks: Sequence[str], *, has_figures: bool, is_open: bool
+        self, colors: Mapping[str, str], *, has_figures: bool, is_open: bool
     ) -> PageSection:
-        """Return the groups' differences, and then the agreement, below some remarks."""
+        """Return the groups' differences, and then the agreement."""
         key = safe_file_name(self.name)
-        parts: list[Part] = [Paragraph(remark, "callout") for remark in remarks]
+        parts: list[Part] = []
         for number, (grouping, conclusions) in enumerate(self.conclusions.items(), start=1):
             rows = self.differences[self.differences["grouping"] == grouping]
             name = f"{key}-groups{number}"

@@ -52,30 +52,30 @@ def result_sections(
     worst: Sequence[WorstCase],
     colors: Mapping[str, str],
 ) -> list[PageSection]:
-    """Return the verdicts, the measurements, and the agreement on objects, masks and ratings.
+    """Return the verdicts, the agreement on objects and masks, the measurements, and the ratings.
 
-    Only the structures among the `figures` get any charts.
+    The measurements come first for those who count objects or compare groups. Only the structures
+    among the `figures` get any charts.
     """
     boxes = box_verdicts(comparison)
     headlines: list[Part] = [_HEADLINE.format(text) for text in overall_verdicts(comparison)]
     verdicts = headlines or [
         part for structure in (*structures, *boxes) for part in _verdicts(structure)
     ]
-    sections = [PageSection("", verdicts), _differences_section(comparison)]
+    remarks = [Paragraph(remark, "callout") for remark in training_remarks(comparison)]
+    sections = [PageSection("", [*verdicts, *remarks]), _differences_section(comparison)]
     if len(structures) > MAX_LISTED:
         sections.append(PageSection("", [overview_table(structures)], "overview"))
     if len(figures) < len(measured):
         sections.append(PageSection("", [Paragraph(_FEW_CHARTS.format(len(figures)), "note")]))
-    remarks = training_remarks(comparison)
-    for number, each in enumerate(measured):
-        is_open = _is_open(number, measured)
-        sections.append(
-            each.section(colors, remarks, has_figures=each.name in figures, is_open=is_open)
-        )
-    sections.append(_objects_section(comparison))
+    measurements = [
+        each.section(colors, has_figures=each.name in figures, is_open=_is_open(number, measured))
+        for number, each in enumerate(measured)
+    ]
+    agreement = [_objects_section(comparison)]
     for tested in boxes:
         grid = Grid(figures.get(tested.name, ()), tested.tables(colors))
-        sections.append(
+        agreement.append(
             PageSection(tested.title, [*(_verdicts(tested) if headlines else ()), grid])
         )
     prefix = "Worst case: " if comparison.cases["case"].nunique() > 1 else ""
@@ -89,7 +89,7 @@ def result_sections(
             Grid(figures.get(structure.name, ()), structure.tables(colors)),
         ]
         is_open = _is_open(number, structures)
-        sections.append(
+        agreement.append(
             PageSection(
                 structure.title,
                 parts,
@@ -97,6 +97,8 @@ def result_sections(
                 gist=structure.headline(),
             )
         )
+    measures_first = comparison.object_kind or not comparison.group_differences.empty
+    sections += measurements + agreement if measures_first else agreement + measurements
     return [*sections, _ratings_section(comparison)]
 
 

@@ -307,7 +307,7 @@ class ExternalTestPage(ReviewPage):
         colors = reader_colors(list(sources.unique()))
         are_few = len(self._measured) <= MAX_LISTED
         return [
-            each.section(colors, (), has_figures=are_few, is_open=len(self._measured) == 1)
+            each.section(colors, has_figures=are_few, is_open=len(self._measured) == 1)
             for each in self._measured
         ]
 
