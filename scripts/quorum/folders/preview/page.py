@@ -58,7 +58,7 @@ def render_page(
     sections = [
         PageSection("Warnings", [Bullets(warnings)] if warnings else []),
         _outside_section(description),
-        PageSection("Description", tables),
+        PageSection("Description", tables, "description"),
         excluded_section("Excluded cases", "case", excluded),
         _unusual_section(description, outliers, max_cases),
         _ordinary_section(description, outliers, max_cases),
