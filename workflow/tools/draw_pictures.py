@@ -91,15 +91,15 @@ class _Screenshot:
 
 
 _SCREENSHOTS = {
-    "report": _Screenshot(_NODULES, "write_report/index.html", 860),
+    "report": _Screenshot(_NODULES, "write_report/index.html", 795),
     "own_report": _Screenshot(_RETINAS, "write_report/index.html", 1510),
-    "methods": _Screenshot(_RETINAS, "write_cards/methods.html", 535),
+    "methods": _Screenshot(_RETINAS, "write_cards/methods.html", 495),
     "classifier": _Screenshot(_ULTRASOUNDS, "write_report/index.html", 600),
-    "predict": _Screenshot("predictions", height_px=880),
-    "experiments": _Screenshot("results/write_report", "models.html", 525, "comparisons"),
+    "predict": _Screenshot("predictions", height_px=840),
+    "experiments": _Screenshot("results/write_report", "models.html", 660, "comparisons"),
     "papers": _Screenshot("results/reproduce_papers"),
-    "compare": _Screenshot("agreement", height_px=935),
-    "inspect": _Screenshot("inspection", height_px=1580),
+    "compare": _Screenshot("agreement", height_px=1005),
+    "inspect": _Screenshot("inspection", height_px=1595),
     "register": _Screenshot("registered", height_px=1180),
     "reading": _Screenshot("reading", "report.html", 600),
     "follow_up": _Screenshot("follow_up", "report.html", 580),
