@@ -17,7 +17,7 @@ from quorum.config.experiment import Experiment
 from quorum.config.network import NETWORKS
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum.data.samples.shards import open_shards
+from quorum.data.samples.shards import digest_study, open_shards
 from quorum.learning.training.records import load_record
 from quorum.results.prediction.prediction_files import Predictions
 
@@ -155,6 +155,16 @@ def test_a_plan_of_3_1_keeps_todays_network(unpack):
     plan = yaml.safe_load((STUDY / "plan_experiment/segmenter.yaml").read_text())
     plan["settings"]["network"] = {"name": "prob_unet"}
     assert Experiment.parse(plan, "the plan").settings.network.name == "prob_unet"
+
+
+def test_the_samples_of_3_1_are_recognised_when_they_are_made_again(unpack):
+    """Otherwise an upgrade replaces the linear probes of 3.1."""
+    unpack("3.1")
+    recorded = load_record(model_of("classifier").with_name("record.json")).study_digest
+    splits = STUDY / "split_patients/splits.csv"
+    assert digest_study(open_shards([SHARD]), splits, as_in_3_1=True) == recorded
+    unpack("3.2")
+    assert digest_study(open_shards([SHARD]), splits, as_in_3_1=True) == recorded
 
 
 def test_the_prototypes_of_3_0_still_add_up_to_the_logit(unpack):
