@@ -575,6 +575,14 @@ structures:
     others others_low others_high: Dice of a reader with the others (95 % CI)
     share_all: fraction of the volume segmented by all readers
 
+test-set-dice:
+  caption: Dice with the reference on the test set
+  columns:
+    experiment: model
+    structure:
+    num_samples: '{samples}'
+    value low high: value (95 % CI)
+
 training-fit:
   caption: Fit of each structure on training {samples}
   columns:

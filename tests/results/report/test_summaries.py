@@ -7,6 +7,7 @@ import pytest
 from quorum.metrics.froc import FALSE_POSITIVE_RATES
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.sections.answer import MainResults
+from quorum.results.report.sections.opened_test_set import OpenedTestSet
 from quorum.study_config import StudyConfig
 
 SHARED = {"low": 0.1, "high": 0.9, "experiment": "net", "num_patients": 9, "data_kind": "scan"}
@@ -127,6 +128,29 @@ def test_the_last_lines_count_lesions_beside_the_dice():
     assert "0.400" in dice
     assert sensitivity.split()[:4] == ["sensitivity", "by", "lesion", "0.167"]
     assert false_positives.split()[:5] == ["false", "positives", "per", "image", "1.500"]
+
+
+def test_a_study_with_one_reader_reports_its_dice_on_the_test_set():
+    dice = {("test", "liver"): 0.9, ("test", "spleen"): 0.5, ("cross_validation", "liver"): 0.4}
+    rows = [
+        (part, structure, f"{part}{case}", f"{part}{case}", value)
+        for (part, structure), value in dice.items()
+        for case in range(12)
+    ]
+    rows[12] = ("test", "spleen", "test0", "test0", np.nan)
+    results = table("part structure sample_id patient_id consensus_dice", rows, is_truncated=False)
+    inputs = ReportInputs(tables=masks(0.2, 0.1) | {"sample_results": results})
+
+    (answer,) = MainResults(inputs).answers()
+    (line,) = (line for line in answer.console_lines(tag="") if "on the test set (12 " in line)
+    mean = (0.9 + 11 * 0.7) / 12
+    assert f"{mean:.3f} (" in line
+    (shown,) = OpenedTestSet(inputs).build().tables
+    assert [row["value"] for row in shown.rows] == pytest.approx([mean, 0.9, 0.5])
+    assert [row["num_samples"] for row in shown.rows] == [12, 12, 11]
+
+    locked = ReportInputs(tables={"sample_results": results[results["part"] != "test"]})
+    assert OpenedTestSet(locked).build() is None
 
 
 def classes(accuracy: float, low: float) -> dict[str, pd.DataFrame]:

@@ -17,7 +17,7 @@ from quorum.agreement.summarizing import (
 )
 from quorum.core.data_kinds import label_of
 from quorum.core.tables import Row
-from quorum.data.splits.split import ALL_PARTS
+from quorum.data.splits.split import ALL_PARTS, TEST_PART
 from quorum.metrics.bootstrap import Bootstrap
 from quorum.results.evaluation.comparison import (
     CROSS_VALIDATION,
@@ -60,6 +60,22 @@ def summary_rows(
             row["is_quotable"] = is_quotable(str(row["measure"]), subset, data_kind)
             rows.append(row | {"subset": subset, "num_runs": num_runs})
     return rows
+
+
+def dice_on_test_set(results: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
+    """Return each experiment's mean Dice with the consensus, for the subsets of `summary_rows`.
+
+    Args:
+        results: The table `sample_results`. Only its rows of the test set count.
+        bootstrap: For the confidence intervals.
+    """
+    scores = results[results["part"] == TEST_PART].rename(columns={"consensus_dice": "dice"})
+    scores = untruncated(scores.dropna(subset="dice")).sort_values(["sample_id", "structure"])
+    return [
+        estimate_mean(rows, "dice", bootstrap).as_row() | {"experiment": name, "subset": subset}
+        for name, its_scores in scores.groupby("experiment")
+        for subset, rows in _subsets(its_scores)
+    ]
 
 
 def is_quotable(name: str, subset: str, data_kind: str) -> bool:

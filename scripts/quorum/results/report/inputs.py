@@ -31,11 +31,13 @@ from quorum.images.label_map import LabelMap
 from quorum.images.legend import UNNAMED_STRUCTURE
 from quorum.images.resampling import resample_all
 from quorum.learning.networks.dinov2_probe import Dinov2ProbeConfig
+from quorum.metrics.bootstrap import Bootstrap
 from quorum.metrics.overlap import dice_of_counts
 from quorum.metrics.scale import pixel_size_mm
 from quorum.pages.formatting import Record, python_rows
 from quorum.pages.private_names import PrivateNames
 from quorum.results.evaluation.object_scores import object_summary_rows
+from quorum.results.evaluation.summary import dice_on_test_set
 from quorum.results.prediction.explanations.files import Explanations
 from quorum.results.prediction.prediction_files import ENSEMBLE, Predictions
 from quorum.results.report.labels import Terms
@@ -328,6 +330,14 @@ class ReportInputs:
         """The table `summary` of instances or boxes on the test set; empty if that is locked."""
         scores = self._lesion_scores.where("seed", [ENSEMBLE])
         return make_table(object_summary_rows(scores), "summary")
+
+    @functools.cached_property
+    def test_set_dice(self) -> list[Record]:
+        """The masks' `dice_on_test_set`; empty if that is locked."""
+        if "sample_results" not in self.tables:
+            return []
+        bootstrap = Bootstrap(self.study.compare_experiments.bootstrap_resamples)
+        return dice_on_test_set(self.tables["sample_results"], bootstrap)
 
     @property
     def lesion_rules(self) -> str:

@@ -10,6 +10,7 @@ from quorum.agreement.consensus import single_reader
 from quorum.agreement.lesion_scores.summary import MAIN_LESION_MEASURES
 from quorum.agreement.presence import PRESENCE_MEASURES, SPECIFICITY
 from quorum.core.many_structures import MAX_LISTED, list_scores
+from quorum.data.splits.split import TEST_PART
 from quorum.metrics.bootstrap import Estimate
 from quorum.pages import charts
 from quorum.pages.figures import RenderedChart
@@ -69,11 +70,20 @@ class SegmentationSummary(Summary):
             baseline=baseline or self._best_rule(result),
             by_structure=self._by_structure(all_subsets, result.experiment),
             other_measures=self._lesion_measures(result.experiment)
-            | self._presence_measures(all_subsets, result.experiment, PRESENCE_MEASURES),
+            | self._presence_measures(all_subsets, result.experiment, PRESENCE_MEASURES)
+            | self._on_test_set(result.experiment),
             measures_of_others={
                 name: self._presence_measures(all_subsets, name, [SPECIFICITY]) for name in others
             },
         )
+
+    def _on_test_set(self, experiment: str) -> dict[str, Estimate]:
+        """Return the Dice of an experiment's ensemble on the test set, if that is open."""
+        for row in self.inputs.test_set_dice:
+            if (row["experiment"], row["subset"]) == (experiment, "whole"):
+                cases = self.terms.count(self.inputs.data_kind, row["num_samples"])
+                return {f"Dice with the reference on the test set ({cases})": estimate_in(row)}
+        return {}
 
     def _by_structure(self, results: pd.DataFrame, experiment: str) -> str:
         """Return a sentence on the worst structures, if there are too many to read through."""
@@ -193,7 +203,8 @@ class SegmentationSummary(Summary):
         results = self.inputs.tables.get("sample_results")
         if results is None:
             return None
-        dice = results.loc[results["experiment"] == experiment, "consensus_dice"]
+        is_shown = (results["experiment"] == experiment) & (results["part"] != TEST_PART)
+        dice = results.loc[is_shown, "consensus_dice"]
         each = "structure in each " if len(self.inputs.structure_labels) > 1 else ""
         title = f"Dice of each {each}{self.terms.sample}"
         return charts.histogram("dice-distribution", title, dice, x_label="Dice with the reference")
