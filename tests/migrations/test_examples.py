@@ -163,7 +163,13 @@ def test_the_samples_of_3_1_are_recognised_when_they_are_made_again(unpack):
     recorded = load_record(model_of("classifier").with_name("record.json")).study_digest
     splits = STUDY / "split_patients/splits.csv"
     assert digest_study(open_shards([SHARD]), splits, as_in_3_1=True) == recorded
-    unpack("3.2")
+
+    # The examples have other images, so only what describes them is taken from the later release.
+    shutil.unpack_archive(EXAMPLES / "3.2.zip", "3.2")
+    with h5py.File(SHARD, "a") as shard, h5py.File("3.2" / SHARD) as later:
+        assert list(shard) == list(later)
+        shard.attrs.update(later.attrs)
+    assert digest_study(open_shards([SHARD]), splits) != recorded
     assert digest_study(open_shards([SHARD]), splits, as_in_3_1=True) == recorded
 
 
