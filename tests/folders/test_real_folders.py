@@ -22,7 +22,8 @@ READ = {
     ),
     "coco": ("", (3, 3, 1, 6)),
     "dcmqi_23x38": ("", (1, 1, 1, 1)),
-    "dcmqi_labelmap": ("", (1, 1, 1, 1)),
+    # Of its three slices, the middle one has no label.
+    "dcmqi_labelmap": ("empty_slices: background", (1, 1, 1, 1)),
     "dcmqi_liver": ("", (1, 1, 1, 1)),
     "dcmqi_overlaps": ("", (1, 1, 1, 5)),
     "ibsi_phantom_dcm": ("", (1, 1, 1, 1)),
