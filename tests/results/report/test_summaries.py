@@ -153,6 +153,16 @@ def test_a_study_with_one_reader_reports_its_dice_on_the_test_set():
     assert OpenedTestSet(locked).build() is None
 
 
+@pytest.mark.parametrize(("numbers", "is_repeated"), [([1, 1], False), ([1, 2], True)])
+def test_the_console_and_the_draft_say_that_a_test_set_was_used_before(numbers, is_repeated):
+    tables = masks(0.2, 0.1) | {"test_set_accesses": table("access", numbers, is_exploratory=False)}
+    section = MainResults(ReportInputs(tables=tables))
+    console, _ = section.build().files
+    (answer,) = section.answers()
+    assert ("exploratory, because this is access 2" in console.content) == is_repeated
+    assert ("exploratory" in answer.note) == is_repeated
+
+
 def classes(accuracy: float, low: float) -> dict[str, pd.DataFrame]:
     rows = [("all", accuracy, 100), ("benign", 0.5, 56), ("malignant", 0.5, 44)]
     summary = table("class value num_true", rows, fold=None, num_samples=100, low=low)

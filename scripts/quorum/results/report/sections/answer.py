@@ -146,8 +146,23 @@ class MainResults(Section):
                 continue
             result = summary_type(self.inputs).summarize(table)
             if result is not None and math.isfinite(result.rows[0].value):
-                results.append(result)
+                results.append(self._with_repeated_access(result))
         return results
+
+    def _with_repeated_access(self, result: MainResult) -> MainResult:
+        """Return a result that says so if its experiment wasn't the first to use the test set."""
+        accesses = self.tables.get("test_set_accesses")
+        if accesses is None:
+            return result
+        numbers = accesses.loc[accesses["experiment"] == result.experiment, "access"]
+        if numbers.empty or numbers.iloc[-1] == 1:
+            return result
+        repeated = (
+            f"the scores of {self.inputs.display_name(result.experiment)} on the test set are "
+            f"exploratory, because this is access {numbers.iloc[-1]} to that set"
+        )
+        cautions = filter(None, [result.caution, repeated])
+        return dataclasses.replace(result, caution="; ".join(cautions))
 
     def _answer(self, name: str, result: MainResult) -> RenderedResult:
         """Return a result with its table and its chart, whose files are called `name`.
