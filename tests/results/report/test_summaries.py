@@ -145,6 +145,7 @@ def test_a_study_with_one_reader_reports_its_dice_on_the_test_set():
     (line,) = (line for line in answer.console_lines(tag="") if "on the test set (12 " in line)
     mean = (0.9 + 11 * 0.7) / 12
     assert f"{mean:.3f} (" in line
+    assert "12 values, 0 missing, mean 0.400" in str(answer.figure), "only the folds' cases"
     (shown,) = OpenedTestSet(inputs).build().tables
     assert [row["value"] for row in shown.rows] == pytest.approx([mean, 0.9, 0.5])
     assert [row["num_samples"] for row in shown.rows] == [12, 12, 11]
