@@ -95,14 +95,23 @@ def test_every_source_is_measured_and_no_shared_file_names_a_case(tmp_path):
         assert "Zwicky" not in path.read_text(encoding="utf-8"), path
 
 
-@pytest.mark.parametrize("instances", [True, False])
-def test_measurements_lead_the_page_only_for_objects(tmp_path, instances):
-    description = INSTANCES | {"instances": instances}
-    folder = save_counts(tmp_path / "in", {"ann": [2, 3, 5], "bob": [2, 4, 5]})
-    quorum.compare(folder, tmp_path / "out", description=description, num_pictures=0)
+@pytest.mark.parametrize(
+    ("instances", "has_groups"), [(True, False), (False, True), (False, False)]
+)
+def test_measurements_lead_the_page_only_for_objects_or_groups(tmp_path, instances, has_groups):
+    folder = save_counts(tmp_path / "in", {"ann": [2, 3, 5, 6], "bob": [2, 4, 5, 7]})
+    groups = tmp_path / "groups.csv"
+    groups.write_text("case,arm\nZwicky0,sham\nZwicky1,sham\nZwicky2,drug\nZwicky3,drug\n")
+    quorum.compare(
+        folder,
+        tmp_path / "out",
+        description=INSTANCES | {"instances": instances},
+        subgroups=groups if has_groups else None,
+        num_pictures=0,
+    )
     page = (tmp_path / "out/index.html").read_text("utf-8")
     is_first = page.index("How well do the measurements agree?") < page.index("a mean Dice of")
-    assert is_first == instances
+    assert is_first == (instances or has_groups)
 
 
 def test_a_single_readers_masks_are_measured(tmp_path):

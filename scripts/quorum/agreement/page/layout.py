@@ -97,8 +97,11 @@ def result_sections(
                 gist=structure.headline(),
             )
         )
-    measures_first = comparison.object_kind or not comparison.group_differences.empty
-    sections += measurements + agreement if measures_first else agreement + measurements
+    has_groups = not comparison.group_differences.empty
+    if comparison.object_kind or has_groups:
+        sections += measurements + agreement
+    else:
+        sections += agreement + measurements
     return [*sections, _ratings_section(comparison)]
 
 
