@@ -40,9 +40,9 @@ from quorum.data.samples.project_key import PROJECT_KEY_FILE, project_pseudonyms
 from quorum.data.samples.pseudonyms import dropped_row, pseudonymize, write_names
 from quorum.data.samples.sample import ImageSize, ListedSample
 from quorum.data.samples.source import DATASETS, INDEX_TABLE, SourceConfig
-from quorum.folders.parsers.findings import split_findings
 from quorum.images.exclusions import no_samples_error
 from quorum.learning.planning.resolution import Resolution, plan_resolution
+from quorum.names.findings import split_findings
 
 _MAX_NAMED = 3
 

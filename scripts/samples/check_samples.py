@@ -26,6 +26,8 @@ from quorum.core.command_line import run_step
 import pandas as pd
 import yaml
 
+from quorum.cases.settings import read_settings
+from quorum.cases.shortcut_baseline import SHORTCUT_ADVICE
 from quorum.core.files import write_text
 from quorum.core.logs import LOG, progress
 from quorum.core.provenance import step
@@ -41,8 +43,6 @@ from quorum.data.samples.listing import samples_in
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.samples.source import SourceConfig
 from quorum.data.splits.split import TEST_PART, fold_name, never_trained_parts
-from quorum.folders.issues.shortcut_baseline import SHORTCUT_ADVICE
-from quorum.folders.settings import read_settings
 from quorum.images.exclusions import no_samples_error
 from quorum.learning.planning.fingerprint import extract_fingerprint
 

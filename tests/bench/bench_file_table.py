@@ -10,9 +10,9 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
+from quorum.cases.settings import FolderSettings
 from quorum.folders.file_table import FolderQuery
 from quorum.folders.files.listing import list_files
-from quorum.folders.settings import FolderSettings
 
 NUM_CASES = 50_000
 PATTERNS = FolderSettings.with_patterns(

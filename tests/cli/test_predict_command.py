@@ -19,6 +19,7 @@ from plain_dice import dice
 
 import quorum
 from quorum.agreement.comparing import compare
+from quorum.cases.reading import open_scans
 from quorum.cli import main
 from quorum.cli.export_onnx import export_onnx
 from quorum.cli.predict import predict
@@ -26,7 +27,6 @@ from quorum.core.errors import InputError
 from quorum.core.files import write_text
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import read_table, write_table
-from quorum.folders.voxels.reading import open_scans
 from quorum.images.dicom_masks.reading import read_segments
 from quorum.images.legend import Channel, Legend, Structure
 from quorum.inference.listing import list_images

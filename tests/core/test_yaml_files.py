@@ -2,8 +2,8 @@
 
 import pytest
 
+from quorum.cases.settings import FolderSettings
 from quorum.core.errors import InputError
-from quorum.folders.settings import FolderSettings
 
 
 def read(tmp_path, content):

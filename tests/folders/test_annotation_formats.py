@@ -10,12 +10,12 @@ from labelled_folders import CORE, LESION, ORGAN, SLICE, describe, made, photo, 
 from PIL import Image
 from pycocotools import mask as coco_mask
 
+from quorum.cases.reading import read_masks
 from quorum.core.errors import InputError
 from quorum.folders.added_reader import add_reader
 from quorum.folders.description import describe_folder
 from quorum.folders.file_table import to_csv
 from quorum.folders.summary import final_rows
-from quorum.folders.voxels.reading import read_masks
 
 HEIGHT, WIDTH = ORGAN[SLICE].shape
 ORGAN_POLYGON = [[3, 4, 17, 4, 17, 20, 3, 20]]

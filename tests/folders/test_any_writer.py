@@ -28,9 +28,9 @@ from labelled_folders import (
 )
 from PIL import Image
 
+from quorum.cases.grids import to_canonical
 from quorum.core.errors import InputError
 from quorum.folders.summary import to_yaml
-from quorum.folders.voxels.grids import to_canonical
 from quorum.images.whole_series import axial_geometry
 
 pytestmark = pytest.mark.integration

@@ -11,12 +11,12 @@ from image_folders import make_seg
 from labelled_folders import LESION, SLICE, ct, describe, follow_advice, made, photo, save, sizes_of
 from PIL import Image, ImageOps
 
+from quorum.cases.reading import read_masks
+from quorum.cases.settings import FolderSettings
 from quorum.core.errors import InputError
 from quorum.folders.description import describe_folder
 from quorum.folders.file_table import to_csv
-from quorum.folders.settings import FolderSettings
 from quorum.folders.summary import final_rows, summarize, to_yaml
-from quorum.folders.voxels.reading import read_masks
 
 # In images of 40 x 36 pixels: the class, xmin, ymin, xmax and ymax.
 CYST, MASS = ("cyst", 4, 9, 20, 18), ("mass", 10, 0, 30, 27)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from quorum.folders.tables.class_names import find_disease, order_grades
+from quorum.names.classes import find_disease, order_grades
 
 
 @pytest.mark.parametrize(

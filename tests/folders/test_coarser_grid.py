@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from scipy.spatial.transform import Rotation
 
-from quorum.folders.voxels.grids import channels_on_grid
+from quorum.cases.grids import channels_on_grid
 from quorum.images.geometry import Geometry
 
 AXIAL = np.eye(3)

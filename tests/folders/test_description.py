@@ -25,10 +25,10 @@ from labelled_folders import (
 from PIL import ExifTags, Image
 from scipy import ndimage
 
+from quorum.cases.reading import read_masks
 from quorum.core.errors import InputError
 from quorum.folders.added_reader import add_reader
 from quorum.folders.description import describe_folder
-from quorum.folders.voxels.reading import read_masks
 
 BOTH = {"label 1": ORGAN.sum(), "label 2": LESION.sum()}
 

@@ -32,13 +32,13 @@ from scanner_files import (
     showing,
 )
 
+from quorum.cases.reading import grid_scan, open_scans, read_channels, read_masks
+from quorum.cases.writing import MaskWriter, NewMask
 from quorum.data.datasets.folder import FolderSource
 from quorum.folders.added_reader import add_reader
 from quorum.folders.description import describe_folder
 from quorum.folders.file_table import to_csv
 from quorum.folders.summary import summarize
-from quorum.folders.voxels.reading import grid_scan, open_scans, read_channels, read_masks
-from quorum.folders.voxels.writing import MaskWriter, NewMask
 from quorum.images.image_files import read_image
 from quorum.images.legend import SUV, Channel, Legend
 from quorum.inference.description import ModelDescription

@@ -8,7 +8,7 @@ from labelled_folders import ORGAN, ct, describe, photo, save, save_pairs
 from PIL import Image
 
 from quorum.data.samples.checks import check_duplicates, duplicates_in_several_parts
-from quorum.folders.voxels.duplicates import find_duplicates, perceptual_hash
+from quorum.images.duplicates import find_duplicates, perceptual_hash
 
 
 def hash_of(image: Image.Image):
@@ -46,7 +46,7 @@ def test_volumes_that_differ_only_in_their_noise_are_not_duplicates(tmp_path):
 
 
 def test_rotated_duplicates_are_found_among_too_many_images_to_compare_all_pairs(monkeypatch):
-    monkeypatch.setattr("quorum.folders.voxels.duplicates._MAX_LEAF_SIZE", 8)
+    monkeypatch.setattr("quorum.images.duplicates._MAX_LEAF_SIZE", 8)
     rng = np.random.default_rng(0)
     images = dict(enumerate(rng.normal(size=(300, 40, 40))))
     for number in range(20):

@@ -7,8 +7,8 @@ import numpy as np
 import pytest
 from labelled_folders import LABELS, SLICE, describe, follow_advice, photo, save, save_pairs
 
+from quorum.cases.case import FolderCase, MaskSource
 from quorum.core.errors import Dropped, InputError
-from quorum.folders.cases import FolderCase, MaskSource
 from quorum.folders.description import describe_folder
 from quorum.folders.issues.folder_faults import describe_bias, with_dicom_faults
 from quorum.folders.summary import to_yaml

@@ -5,8 +5,8 @@ import pytest
 import SimpleITK as sitk
 from labelled_folders import CORE, LABELS, ORGAN, ct, describe, made, samples_in
 
+from quorum.cases.reading import read_masks
 from quorum.folders.summary import summarize
-from quorum.folders.voxels.reading import read_masks
 
 SPACING_MM = np.array([0.703125, 0.703125, 2.5])
 ORIGIN_MM = np.array([-101.3, 47.9, 12.0])

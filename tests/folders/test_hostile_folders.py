@@ -14,13 +14,13 @@ from labelled_folders import made
 from PIL import Image
 from pycocotools import mask as coco_mask
 
+from quorum.cases.outlines import read_outlines
+from quorum.cases.settings import FolderSettings
 from quorum.cli import main
 from quorum.core import user_regex
 from quorum.core.errors import Dropped, InputError
 from quorum.core.yaml_files import parse_yaml
 from quorum.folders.description import describe_folder
-from quorum.folders.parsers.outlines import read_outlines
-from quorum.folders.settings import FolderSettings
 
 LONG_NAME = "a" * 40
 ALIASES = "- &a0 [x,x,x,x,x,x,x,x,x]\n" + "".join(

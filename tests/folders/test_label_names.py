@@ -2,7 +2,7 @@
 
 import pytest
 
-from quorum.folders.masks.label_names import match_names
+from quorum.names.labels import match_names
 
 
 @pytest.mark.parametrize(

@@ -18,7 +18,7 @@ from labelled_folders import (
 )
 
 from quorum.core.errors import InputError
-from quorum.folders.parsers.findings import class_warnings, standard_classes
+from quorum.names.findings import class_warnings, standard_classes
 
 
 @pytest.mark.parametrize("separator", ["|", " | ", "; ", ",", "+"])

@@ -12,11 +12,11 @@ from labelled_folders import describe, made
 from PIL import Image
 from scipy.ndimage import zoom
 
+from quorum.cases.reading import read_masks
+from quorum.cases.writing import MaskWriter, NewMask
 from quorum.core.errors import InputError
 from quorum.folders.added_reader import add_reader
 from quorum.folders.summary import summarize
-from quorum.folders.voxels.reading import read_masks
-from quorum.folders.voxels.writing import MaskWriter, NewMask
 
 NUM_CASES = 6
 AFFINE = np.diag([0.8, 0.8, 2, 1])

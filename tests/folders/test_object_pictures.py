@@ -5,8 +5,8 @@ import re
 import numpy as np
 import pytest
 
-from quorum.folders.cases import FolderCase
-from quorum.folders.preview.planes import Outline, draw_planes, object_outlines
+from quorum.cases.case import FolderCase
+from quorum.cases.planes import Outline, draw_planes, object_outlines
 from quorum.images.geometry import Geometry
 from quorum.images.instances import Instance
 from quorum.images.legend import Legend, Structure

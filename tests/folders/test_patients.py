@@ -14,8 +14,8 @@ from quorum.folders.description import describe_folder
 from quorum.folders.file_table import FolderQuery
 from quorum.folders.files.listing import list_files
 from quorum.folders.files.patient_names import patients_in_names
-from quorum.folders.spellings import person_key
 from quorum.folders.summary import final_rows, summarize
+from quorum.names.spellings import person_key
 
 PATTERNS = {"images": "images/**/{case}.png", "masks": "masks/**/{case}.png"}
 PEOPLE = ["ann", "bob", "eve", "ida", "joe", "max"]

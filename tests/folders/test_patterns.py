@@ -22,14 +22,14 @@ from labelled_folders import (
     sizes_in,
 )
 
+from quorum.cases.patterns import parse_pattern
+from quorum.cases.settings import FolderSettings
 from quorum.cli import main
 from quorum.core.errors import InputError
 from quorum.folders.added_reader import add_reader
 from quorum.folders.description import describe_folder
 from quorum.folders.file_table import FolderQuery
 from quorum.folders.files.listing import list_files
-from quorum.folders.parsers.patterns import parse_pattern
-from quorum.folders.settings import FolderSettings
 from quorum.jobs.call import SnakemakeCall
 
 

@@ -5,10 +5,10 @@ import pytest
 from dicom_factory import make_rtstruct, write_series
 from pet_factory import activity_bq_per_ml, true_suv, write_pet
 
+from quorum.cases.reading import read_channels
+from quorum.cases.settings import FolderSettings
 from quorum.core.errors import Dropped
 from quorum.folders.description import describe_folder
-from quorum.folders.settings import FolderSettings
-from quorum.folders.voxels.reading import read_channels
 from quorum.images.legend import RELATIVE, SUV, Channel, Legend
 from quorum.inference.description import ModelDescription
 from quorum.inference.listing import list_images

@@ -25,11 +25,11 @@ from labelled_folders import (
 )
 from pycocotools import mask as coco_mask
 
+from quorum.cases.reading import read_masks
 from quorum.core.errors import InputError
 from quorum.folders.added_reader import add_reader
 from quorum.folders.description import describe_folder
 from quorum.folders.summary import summarize, to_yaml
-from quorum.folders.voxels.reading import read_masks
 
 PLANE = SHAPE[1:]
 

@@ -6,9 +6,9 @@ They are in `folders` below the real data. Without them, these tests are skipped
 import pytest
 import yaml
 
+from quorum.cases.settings import FolderSettings
 from quorum.core.errors import InputError
 from quorum.folders.description import describe_folder
-from quorum.folders.settings import FolderSettings
 
 pytestmark = pytest.mark.slow
 

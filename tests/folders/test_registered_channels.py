@@ -10,9 +10,9 @@ from dicom_factory import write_series
 from heads import GRID, head, motion, tissues
 from image_folders import make_seg
 
+from quorum.cases.reading import read_channels, read_masks
 from quorum.core.errors import Dropped
 from quorum.folders.description import describe_folder
-from quorum.folders.voxels.reading import read_channels, read_masks
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_volume
 from quorum.inference.listing import list_images

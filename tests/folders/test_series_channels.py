@@ -9,14 +9,14 @@ from labelled_folders import describe, follow_advice, samples_in, save, sizes_in
 from pet_ct import STEP_MM, TUMOUR_VALUES, TUMOUR_VOX, Examination, tumour_in, write_pet_ct
 from sample_steps import make_data_set
 
+from quorum.cases.reading import read_channels, read_masks
+from quorum.cases.settings import FolderSettings
 from quorum.cli.inspect_folder import inspect_folder
 from quorum.core.errors import Dropped, InputError
 from quorum.data.datasets.folder import FolderSource
 from quorum.folders.added_reader import add_reader
 from quorum.folders.description import describe_folder
-from quorum.folders.settings import FolderSettings
 from quorum.folders.summary import summarize
-from quorum.folders.voxels.reading import read_channels, read_masks
 
 BY_FOLDER = "{case}/{channel}/*.dcm"
 NAMES = ["CT", "PET"]

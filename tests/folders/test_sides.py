@@ -6,11 +6,11 @@ import pytest
 from dicom_factory import write_series
 from labelled_folders import ORGAN, SLICE, ct, photo, save
 
+from quorum.cases.settings import FolderSettings, OpenQuestionError, read_settings
 from quorum.core.errors import InputError
 from quorum.folders.description import describe_folder
 from quorum.folders.file_table import FolderQuery
 from quorum.folders.files.listing import list_files
-from quorum.folders.settings import FolderSettings, OpenQuestionError, read_settings
 from quorum.folders.sides import sides_in
 
 

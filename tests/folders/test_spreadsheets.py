@@ -15,14 +15,14 @@ from labelled_folders import (
 )
 from sample_steps import make_single_shard
 
+from quorum.cases.settings import FolderSettings
 from quorum.core.errors import InputError
 from quorum.data.datasets.folder.study import study_defaults
 from quorum.folders.description import describe_folder
 from quorum.folders.file_table import to_csv
-from quorum.folders.settings import FolderSettings
 from quorum.folders.summary import final_rows, summarize, to_yaml
-from quorum.folders.tables.cells import are_measurements
 from quorum.learning.tasks.classification.labels import read_findings
+from quorum.spreadsheets.cells import are_measurements
 
 NAN = np.nan
 

@@ -20,11 +20,11 @@ from labelled_folders import (
     save_pairs,
 )
 
+from quorum.cases.settings import OpenQuestionError, read_settings
 from quorum.core.errors import InputError
 from quorum.folders.description import describe_folder
 from quorum.folders.file_table import FolderQuery
 from quorum.folders.files.listing import list_files
-from quorum.folders.settings import OpenQuestionError, read_settings
 from quorum.folders.summary import summarize, to_yaml
 
 PATIENTS = range(1, 13)

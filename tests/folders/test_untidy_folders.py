@@ -23,11 +23,10 @@ from labelled_folders import (
 )
 from scipy import ndimage
 
+from quorum.cases.channel_values import ChannelValues, require_same_unit
 from quorum.core.errors import Dropped, InputError
 from quorum.folders.added_reader import add_reader
 from quorum.folders.description import describe_folder
-from quorum.folders.masks.channels import require_same_unit
-from quorum.folders.voxels.survey import ChannelValues
 from quorum.images.legend import RELATIVE, Channel
 
 FLAT = ORGAN[SLICE]

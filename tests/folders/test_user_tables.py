@@ -6,7 +6,7 @@ from labelled_folders import describe, photo, save
 
 import quorum
 from quorum.core.errors import InputError
-from quorum.folders.parsers.spreadsheets import read_user_table
+from quorum.spreadsheets.reading import read_user_table
 
 ROWS = [["case", "reader", "Größe"], ["p1", "Zoë", "1.5"], ["p2", "Bob", "2"], ["p3", "Bob", ""]]
 CLASSES = {"gbk": ["良性", "恶性"], "cp1252": ["gutartig", "bösartig"], "cp932": ["良性", "悪性"]}

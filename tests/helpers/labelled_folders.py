@@ -10,11 +10,11 @@ import numpy as np
 import pytest
 from PIL import Image
 
+from quorum.cases.reading import read_masks
+from quorum.cases.settings import FolderSettings, UnclearRolesError
 from quorum.core.errors import InputError
 from quorum.data.datasets.folder.samples import read_case
 from quorum.folders.description import describe_folder
-from quorum.folders.settings import FolderSettings, UnclearRolesError
-from quorum.folders.voxels.reading import read_masks
 from quorum.images.scans import ScanIndex
 
 SHAPE = (8, 36, 40)

@@ -7,10 +7,10 @@ from unittest import mock
 import h5py
 import numpy as np
 
+from quorum.cases.settings import FolderSettings
 from quorum.core.arrays import FloatArray
 from quorum.data.samples.mask_files import ExternalMasks, MaskFile, mask_sources
 from quorum.data.samples.shards import SampleSet
-from quorum.folders.settings import FolderSettings
 from quorum.images.label_map import LabelMap
 from quorum.results.prediction.prediction_files import (
     PredictedMask,

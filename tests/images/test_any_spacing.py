@@ -16,11 +16,11 @@ from hypothesis import strategies as st
 from image_folders import make_seg
 
 from quorum.agreement.folder import ComparedFolder
+from quorum.cases.reading import open_scans, read_channels, read_masks
+from quorum.cases.settings import FolderSettings
+from quorum.cases.writing import MaskWriter, NewMask
 from quorum.core.errors import InputError
 from quorum.folders.description import describe_folder
-from quorum.folders.settings import FolderSettings
-from quorum.folders.voxels.reading import open_scans, read_channels, read_masks
-from quorum.folders.voxels.writing import MaskWriter, NewMask
 from quorum.images.legend import HU, Channel, Legend, Structure
 from quorum.images.local_files import read_index
 from quorum.images.mask import Mask

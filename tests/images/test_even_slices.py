@@ -7,12 +7,12 @@ import SimpleITK as sitk
 from dicom_factory import edit, write_enhanced, write_series
 from image_folders import make_seg
 
+from quorum.cases.case import FolderCase, MaskSource
+from quorum.cases.grids import labels_on_grid
+from quorum.cases.label_files import read_labels
+from quorum.cases.reading import read_grid
+from quorum.cases.writing import MaskWriter, NewMask
 from quorum.chest.series.opening import open_series
-from quorum.folders.cases import FolderCase, MaskSource
-from quorum.folders.voxels.grids import labels_on_grid
-from quorum.folders.voxels.label_files import read_labels
-from quorum.folders.voxels.reading import read_grid
-from quorum.folders.voxels.writing import MaskWriter, NewMask
 from quorum.images.dicom_masks.reading import read_segments
 from quorum.images.geometry import Geometry, GridAxis
 from quorum.images.legend import Legend, Structure

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from labelled_folders import LABELS, SLICE, ct, describe, photo, save, save_pairs
 
-from quorum.folders.voxels.reading import to_case_image
+from quorum.cases.reading import to_case_image
 from quorum.images.geometry import Geometry
 from quorum.inference.description import ModelDescription
 from quorum.inference.preparation import prepare_image

@@ -8,9 +8,9 @@ import SimpleITK as sitk
 from failing_disk import limited_file_size
 from PIL import Image
 
+from quorum.cases.label_files import write_labels
 from quorum.chest.series.opening import open_series
 from quorum.core.errors import InputError
-from quorum.folders.voxels.label_files import write_labels
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import read_header, read_image
 

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from PIL import ExifTags, Image, ImageFile
 
-from quorum.folders.voxels.duplicates import image_hash
+from quorum.images.duplicates import image_hash
 from quorum.images.image_files import read_header, read_image
 from quorum.pages.pictures import display_levels, resize_plane
 

@@ -7,11 +7,11 @@ import pytest
 import tifffile
 from PIL import Image
 
+from quorum.cases.reading import read_channels
+from quorum.cases.settings import FolderSettings
 from quorum.cli.predict import _print_summary
 from quorum.core.errors import InputError
 from quorum.folders.description import describe_folder
-from quorum.folders.settings import FolderSettings
-from quorum.folders.voxels.reading import read_channels
 from quorum.images.image_files import read_image
 from quorum.images.legend import EIGHT_BIT, Channel, Legend, Structure
 from quorum.images.tiff_files import read_array

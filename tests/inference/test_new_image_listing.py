@@ -7,11 +7,11 @@ from dicom_factory import write_series
 from image_folders import write as write_image
 from PIL import Image
 
+from quorum.cases.patterns import reusable_patterns
+from quorum.cases.reading import read_channels
+from quorum.cases.settings import FolderSettings
 from quorum.core.errors import InputError
 from quorum.folders.description import describe_folder
-from quorum.folders.parsers.patterns import reusable_patterns
-from quorum.folders.settings import FolderSettings
-from quorum.folders.voxels.reading import read_channels
 from quorum.images.legend import Channel, Legend
 from quorum.inference.description import ModelDescription
 from quorum.inference.listing import channel_sources, list_images

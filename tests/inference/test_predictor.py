@@ -26,13 +26,13 @@ from model_factory import tiny_run_spec
 from workflow_copy import ROOT
 
 import quorum
+from quorum.cases.reading import open_scans, read_grid
+from quorum.cases.writing import NewMask
 from quorum.cli.evaluate import evaluate
 from quorum.cli.predict import predict
 from quorum.core.errors import InputError
 from quorum.core.onnx_sessions import open_session
 from quorum.core.tables import read_table
-from quorum.folders.voxels.reading import open_scans, read_grid
-from quorum.folders.voxels.writing import NewMask
 from quorum.images.geometry import Geometry
 from quorum.images.legend import Channel, Legend, Structure
 from quorum.images.mask import Mask

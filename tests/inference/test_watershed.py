@@ -10,9 +10,9 @@ from PIL import Image
 from pycocotools import mask as coco_mask
 from pycocotools.coco import COCO
 
+from quorum.cases.writing import MaskWriter
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
-from quorum.folders.voxels.writing import MaskWriter
 from quorum.images.cores import paint_instances
 from quorum.images.geometry import Geometry
 from quorum.images.instances import Instance, PredictedObject, pairwise_iou

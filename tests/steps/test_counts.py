@@ -6,10 +6,10 @@ import tifffile
 from few_cases import study_of, train_on_all
 from labelled_folders import save
 
+from quorum.cases.case import MaskSource
+from quorum.cases.label_files import read_labels
 from quorum.core.errors import Dropped, InputError
 from quorum.data.samples.shards import open_shards
-from quorum.folders.cases import MaskSource
-from quorum.folders.voxels.label_files import read_labels
 from quorum.results.new_images.predictors import load_predictor
 
 COUNTS = (*range(1, 10), 16, 17)

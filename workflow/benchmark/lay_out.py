@@ -25,7 +25,7 @@ from skimage.draw import polygon
 from sklearn.model_selection import KFold
 
 from quorum.core.arrays import Array
-from quorum.folders.voxels.duplicates import find_duplicates, perceptual_hash
+from quorum.images.duplicates import find_duplicates, perceptual_hash
 
 NUM_FOLDS = 5
 HELD_OUT_FOLD = 2

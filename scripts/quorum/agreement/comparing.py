@@ -21,13 +21,13 @@ from quorum.agreement.tables import (
     as_tables,
     summarize,
 )
+from quorum.cases.settings import FolderSettings, read_settings
 from quorum.core.errors import InputError
 from quorum.core.files import write_text
 from quorum.core.logs import LOG, recording_libraries
 from quorum.core.output_folders import check_output_folder, fill_folder
 from quorum.folders.model_objects import model_folder
-from quorum.folders.parsers.spreadsheets import StatedEncoding
-from quorum.folders.settings import FolderSettings, read_settings
+from quorum.spreadsheets.reading import StatedEncoding
 
 _CONSENSUS = "consensus"
 

@@ -25,33 +25,26 @@ from quorum.agreement.shared_warnings import PublicText, folder_warnings
 from quorum.agreement.structure import StructureMasks
 from quorum.agreement.tables import CASE_TABLES, COVARIATE_PREFIX, FolderLesions, as_tables
 from quorum.agreement.two_readers import AVERAGE, UNION
+from quorum.cases.case import FolderCase
+from quorum.cases.reading import CaseImage, CaseMasks, open_scans, read_channels, read_masks
+from quorum.cases.settings import FolderSettings
+from quorum.cases.writing import MaskWriter, NewMask
 from quorum.core.arrays import Array
 from quorum.core.errors import Dropped, InputError
+from quorum.core.facts import Fact, without_example
 from quorum.core.files import sha256_text
 from quorum.core.logs import LOG, collecting_warnings, progress
 from quorum.core.tables import Row
 from quorum.core.walking import warn_of_unreadable
 from quorum.folders.added_reader import add_reader
-from quorum.folders.cases import FolderCase
 from quorum.folders.description import describe_folder
-from quorum.folders.facts import Fact
-from quorum.folders.issues.checks import without_example
 from quorum.folders.model_objects import training_cases
-from quorum.folders.names import natural_order
-from quorum.folders.settings import FolderSettings
 from quorum.folders.summary import list_facts
-from quorum.folders.voxels.reading import (
-    CaseImage,
-    CaseMasks,
-    open_scans,
-    read_channels,
-    read_masks,
-)
-from quorum.folders.voxels.writing import MaskWriter, NewMask
 from quorum.images.lesions import number_masks
 from quorum.images.mask import Mask
 from quorum.images.scans import Scan
 from quorum.images.whole_series import uneven_slices
+from quorum.names.files import natural_order
 
 
 @dataclass(frozen=True)

@@ -13,10 +13,10 @@ from quorum.agreement.subgroups import list_subgroups
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
 from quorum.core.tables import Row
-from quorum.folders.names import natural_order
-from quorum.folders.parsers.spreadsheets import ONLY_UNICODE, StatedEncoding, read_user_table
 from quorum.metrics import reliability
 from quorum.metrics.bootstrap import Bootstrap, CohortEstimate
+from quorum.names.files import natural_order
+from quorum.spreadsheets.reading import ONLY_UNICODE, StatedEncoding, read_user_table
 
 _KEYS = ["case", "patient", "reader", "repeat"]
 

@@ -10,7 +10,7 @@ import numpy as np
 import pandas as pd
 
 from quorum.core.errors import InputError, check_name
-from quorum.folders.names import natural_order
+from quorum.names.files import natural_order
 
 Kind = Literal["nominal", "ordinal", "interval"]
 

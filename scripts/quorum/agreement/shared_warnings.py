@@ -7,10 +7,9 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import PurePath
 
+from quorum.core.facts import Fact, without_example
 from quorum.core.logs import LOG
 from quorum.folders.described import FolderDescription
-from quorum.folders.facts import Fact
-from quorum.folders.issues.checks import without_example
 
 _WITHHELD = "(private)"
 # As in `2 files can't be read, such as`.

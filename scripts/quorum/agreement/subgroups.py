@@ -9,9 +9,9 @@ import pandas as pd
 
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
-from quorum.folders.names import image_suffix
-from quorum.folders.parsers.spreadsheets import StatedEncoding, read_user_table
-from quorum.folders.tables.personal_columns import identifying_columns
+from quorum.names.files import image_suffix
+from quorum.spreadsheets.personal_columns import identifying_columns
+from quorum.spreadsheets.reading import StatedEncoding, read_user_table
 
 # ASSUME: numbers are divided into thirds. Texts are names if they have more than twelve values, and
 # these have fewer than two cases on average (choice).

@@ -36,10 +36,10 @@ from quorum.agreement.summarizing import (
 from quorum.core.arrays import BoolArray
 from quorum.core.errors import InputError, check_name
 from quorum.core.tables import Row, make_table, round_table, write_table
-from quorum.folders.names import natural_order
 from quorum.images.legend import ObjectKind
 from quorum.metrics import reliability
 from quorum.metrics.bootstrap import Estimate
+from quorum.names.files import natural_order
 
 _MASK_TABLES = ("pairs", "repeats", "scores", "votes", "masks", "lesions", "sides")
 CASE_TABLES = (*_MASK_TABLES, "object_pairs", MEASUREMENTS, "cases", "skipped")

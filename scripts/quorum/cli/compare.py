@@ -24,11 +24,11 @@ from quorum.agreement.page.verdicts import (
 from quorum.agreement.settings import ComparisonConfig
 from quorum.agreement.tables import ReaderComparison
 from quorum.agreement.two_readers import describe_pairs
+from quorum.cases.settings import settings_from_flags
 from quorum.core.errors import InputError
 from quorum.core.many_structures import MAX_LISTED, shown_structures
 from quorum.core.provenance import step
 from quorum.core.terminal import say
-from quorum.folders.settings import settings_from_flags
 
 _MAX_PRINTED_PAIRS = 10
 

@@ -7,13 +7,13 @@ from pathlib import Path
 import tyro
 
 from quorum.agreement.shared_warnings import folder_warnings, recording_warnings, shared_warnings
+from quorum.cases.settings import settings_from_flags
 from quorum.core.cpus import resolve_threads
 from quorum.core.logs import LOG
 from quorum.core.output_folders import check_output_folder
 from quorum.core.provenance import command
 from quorum.core.terminal import say
 from quorum.core.user_code import allow_classes
-from quorum.folders.settings import settings_from_flags
 from quorum.folders.summary import label_warnings, list_facts, summarize
 from quorum.inference.batch import count_reasons, warning_lines
 from quorum.inference.class_thresholds import parse_thresholds

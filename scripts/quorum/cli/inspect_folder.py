@@ -6,6 +6,8 @@ from pathlib import Path
 
 import tyro
 
+from quorum.cases.mask_pixels import keeping_mask_pixels
+from quorum.cases.settings import SETTINGS_FILE, settings_from_flags
 from quorum.core.cpus import default_num_threads
 from quorum.core.files import private_files, write_text
 from quorum.core.logs import recording_libraries
@@ -14,12 +16,10 @@ from quorum.core.provenance import step
 from quorum.core.terminal import say
 from quorum.folders.description import describe_folder
 from quorum.folders.file_table import TABLE_NAME, to_csv
-from quorum.folders.names import plain_name
 from quorum.folders.preview.outliers import find_outliers, measure_masks
 from quorum.folders.preview.page import render_page
-from quorum.folders.settings import SETTINGS_FILE, settings_from_flags
 from quorum.folders.summary import final_rows, summarize, to_yaml
-from quorum.folders.voxels.mask_pixels import keeping_mask_pixels
+from quorum.names.files import plain_name
 
 # Each thread holds a whole scan in memory.
 _MAX_DEFAULT_THREADS = 8

@@ -10,13 +10,13 @@ import tyro
 
 from quorum.core.cpus import resolve_threads
 from quorum.core.errors import DropReason, InputError
+from quorum.core.facts import joined
 from quorum.core.logs import LOG
 from quorum.core.many_structures import MAX_LISTED, name_structures
 from quorum.core.output_folders import check_output_folder
 from quorum.core.provenance import command
 from quorum.core.terminal import say
 from quorum.core.user_code import allow_classes
-from quorum.folders.facts import joined
 from quorum.images.points import Point
 from quorum.inference.batch import count_reasons, warning_lines
 from quorum.inference.class_thresholds import parse_thresholds

@@ -6,13 +6,13 @@ from pathlib import Path
 import numpy as np
 import tyro
 
+from quorum.cases.grids import has_spacing
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.output_folders import check_output_folder, fill_folder
 from quorum.core.provenance import command
 from quorum.core.terminal import say
 from quorum.core.user_code import allow_classes
-from quorum.folders.voxels.grids import has_spacing
 from quorum.images.alignment.deformable import Guide
 from quorum.images.alignment.registration import Method, register
 from quorum.images.alignment.volumes import Volume, warp

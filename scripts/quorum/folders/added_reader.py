@@ -13,15 +13,25 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
+from quorum.cases import matching
+from quorum.cases.case import FolderCase, MaskSource
+from quorum.cases.matching import MaskKey, Matches
+from quorum.cases.reading import image_frames, known_labels, open_scans, read_grid, read_masks
+from quorum.cases.settings import (
+    SETTINGS_FILE,
+    FolderSettings,
+    OpenQuestionError,
+    StructureRule,
+    read_settings,
+)
 from quorum.core.errors import Dropped, InputError, check_name
+from quorum.core.facts import Fact, joined
 from quorum.core.files import safe_file_name
 from quorum.core.logs import LOG
 from quorum.core.walking import warn_of_unreadable
 from quorum.folders import model_objects
-from quorum.folders.cases import FolderCase, MaskSource
 from quorum.folders.described import FolderDescription
 from quorum.folders.draft import split_segments
-from quorum.folders.facts import Fact, joined
 from quorum.folders.file_table import (
     FolderQuery,
     match_patterns,
@@ -36,30 +46,15 @@ from quorum.folders.files.formats.annotated_images import AnnotatedImages
 from quorum.folders.files.grouping import mask_source
 from quorum.folders.files.pairing import case_aliases, find_case
 from quorum.folders.issues.checks import check_instances
-from quorum.folders.masks import boxes, matching
+from quorum.folders.masks import boxes
 from quorum.folders.masks.binary_instances import mark_binary_masks
 from quorum.folders.masks.mask_facts import conflict_warnings, preprocessing_facts
-from quorum.folders.masks.matching import MaskKey, Matches
 from quorum.folders.masks.segments import fill_absent, match_segment
-from quorum.folders.names import UNSUPPORTED_SUFFIXES, image_stem, natural_order
 from quorum.folders.parsers.declarations import read_declaration
-from quorum.folders.settings import (
-    SETTINGS_FILE,
-    FolderSettings,
-    OpenQuestionError,
-    StructureRule,
-    read_settings,
-)
-from quorum.folders.voxels.reading import (
-    image_frames,
-    known_labels,
-    open_scans,
-    read_grid,
-    read_masks,
-)
 from quorum.folders.voxels.survey import MaskSurveyor, MaskValues
 from quorum.images.legend import Legend, Structure, label_name
 from quorum.images.mask import Mask
+from quorum.names.files import UNSUPPORTED_SUFFIXES, image_stem, natural_order
 
 _NUM_COMPARED_CASES = 12
 # ASSUME: a model that mostly has over ten labels more than the readers was made for other

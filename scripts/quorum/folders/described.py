@@ -9,24 +9,22 @@ from pathlib import Path
 
 import pandas as pd
 
+from quorum.cases.case import FolderCase
+from quorum.cases.leaks import Membership, find_leaks
+from quorum.cases.reading import read_masks
+from quorum.cases.settings import FolderSettings
+from quorum.cases.shortcut_baseline import ShortcutBaseline
 from quorum.core.errors import DropReason
+from quorum.core.facts import Fact
 from quorum.core.walking import UnusedFile
-from quorum.folders.cases import FolderCase
-from quorum.folders.facts import Fact
 from quorum.folders.file_table import FileTable, outside_files, outside_warning
 from quorum.folders.issues import checks
-from quorum.folders.issues.leaks import Membership, find_leaks
-from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
 from quorum.folders.issues.shortcuts import find_shortcuts, with_acquisition
 from quorum.folders.masks import channels
-from quorum.folders.settings import (
-    FolderSettings,
-)
-from quorum.folders.voxels.duplicates import find_duplicates
-from quorum.folders.voxels.reading import read_masks
 from quorum.folders.voxels.survey import (
     CaseSurvey,
 )
+from quorum.images.duplicates import find_duplicates
 from quorum.images.exclusions import no_samples_error
 from quorum.images.legend import COLOURS, Channel, Legend, Structure
 

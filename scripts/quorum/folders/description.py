@@ -7,9 +7,16 @@ from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from quorum.cases.case import FolderCase
+from quorum.cases.settings import (
+    FolderSettings,
+    OpenQuestionError,
+    UnclearRolesError,
+    pattern_lines,
+    read_settings,
+)
 from quorum.core.errors import Dropped, InputError
 from quorum.core.walking import warn_of_unreadable
-from quorum.folders.cases import FolderCase
 from quorum.folders.described import FolderDescription
 from quorum.folders.draft import FolderDraft
 from quorum.folders.file_table import FolderQuery
@@ -18,18 +25,11 @@ from quorum.folders.files.formats import annotations
 from quorum.folders.issues import checks
 from quorum.folders.masks import channels
 from quorum.folders.masks.mask_facts import conflict_warnings, refuse_doubtful_headers
-from quorum.folders.parsers.findings import class_warnings
-from quorum.folders.settings import (
-    FolderSettings,
-    OpenQuestionError,
-    UnclearRolesError,
-    pattern_lines,
-    read_settings,
-)
 from quorum.folders.voxels.survey import (
     ImageSurveyor,
     mask_values,
 )
+from quorum.names.findings import class_warnings
 
 _NUM_TRIED_CASES = 3
 _NUM_TRIED_PARTS = 10

@@ -8,9 +8,14 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
+from quorum.cases import targets
+from quorum.cases.case import FolderCase, MaskSource
+from quorum.cases.outlines import has_outlines, is_yolo
+from quorum.cases.patterns import reusable_patterns
+from quorum.cases.reading import CaseMasks, grid_file, read_grid, read_masks
+from quorum.cases.settings import OpenQuestionError, StructureRule, UnclearRolesError
 from quorum.core.errors import Dropped, DropReason, InputError
 from quorum.core.terminal import printable
-from quorum.folders.cases import FolderCase, MaskSource
 from quorum.folders.described import FolderDescription
 from quorum.folders.file_table import FolderQuery
 from quorum.folders.files.formats import case_table
@@ -24,17 +29,7 @@ from quorum.folders.issues.unlabelled_slices import find_skipping_cases, with_sk
 from quorum.folders.masks import boxes, channels, numbered_lesions, readers, segments, structures
 from quorum.folders.masks.binary_instances import mark_binary_masks
 from quorum.folders.masks.lesion_structures import find_lesion_structures
-from quorum.folders.names import natural_order
 from quorum.folders.parsers.declarations import Declaration, read_declaration
-from quorum.folders.parsers.outlines import has_outlines, is_yolo
-from quorum.folders.parsers.patterns import reusable_patterns
-from quorum.folders.settings import (
-    OpenQuestionError,
-    StructureRule,
-    UnclearRolesError,
-)
-from quorum.folders.voxels import targets
-from quorum.folders.voxels.reading import CaseMasks, grid_file, read_grid, read_masks
 from quorum.folders.voxels.survey import (
     CaseSurvey,
     ImageSurveyor,
@@ -46,6 +41,7 @@ from quorum.folders.voxels.survey import (
 from quorum.images.channel_names import common_names, require_names
 from quorum.images.legend import UNNAMED_STRUCTURE, Channel, Legend, Structure, label_name
 from quorum.images.orientation import find_planes
+from quorum.names.files import natural_order
 
 _SETTINGS = "your settings"
 # ASSUME: a spacing that is a hundred times off is in another unit, such as metres (choice).

@@ -12,22 +12,22 @@ from typing import Literal, TypeAlias
 
 import pandas as pd
 
+from quorum.cases.case import CaseLabel, Coding
+from quorum.cases.outlines import file_of
+from quorum.cases.patterns import WILDCARDS, Pattern, parse_pattern
+from quorum.cases.settings import SETTINGS_FILE, FolderSettings, OpenQuestionError
 from quorum.core.data_kinds import DataKind
 from quorum.core.errors import InputError, check_name
+from quorum.core.facts import Fact
 from quorum.core.logs import LOG
 from quorum.core.output_folders import MANIFEST_NAME, Manifest
 from quorum.core.tables import csv_text
 from quorum.core.walking import UNREADABLE, UnusedFile, is_hidden, unreadable_among, walk
-from quorum.folders.cases import CaseLabel, Coding
-from quorum.folders.facts import Fact
-from quorum.folders.names import UNSUPPORTED_SUFFIXES, group_similar_paths
-from quorum.folders.parsers.outlines import file_of
-from quorum.folders.parsers.patterns import WILDCARDS, Pattern, parse_pattern
-from quorum.folders.parsers.spreadsheets import Spreadsheet, StatedEncoding, find_spreadsheets
-from quorum.folders.settings import SETTINGS_FILE, FolderSettings, OpenQuestionError
 from quorum.images.dicom.images_2d import frame_path
 from quorum.images.local_files import FileIndex, read_index
 from quorum.images.suffixes import IMAGE_SUFFIXES
+from quorum.names.files import UNSUPPORTED_SUFFIXES, group_similar_paths
+from quorum.spreadsheets.reading import Spreadsheet, StatedEncoding, find_spreadsheets
 
 TABLE_NAME = "files.csv"
 COLUMNS = ("path", "segment", "role", *WILDCARDS, "merge", "reason")

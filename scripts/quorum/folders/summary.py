@@ -7,29 +7,28 @@ from dataclasses import replace
 
 import numpy as np
 
+from quorum.cases.case import FolderCase
+from quorum.cases.outlines import has_outlines
+from quorum.cases.settings import PATTERN_KEYS, SETTINGS_FILE, FolderSettings, pattern_lines
+from quorum.cases.shortcut_baseline import SHORTCUT_ADVICE
+from quorum.core.facts import Fact, counted, joined, without_example
 from quorum.core.many_structures import MAX_LISTED
 from quorum.core.stand_ins import conceal
 from quorum.core.terminal import printable
 from quorum.core.walking import ACCESS_ADVICE, unreadable_warning
-from quorum.folders.cases import FolderCase
 from quorum.folders.described import FolderDescription
-from quorum.folders.facts import Fact, counted, joined
 from quorum.folders.file_table import FileRow
 from quorum.folders.files.grouping import FOR_PREDICTION, NO_MASK
 from quorum.folders.files.listing import NOT_AN_IMAGE
-from quorum.folders.issues.checks import without_example
-from quorum.folders.issues.shortcut_baseline import SHORTCUT_ADVICE
 from quorum.folders.masks.mask_facts import preprocessing_facts
 from quorum.folders.masks.readers import UNMATCHED
 from quorum.folders.masks.structures import yaml_label
-from quorum.folders.parsers.findings import split_findings
-from quorum.folders.parsers.outlines import has_outlines
-from quorum.folders.settings import PATTERN_KEYS, SETTINGS_FILE, FolderSettings, pattern_lines
-from quorum.folders.tables.class_names import class_order, find_disease, positive_last
 from quorum.folders.voxels.survey import mask_values
 from quorum.images.legend import UNNAMED_STRUCTURE, Structure, format_label
 from quorum.images.lesions import is_lesion_by_name
 from quorum.images.orientation import plane_name, slice_axis
+from quorum.names.classes import class_order, find_disease, positive_last
+from quorum.names.findings import split_findings
 
 # quorum.yaml gets these from the description, and all other settings as the user gave them.
 _DESCRIBED_KEYS = {*PATTERN_KEYS, "channels", "lesions"}

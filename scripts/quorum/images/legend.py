@@ -129,7 +129,7 @@ class Legend:
     image_patterns: dict[str, str] = field(default_factory=dict)
     """The user's patterns of the images' paths, each with its fixed channel or else empty.
 
-    New images are looked for with them. See `folders.parsers.patterns.reusable_patterns`.
+    New images are looked for with them. See `cases.patterns.reusable_patterns`.
     """
     positive_class: str | None = None
     """The positive one of two classes, if the user has named it."""

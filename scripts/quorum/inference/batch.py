@@ -16,6 +16,7 @@ from functools import partial
 from pathlib import Path
 from typing import TypeAlias
 
+from quorum.cases.case import FolderCase
 from quorum.core.errors import DiskError, Dropped, DropReason, InputError
 from quorum.core.files import remove, sha256_text
 from quorum.core.logs import LOG, progress
@@ -23,8 +24,6 @@ from quorum.core.memory import is_out_of_memory
 from quorum.core.output_folders import OutputFolder, file_digests, open_output
 from quorum.core.provenance import current_provenance
 from quorum.core.tables import Row, write_table
-from quorum.folders.cases import FolderCase
-from quorum.folders.names import natural_order
 from quorum.images.image_files import read_header
 from quorum.images.suffixes import RASTER_SUFFIXES
 from quorum.inference.coco import COCO_FILE, write_coco
@@ -39,6 +38,7 @@ from quorum.inference.records import (
     image_digest,
 )
 from quorum.inference.results import CasePredictions, CaseResult, file_of, with_warnings
+from quorum.names.files import natural_order
 
 PredictCase: TypeAlias = Callable[[Path], CasePredictions]
 """Predicts an image that has been read, and writes its files into a folder."""

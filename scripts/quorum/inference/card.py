@@ -1,8 +1,8 @@
 """The model card that an exported file contains."""
 
+from quorum.cases.shortcut_baseline import ShortcutBaseline
 from quorum.core.data_kinds import DataKind
 from quorum.core.settings import Settings
-from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
 
 
 class HeldOutScore(Settings):

@@ -6,10 +6,10 @@ from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from quorum.cases.case import FolderCase
+from quorum.cases.settings import SETTINGS_FILE
 from quorum.core.errors import DropReason, InputError
-from quorum.folders.cases import FolderCase
 from quorum.folders.files.series_channels import UNCLEAR_CHANNELS
-from quorum.folders.settings import SETTINGS_FILE
 from quorum.images.channel_names import are_same_names
 from quorum.images.image_files import read_header
 from quorum.images.legend import COLOURS, Legend

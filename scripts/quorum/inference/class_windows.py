@@ -12,9 +12,9 @@ from typing import NamedTuple
 import numpy as np
 
 from quorum.core.arrays import FloatArray, IntArray
-from quorum.folders.parsers.findings import NO_FINDING
-from quorum.folders.tables.class_names import severity_ranks
 from quorum.images.sliding_windows import even_starts
+from quorum.names.classes import severity_ranks
+from quorum.names.findings import NO_FINDING
 
 # ASSUME: windows contradict each other if a class's probability differs by more than this (choice).
 _MAX_DIFFERENCE = 0.5

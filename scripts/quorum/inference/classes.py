@@ -9,12 +9,11 @@ from typing import NamedTuple
 import numpy as np
 from markupsafe import Markup
 
+from quorum.cases.planes import Outline, draw_planes
+from quorum.cases.settings import SETTINGS_FILE
 from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.errors import Dropped, InputError, check_name
 from quorum.core.tables import Row
-from quorum.folders.preview.planes import Outline, draw_planes
-from quorum.folders.settings import SETTINGS_FILE
-from quorum.folders.tables.class_names import healthy_classes
 from quorum.images.legend import Legend, Structure
 from quorum.inference.class_thresholds import Threshold, predict_classes
 from quorum.inference.class_windows import WindowPooling, window_starts
@@ -33,6 +32,7 @@ from quorum.inference.networks import Networks, require_finite
 from quorum.inference.page import draw_contours
 from quorum.inference.preparation import NewImage
 from quorum.inference.results import Prediction
+from quorum.names.classes import healthy_classes
 
 
 class ClassifierEnsemble(NamedTuple):

@@ -7,16 +7,16 @@ from pathlib import Path
 
 import numpy as np
 
+from quorum.cases.case import FolderCase
+from quorum.cases.settings import read_settings
 from quorum.core.arrays import Array
 from quorum.core.errors import Dropped, DropReason, InputError
 from quorum.core.logs import LOG
-from quorum.folders.cases import FolderCase
 from quorum.folders.file_table import FileRow, FolderQuery
-from quorum.folders.settings import read_settings
-from quorum.folders.spellings import plain_number
-from quorum.folders.tables.cells import is_missing
 from quorum.folders.tables.table_join import find_join
 from quorum.inference.description import ModelDescription
+from quorum.names.spellings import plain_number
+from quorum.spreadsheets.cells import is_missing
 
 
 def with_clinical_data(

@@ -17,7 +17,6 @@ from numpy.typing import ArrayLike
 
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
 from quorum.core.tables import Row
-from quorum.folders.tables.class_names import order_grades
 from quorum.metrics.bootstrap import Bootstrap, Estimate, split_repeats
 from quorum.metrics.classification import (
     BINS,
@@ -27,6 +26,7 @@ from quorum.metrics.classification import (
 )
 from quorum.metrics.intervals import bounded_estimate, patients_by_class, proportion
 from quorum.metrics.reliability import kappa
+from quorum.names.classes import order_grades
 
 MEASURES = (
     "auroc",

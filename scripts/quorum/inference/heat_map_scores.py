@@ -15,13 +15,13 @@ import scipy  # loads its parts on first use
 
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.tables import Row
-from quorum.folders.masks.label_names import match_names
 from quorum.images.legend import Structure
 from quorum.images.mask import Mask
 from quorum.inference.description import ClassifierDescription
 from quorum.inference.heat_maps import hot_region
 from quorum.metrics.bootstrap import Bootstrap
 from quorum.metrics.intervals import proportion
+from quorum.names.labels import match_names
 from quorum.pages.formatting import python_rows
 from quorum.pages.scores import format_score
 

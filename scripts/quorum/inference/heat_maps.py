@@ -15,12 +15,12 @@ from PIL import Image
 
 from quorum.core.arrays import FloatArray, IntArray, paste
 from quorum.core.files import safe_file_name
-from quorum.folders.parsers.findings import NO_FINDING
 from quorum.images.burned_in_text import cover_text
 from quorum.images.image_files import write_raster_image, write_volume
 from quorum.images.mask import Mask
 from quorum.inference.description import ClassifierDescription
 from quorum.inference.preparation import NewImage
+from quorum.names.findings import NO_FINDING
 from quorum.pages.heat_colors import color_scale, draw_color_scale, overlay
 from quorum.pages.pictures import display_levels
 

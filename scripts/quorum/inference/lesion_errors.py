@@ -9,9 +9,9 @@ from markupsafe import Markup
 
 from quorum.agreement.lesion_scores.instances import DISPUTED, IGNORED, InstanceMatch
 from quorum.agreement.lesion_scores.scoring import CENTER_COLUMNS, FALSE_POSITIVE, FOUND, MISSED
+from quorum.cases.case import FolderCase
+from quorum.cases.planes import Outline, draw_planes
 from quorum.core.arrays import Array, FloatArray
-from quorum.folders.cases import FolderCase
-from quorum.folders.preview.planes import Outline, draw_planes
 from quorum.images.burned_in_text import cover_text
 from quorum.images.display import choose_display
 from quorum.images.geometry import Geometry

@@ -8,10 +8,14 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
+from quorum.cases.case import FolderCase
+from quorum.cases.outlines import file_of
+from quorum.cases.patterns import WITHHELD_REGEX
+from quorum.cases.reading import segmented_series
+from quorum.cases.settings import SETTINGS_FILE, FolderSettings, read_settings
 from quorum.core.errors import Dropped, DropReason, InputError, reading
 from quorum.core.logs import LOG
 from quorum.core.walking import warn_of_unreadable
-from quorum.folders.cases import FolderCase
 from quorum.folders.described import FolderDescription
 from quorum.folders.file_table import (
     FileRow,
@@ -27,15 +31,7 @@ from quorum.folders.files.grouping import to_cases
 from quorum.folders.files.listing import list_files
 from quorum.folders.files.series_channels import OTHER_CHANNELS, UNCLEAR_CHANNELS
 from quorum.folders.files.unreadable import exclude_unreadable
-from quorum.folders.names import (
-    image_stem,
-    natural_order,
-)
 from quorum.folders.parsers.declarations import read_declaration
-from quorum.folders.parsers.outlines import file_of
-from quorum.folders.parsers.patterns import WITHHELD_REGEX
-from quorum.folders.settings import SETTINGS_FILE, FolderSettings, read_settings
-from quorum.folders.voxels.reading import segmented_series
 from quorum.images.dicom.image_kinds import is_cross_section
 from quorum.images.dicom.images_2d import frame_path
 from quorum.images.dicom.search import read_file
@@ -48,6 +44,7 @@ from quorum.images.usable_files import read_usable_geometry
 from quorum.images.volume_files import is_nifti
 from quorum.inference.channel_order import with_known_order
 from quorum.inference.description import ModelDescription
+from quorum.names.files import image_stem, natural_order
 
 _EXPECTED = f"an image file ({', '.join(IMAGE_SUFFIXES)}), DICOM, or a folder of them"
 _FIX = "check the path that you gave for the images to predict"

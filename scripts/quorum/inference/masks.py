@@ -13,15 +13,15 @@ from PIL import Image, ImageColor
 
 from quorum.agreement.measurements import MEASUREMENTS
 from quorum.agreement.measurements.measuring import ImageMeasurer, source_columns
+from quorum.cases.case import FolderCase
+from quorum.cases.planes import Outline, draw_close_ups, object_outlines
+from quorum.cases.reading import CaseImage
+from quorum.cases.soft_masks import WHITE
+from quorum.cases.writing import MaskWriter, NewMask
 from quorum.core.arrays import FloatArray, IntArray, ReaderBits
 from quorum.core.files import safe_file_name
 from quorum.core.tables import Row
 from quorum.core.yaml_files import Block
-from quorum.folders.cases import FolderCase
-from quorum.folders.parsers.soft_masks import WHITE
-from quorum.folders.preview.planes import Outline, draw_close_ups, object_outlines
-from quorum.folders.voxels.reading import CaseImage
-from quorum.folders.voxels.writing import MaskWriter, NewMask
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_raster_image
 from quorum.images.instances import PredictedObject

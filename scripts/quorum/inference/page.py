@@ -9,10 +9,10 @@ from typing import NamedTuple
 
 from markupsafe import Markup
 
+from quorum.cases.case import FolderCase
+from quorum.cases.planes import Outline, contour_colors, draw_planes
+from quorum.cases.reading import CaseImage
 from quorum.core.errors import DropReason
-from quorum.folders.cases import FolderCase
-from quorum.folders.preview.planes import Outline, contour_colors, draw_planes
-from quorum.folders.voxels.reading import CaseImage
 from quorum.images.display import Display
 from quorum.images.legend import Legend, Structure
 from quorum.images.mask import Mask

@@ -5,7 +5,7 @@ from typing import Literal, NamedTuple, TypeAlias
 
 import numpy as np
 
-from quorum.folders.facts import joined
+from quorum.core.facts import joined
 from quorum.inference.description import SegmenterDescription
 from quorum.inference.postprocessing import SizeUnit
 from quorum.inference.preparation import NewImage

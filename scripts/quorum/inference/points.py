@@ -6,15 +6,15 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from quorum.cases.case import FolderCase
+from quorum.cases.settings import read_settings
 from quorum.core.errors import DropReason, InputError
+from quorum.core.facts import joined
 from quorum.core.logs import LOG
-from quorum.folders.cases import FolderCase
-from quorum.folders.facts import joined
-from quorum.folders.parsers.spreadsheets import StatedEncoding, sniff_csv
-from quorum.folders.settings import read_settings
-from quorum.folders.tables.columns import IMAGE_COLUMNS, find_column
 from quorum.images.points import Point
 from quorum.pages.formatting import format_count
+from quorum.spreadsheets.columns import IMAGE_COLUMNS, find_column
+from quorum.spreadsheets.reading import StatedEncoding, sniff_csv
 
 NO_POINTS = "no points"
 """Why a scan is excluded that a table of points doesn't name."""

@@ -14,14 +14,14 @@ import numpy as np
 import pandas as pd
 import SimpleITK as sitk
 
+from quorum.cases.case import CaseLabel, FolderCase
+from quorum.cases.reading import to_case_image
+from quorum.cases.settings import SETTINGS_FILE
 from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.core.errors import Dropped, InputError, check_name
 from quorum.core.files import raise_for_disk_error, safe_file_name
 from quorum.core.logs import LOG, collecting_warnings
 from quorum.core.tables import make_table, write_table
-from quorum.folders.cases import CaseLabel, FolderCase
-from quorum.folders.settings import SETTINGS_FILE
-from quorum.folders.voxels.reading import to_case_image
 from quorum.images.geometry import Geometry
 from quorum.images.nifti_forms import IN_DOUBT, REPAIR_ADVICE
 from quorum.inference.batch import Batch, PredictCase

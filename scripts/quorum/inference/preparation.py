@@ -9,21 +9,14 @@ from typing import NamedTuple
 
 import numpy as np
 
+from quorum.cases.case import FolderCase
+from quorum.cases.channel_values import ChannelValues, require_same_unit
+from quorum.cases.grids import has_spacing
+from quorum.cases.reading import CaseImage, grid_scan, open_scans, read_channels, repairs_of
+from quorum.cases.settings import SETTINGS_FILE
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import Dropped
 from quorum.core.logs import LOG
-from quorum.folders.cases import FolderCase
-from quorum.folders.masks.channels import require_same_unit
-from quorum.folders.settings import SETTINGS_FILE
-from quorum.folders.voxels.grids import has_spacing
-from quorum.folders.voxels.reading import (
-    CaseImage,
-    grid_scan,
-    open_scans,
-    read_channels,
-    repairs_of,
-)
-from quorum.folders.voxels.survey import ChannelValues
 from quorum.images.geometry import Geometry
 from quorum.images.identical_channels import identical_channel_warnings
 from quorum.images.intensities import to_network_scale

@@ -5,11 +5,11 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple, TypeAlias
 
+from quorum.cases.case import FolderCase
 from quorum.core.errors import DropReason, InputError
 from quorum.core.files import read_text, sha256_file, sha256_text, write_text
 from quorum.core.output_folders import OutputFolder
 from quorum.core.provenance import current_provenance
-from quorum.folders.cases import FolderCase
 from quorum.inference.description import ModelDescription
 from quorum.inference.results import CaseResult, CloseUp, StructureRow
 

@@ -13,9 +13,9 @@ from quorum.core.errors import InputError
 from quorum.core.paths import CONFIG
 from quorum.core.yaml_files import Block, merge
 from quorum.data.samples.source import DATASETS
-from quorum.folders.names import plain_name
 from quorum.jobs.config_files import read_config_file, start_from_setting
 from quorum.jobs.study import Study
+from quorum.names.files import plain_name
 
 DEFAULT_STUDY = CONFIG / "config.yaml"
 

@@ -8,18 +8,17 @@ from typing import NamedTuple
 
 import numpy as np
 
+from quorum.cases.case import FolderCase, MaskSource
+from quorum.cases.grids import CaseGrid, labels_on_grid
+from quorum.cases.label_files import read_labels
+from quorum.cases.reading import open_scans, read_channels
 from quorum.core.arrays import Array
 from quorum.core.errors import Dropped, InputError
 from quorum.core.files import safe_file_name
-from quorum.folders.cases import FolderCase, MaskSource
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery, may_be_dicom
 from quorum.folders.files.formats.unlabelled import UNNAMED_CHANNEL
 from quorum.folders.files.grouping import to_cases
 from quorum.folders.files.listing import list_files
-from quorum.folders.names import image_stem, image_suffix, unique_plain_names
-from quorum.folders.voxels.grids import CaseGrid, labels_on_grid
-from quorum.folders.voxels.label_files import read_labels
-from quorum.folders.voxels.reading import open_scans, read_channels
 from quorum.images.alignment.volumes import Volume, mean_of_channels
 from quorum.images.dicom.image_kinds import is_cross_section
 from quorum.images.dicom.search import read_file
@@ -27,6 +26,7 @@ from quorum.images.dicom_masks.reading import list_segments, read_segments
 from quorum.images.geometry import Geometry
 from quorum.images.limits import BadFile
 from quorum.images.suffixes import IMAGE_SUFFIXES, RASTER_SUFFIXES
+from quorum.names.files import image_stem, image_suffix, unique_plain_names
 
 _EXPECTED_IMAGE = f"an image file ({', '.join(IMAGE_SUFFIXES)}), or a folder with one DICOM series"
 

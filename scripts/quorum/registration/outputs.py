@@ -8,8 +8,8 @@ import numpy as np
 import SimpleITK as sitk
 from PIL import Image
 
+from quorum.cases.label_files import write_labels
 from quorum.core.arrays import Array
-from quorum.folders.voxels.label_files import write_labels
 from quorum.images.alignment.registration import Stage
 from quorum.images.image_files import write_raster_image, write_volume
 from quorum.images.legend import COLOURS

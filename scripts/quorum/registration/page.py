@@ -4,10 +4,10 @@ from collections.abc import Sequence
 
 import numpy as np
 
+from quorum.cases.case import FolderCase
+from quorum.cases.planes import Outline, draw_planes
+from quorum.cases.reading import split_labels
 from quorum.core.arrays import Array, BoolArray
-from quorum.folders.cases import FolderCase
-from quorum.folders.preview.planes import Outline, draw_planes
-from quorum.folders.voxels.reading import split_labels
 from quorum.images.alignment.registration import Registration, Stage, mean_distance_mm
 from quorum.images.alignment.volumes import Volume, limited_grid, normalized
 from quorum.images.burned_in_text import cover_text

@@ -20,11 +20,11 @@ from image_folders import make_seg, write
 from pydicom.fileset import FileSet
 from sample_steps import make_data_set, make_single_shard, read_dropped
 
+from quorum.cases.case import FolderCase
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.data.datasets.folder import FolderSource
 from quorum.data.samples.shards import SampleSet
-from quorum.folders.cases import FolderCase
 from quorum.jobs.call import SnakemakeCall
 
 SHAPE = (6, 20, 24)

@@ -5,7 +5,7 @@ from cohort_factory import write_chest_series
 from pydicom.fileset import FileSet
 
 from quorum.folders.files.formats.dicom import has_classes
-from quorum.folders.names import unique_plain_names
+from quorum.names.files import unique_plain_names
 
 
 def test_a_numbered_name_is_never_that_of_another_case():

@@ -6,10 +6,10 @@ from labelled_folders import ORGAN, SLICE, follow_advice, photo, save, save_pair
 from sample_steps import list_data_set, make_data_set, make_single_shard, split
 
 import quorum
+from quorum.cases.settings import FolderSettings, OpenQuestionError
 from quorum.core.errors import InputError
 from quorum.data.datasets.folder import FolderSource
 from quorum.folders.description import describe_folder
-from quorum.folders.settings import FolderSettings, OpenQuestionError
 from quorum.images.mask import Mask
 from quorum.images.skipped_slices import skipped_slices
 from quorum.images.sparse_masks import (

@@ -7,11 +7,10 @@ import pytest
 from labelled_folders import save
 from sample_steps import make_data_set
 
+from quorum.cases.channel_values import ChannelValues, require_same_unit
 from quorum.config.experiment import Experiment
 from quorum.config.training import TrainingConfig
 from quorum.core.errors import Dropped, InputError
-from quorum.folders.masks.channels import require_same_unit
-from quorum.folders.voxels.survey import ChannelValues
 from quorum.images.intensities import to_network_scale
 from quorum.images.legend import COLOURS, HU, RELATIVE, Channel
 from quorum.learning.baselines.nnunet_data import DATASET_NAME, write_dataset

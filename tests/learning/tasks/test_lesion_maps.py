@@ -7,7 +7,6 @@ from network_factory import build
 from sklearn.metrics import roc_auc_score
 
 from quorum.config.experiment import Experiment
-from quorum.folders.tables.class_names import healthy_classes
 from quorum.learning.tasks.classification.feature_files import (
     SampleFeatures,
     WindowPatches,
@@ -16,6 +15,7 @@ from quorum.learning.tasks.classification.feature_files import (
 )
 from quorum.learning.tasks.classification.lesion_models import fit_lesion_model
 from quorum.learning.tasks.classification.linear_models import fit_calibrated
+from quorum.names.classes import healthy_classes
 
 NUM_IMAGES, NUM_PATCHES, NUM_FEATURES = 120, 36, 12
 FOLDS = np.arange(NUM_IMAGES) // 4 % 3

@@ -12,12 +12,12 @@ from few_cases import study_of, train_on_all
 from labelled_folders import CORE, LABELS, ct, save, save_pairs
 from sample_steps import make_data_set
 
+from quorum.cases.settings import OpenQuestionError
 from quorum.config.experiment import Experiment
 from quorum.core.errors import InputError
 from quorum.core.pseudonyms import Pseudonyms, patient_digest
 from quorum.core.tables import read_table
 from quorum.folders.masks.channels import inherit_scaling
-from quorum.folders.settings import OpenQuestionError
 from quorum.images.legend import EIGHT_BIT, HU, RELATIVE, Channel
 from quorum.jobs.inputs.runs import RunInputs
 from quorum.learning.training.fine_tuning import load_start

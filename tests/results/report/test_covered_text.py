@@ -14,11 +14,11 @@ from PIL import Image
 from report_inputs import settings_for
 from sample_steps import CHECKED_TABLES, make_data_set, make_single_shard
 
+from quorum.cases import planes
+from quorum.cases.case import FolderCase
+from quorum.cases.planes import Outline, draw_close_ups
 from quorum.cli import main
 from quorum.data.samples.shards import open_shards
-from quorum.folders.cases import FolderCase
-from quorum.folders.preview import planes
-from quorum.folders.preview.planes import Outline, draw_close_ups
 from quorum.images.geometry import Geometry
 from quorum.images.legend import Legend, Structure
 from quorum.images.mask import Mask

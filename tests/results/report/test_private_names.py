@@ -14,8 +14,8 @@ from quorum.data.samples.listing import read_listing
 from quorum.data.samples.project_key import PROJECT_KEY_FILE, require_key_of
 from quorum.data.samples.pseudonyms import read_names, write_names
 from quorum.data.samples.source import DATASETS, SourceConfig
-from quorum.folders.tables.personal_columns import identifying_columns
 from quorum.pages.private_names import PrivateNames
+from quorum.spreadsheets.personal_columns import identifying_columns
 from scripts.report.write_report import write_report
 
 PEOPLE = ("Anna", "Ben", "Cleo", "Dan", "Eva", "Finn")

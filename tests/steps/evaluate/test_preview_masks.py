@@ -7,9 +7,9 @@ import pytest
 from few_cases import study_of, train_on_all
 from labelled_folders import LABELS, SLICE, ct, photo, save
 
+from quorum.cases.reading import read_masks
 from quorum.core.tables import read_table
 from quorum.folders.description import describe_folder
-from quorum.folders.voxels.reading import read_masks
 from quorum.inference.predictor import Predictor
 from scripts.evaluate.preview_masks import preview_masks
 

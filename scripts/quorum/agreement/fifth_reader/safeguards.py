@@ -18,8 +18,8 @@ from quorum.agreement.fifth_reader.endpoints import (
 from quorum.agreement.votes import Votes
 from quorum.core.arrays import BoolArray
 from quorum.core.tables import Row
-from quorum.folders.names import natural_order
 from quorum.images.lesions import MAX_LESION_ELONGATION
+from quorum.names.files import natural_order
 from quorum.pages.formatting import format_count
 
 # ASSUME: readers who share less than half of their masks or lesions can't be a reference.

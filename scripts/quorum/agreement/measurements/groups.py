@@ -11,9 +11,9 @@ import pandas as pd
 from quorum.agreement.measurements.quantities import Quantity
 from quorum.core.errors import check_name
 from quorum.core.tables import Row
-from quorum.folders.names import natural_order
 from quorum.metrics.bootstrap import SIGNIFICANCE_LEVEL
 from quorum.metrics.groups import MIN_GROUP_PATIENTS, difference_of_means, p_of_any_difference
+from quorum.names.files import natural_order
 from quorum.pages.formatting import digits_for, format_count, format_number
 
 GROUP_DIFFERENCES = "group_differences"

@@ -10,9 +10,9 @@ import numpy as np
 from quorum.agreement.lesion_scores.scoring import covered_part
 from quorum.agreement.measurements import SourceType
 from quorum.agreement.objects import CaseObjects
+from quorum.cases.reading import CaseImage
 from quorum.core.arrays import BoolArray
 from quorum.core.tables import Row, round_significant
-from quorum.folders.voxels.reading import CaseImage
 from quorum.images.geometry import Geometry
 from quorum.images.legend import RELATIVE, Legend, ObjectKind
 from quorum.images.lesions import find_lesions

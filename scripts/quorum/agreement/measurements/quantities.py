@@ -8,8 +8,8 @@ import pandas as pd
 
 from quorum.agreement.measurements import SourceType
 from quorum.core.tables import Row
-from quorum.folders.names import natural_order
 from quorum.metrics.scale import UM_PER_MM
+from quorum.names.files import natural_order
 
 _SIZES = ("total_size", "mean_size")
 _SOURCE_ORDER = ("reader", "consensus", "model")

@@ -14,9 +14,9 @@ from scipy import ndimage
 
 from quorum.agreement.objects import CaseObjects
 from quorum.agreement.structure import StructureMasks
+from quorum.cases.case import FolderCase
+from quorum.cases.planes import Outline, draw_planes
 from quorum.core.arrays import Array, BoolArray, IntArray, paste
-from quorum.folders.cases import FolderCase
-from quorum.folders.preview.planes import Outline, draw_planes
 from quorum.images.burned_in_text import cover_text
 from quorum.images.geometry import Geometry, flip_array, tight_box
 from quorum.images.lesions import find_lesions, largest_missed, number_masks

@@ -31,9 +31,9 @@ from quorum.agreement.summarizing import BOOTSTRAP
 from quorum.agreement.tables import ReaderComparison
 from quorum.agreement.two_readers import describe_pairs
 from quorum.core.files import write_text
-from quorum.folders.names import natural_order
 from quorum.metrics.bootstrap import MIN_PATIENTS
 from quorum.metrics.scale import MICROMETRE, is_microscopic, length_factor, pixel_size_mm
+from quorum.names.files import natural_order
 from quorum.pages.figures import RenderedChart
 from quorum.pages.formatting import format_number, python_rows
 from quorum.pages.page import Page

@@ -6,13 +6,13 @@ from pathlib import Path
 
 from pydantic import PrivateAttr
 
+from quorum.cases.settings import FolderSettings
 from quorum.config.downloads import DownloadSource
 from quorum.core.paths import CONFIG
 from quorum.core.yaml_files import Block, load_yaml, merge
 from quorum.data.datasets.folder import CaseSource
 from quorum.data.samples.sample import ListedSample
 from quorum.data.samples.source import DATASETS, DOWNLOADED_FILES
-from quorum.folders.settings import FolderSettings
 from quorum.images.legend import Legend
 
 # Source of the address and the checksum: monai.apps.DecathlonDataset.

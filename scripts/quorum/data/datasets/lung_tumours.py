@@ -3,11 +3,11 @@
 from collections.abc import Mapping
 from pathlib import Path
 
+from quorum.cases.settings import FolderSettings
 from quorum.data.datasets.folder import CaseSource
 from quorum.data.samples.fields import CT_IMAGE, SampleField
 from quorum.data.samples.sample import ListedSample
 from quorum.data.samples.source import DATASETS, INDEX_TABLE
-from quorum.folders.settings import FolderSettings
 from quorum.images.legend import Legend, Structure
 
 # The largest tumour. The files also have lungs, heart and spinal cord.

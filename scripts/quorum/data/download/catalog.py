@@ -128,7 +128,7 @@ def read_series_list(path: str | Path, name: str) -> pd.DataFrame:
     Raises:
         InputError: If the collection has none, or it can't be read.
     """
-    from quorum.folders.parsers.spreadsheets import read_user_table
+    from quorum.spreadsheets.reading import read_user_table
 
     file_name = idc_collection(path, name).series_list
     if file_name is None:

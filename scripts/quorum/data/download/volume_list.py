@@ -7,10 +7,10 @@ import pandas as pd
 
 from quorum.core.errors import InputError
 from quorum.core.walking import UnusedFile
-from quorum.folders.parsers.spreadsheets import read_user_table
 from quorum.images.limits import BadFile, checked_uid
 from quorum.images.local_files import FileIndex, ImageFile, volume_file
 from quorum.images.suffixes import VOLUME_SUFFIXES
+from quorum.spreadsheets.reading import read_user_table
 
 # A cut-out's first voxel in the full series: the list's columns, and those of the table `files`.
 _OFFSET_COLUMNS = {"row0": "row0", "col0": "column0", "slice0": "slice0"}

@@ -13,7 +13,7 @@ from quorum.data.samples import checks
 from quorum.data.samples.alignment import judge_alignment
 from quorum.data.samples.checks import DataCheck, MaskSizes
 from quorum.data.samples.shards import SampleSet
-from quorum.folders.voxels.duplicates import PerceptualHash
+from quorum.images.duplicates import PerceptualHash
 
 # From a large set, some evenly spaced nodules are enough, and take less memory.
 _MAX_ALIGNED_NODULES = 256

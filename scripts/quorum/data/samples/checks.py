@@ -9,13 +9,13 @@ import numpy as np
 import pandas as pd
 
 from quorum.agreement.voting import majority_of_bits
+from quorum.cases.shortcut_baseline import ShortcutBaseline
 from quorum.core.arrays import FloatArray
 from quorum.core.logs import LOG
 from quorum.data.samples.round_trip import describe_losses, object_losses
 from quorum.data.samples.sample import listed_id
 from quorum.data.samples.shards import SampleSet
-from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
-from quorum.folders.voxels.duplicates import (
+from quorum.images.duplicates import (
     PerceptualHash,
     central_slices,
     find_duplicates,

@@ -11,6 +11,13 @@ from typing import NamedTuple
 
 import numpy as np
 
+from quorum.cases.case import FolderCase, MaskSource
+from quorum.cases.grids import by_same_form
+from quorum.cases.label_files import OWN_NOTE
+from quorum.cases.matching import MaskKey, structures_line
+from quorum.cases.reading import read_masks
+from quorum.cases.settings import FolderSettings, OpenQuestionError
+from quorum.cases.writing import MaskWriter, NewMask
 from quorum.core.array_backend import ArrayBackend
 from quorum.core.arrays import Array, BoolArray, FloatArray, paste
 from quorum.core.errors import InputError
@@ -18,14 +25,6 @@ from quorum.core.files import atomic_file, temporary_next_to
 from quorum.data.samples.clicks import click_points
 from quorum.data.samples.shards import SampleSet
 from quorum.folders.added_reader import ModelMasks
-from quorum.folders.cases import FolderCase, MaskSource
-from quorum.folders.masks.matching import MaskKey, structures_line
-from quorum.folders.names import image_stem, image_suffix
-from quorum.folders.settings import FolderSettings, OpenQuestionError
-from quorum.folders.voxels.grids import by_same_form
-from quorum.folders.voxels.label_files import OWN_NOTE
-from quorum.folders.voxels.reading import read_masks
-from quorum.folders.voxels.writing import MaskWriter, NewMask
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap, LabelMapBuilder
 from quorum.images.legend import Legend, Structure, format_label
@@ -35,6 +34,7 @@ from quorum.images.orientation import Orientation, orientation_to
 from quorum.images.resampling import grid_weights, resample_mask
 from quorum.images.suffixes import RASTER_SUFFIXES
 from quorum.inference.segmenting import MaskRule
+from quorum.names.files import image_stem, image_suffix
 
 # ASSUME: a resampled mask ends within one and a half of the coarser voxels from its image's border,
 # and a header's rounding moves it by less than half a voxel (choice).

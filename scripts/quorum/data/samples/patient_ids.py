@@ -4,7 +4,7 @@ from collections.abc import Set
 
 from quorum.core.pseudonyms import Pseudonyms, key_id, patient_digest
 from quorum.data.samples.project_key import PROJECT_KEY_FILE
-from quorum.folders.spellings import common_spellings, is_serial_number
+from quorum.names.spellings import common_spellings, is_serial_number
 
 
 def possible_ids(patient_id: str, original_id: str | None = None) -> set[str]:

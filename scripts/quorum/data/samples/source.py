@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, ClassVar, Literal, NamedTuple, TypeAlias
 
 from pydantic import Field, JsonValue, PositiveFloat, PositiveInt
 
+from quorum.cases.shortcut_baseline import ShortcutBaseline
 from quorum.config.downloads import DownloadSource
 from quorum.config.samples import SamplesConfig
 from quorum.config.types import expand_path
@@ -21,7 +22,6 @@ from quorum.core.settings import Settings
 from quorum.core.terminal import printable
 from quorum.core.walking import unreadable_among, unreadable_warning, walk
 from quorum.core.yaml_files import Block
-from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
 from quorum.images.legend import Legend
 
 if TYPE_CHECKING:

@@ -16,8 +16,8 @@ from quorum.core.formats import ASSIGNMENTS_FORMAT
 from quorum.data.samples.patient_ids import possible_ids
 from quorum.data.samples.sample import ListedSample
 from quorum.data.splits.split import TEST_PART, TRAINING_PART
-from quorum.folders.names import plain_name
-from quorum.folders.spellings import is_serial_number, person_key
+from quorum.names.files import plain_name
+from quorum.names.spellings import is_serial_number, person_key
 
 _Part = Annotated[str, StringConstraints(pattern=r"^(test|train|fold\d+)$")]
 

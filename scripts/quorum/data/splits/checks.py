@@ -4,13 +4,13 @@ from collections.abc import Mapping, Sequence
 
 from pydantic import ValidationError
 
+from quorum.cases.case import FolderCase
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.pseudonyms import patient_digest
 from quorum.data.samples.sample import ListedSample
 from quorum.data.splits.assignments import Assignments
 from quorum.data.splits.split import TEST_PART, TRAINING_PART, fold_name
-from quorum.folders.cases import FolderCase
 
 NEW_SPLIT_FIX = (
     "start over with a new split, by deleting the folder split_patients from every results folder "

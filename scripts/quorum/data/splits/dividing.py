@@ -17,7 +17,7 @@ from quorum.data.splits.stratification import (
     extend_split,
     published_parts,
 )
-from quorum.folders.voxels.duplicates import join_duplicates
+from quorum.images.duplicates import join_duplicates
 
 
 def divide_patients(

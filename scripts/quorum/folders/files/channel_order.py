@@ -2,7 +2,7 @@
 
 from collections.abc import Collection, Sequence
 
-from quorum.folders.names import natural_order
+from quorum.names.files import natural_order
 
 
 def in_declared_order(in_files: Collection[str], declared: Sequence[str]) -> list[str]:

@@ -5,14 +5,14 @@ from collections.abc import Collection, Iterable, Sequence, Set
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
+from quorum.cases.case import Coding
+from quorum.cases.settings import SETTINGS_FILE
 from quorum.core.errors import Dropped, DropReason
-from quorum.folders.cases import Coding
 from quorum.folders.file_table import FileRow
 from quorum.folders.files.dicom_images import DicomImage
 from quorum.folders.files.dicom_index import DicomIndex
 from quorum.folders.files.grouping import CASE_FIELDS
 from quorum.folders.masks import readers
-from quorum.folders.settings import SETTINGS_FILE
 from quorum.images.dicom.frame_sets import FrameKey, frame_keys
 from quorum.images.dicom.search import DicomFile
 from quorum.images.dicom.series_info import stored_uid

@@ -7,10 +7,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple, Self, TypeAlias
 
+from quorum.cases.label_files import looks_like_mask
+from quorum.cases.patterns import PatternEntry
 from quorum.folders.files.name_patterns import literal
-from quorum.folders.names import PART_NAME, group_similar_paths, image_stem, is_mask_name
-from quorum.folders.parsers.patterns import PatternEntry
-from quorum.folders.voxels.label_files import looks_like_mask
+from quorum.names.files import PART_NAME, group_similar_paths, image_stem, is_mask_name
 
 _PART = "{part}"
 _VARYING = "{folder}"

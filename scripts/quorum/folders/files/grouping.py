@@ -8,20 +8,16 @@ from operator import attrgetter
 from pathlib import Path
 from typing import TypeAlias
 
+from quorum.cases.case import CaseLabel, FolderCase, MaskSource, TargetImage
+from quorum.cases.settings import OpenQuestionError, pattern_line
 from quorum.core.errors import DropReason, InputError
-from quorum.folders.cases import CaseLabel, FolderCase, MaskSource, TargetImage
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery, Role
 from quorum.folders.files.channel_order import in_declared_order
 from quorum.folders.files.series_channels import UNCLEAR_CHANNELS, why_not_overlaid
-from quorum.folders.names import (
-    published_part,
-    stems_or_paths,
-    unique_plain_names,
-)
 from quorum.folders.parsers.declarations import read_declaration
-from quorum.folders.settings import OpenQuestionError, pattern_line
 from quorum.folders.sides import are_opposite
-from quorum.folders.tables.columns import CLINICAL_COLUMNS, find_columns
+from quorum.names.files import published_part, stems_or_paths, unique_plain_names
+from quorum.spreadsheets.columns import CLINICAL_COLUMNS, find_columns
 
 CASE_FIELDS = ("case", "patient", "category", "part", "site")
 """The fields of a `FileRow` that tell its case from others."""

@@ -3,6 +3,8 @@
 from collections.abc import Callable
 from dataclasses import replace
 
+from quorum.cases.outlines import file_of
+from quorum.cases.settings import UnclearJoinError, UnclearRolesError
 from quorum.core.errors import InputError
 from quorum.core.walking import ACCESS_ADVICE
 from quorum.folders.file_table import (
@@ -31,10 +33,8 @@ from quorum.folders.files.formats import (
 )
 from quorum.folders.files.formats.annotated_images import AnnotatedImages
 from quorum.folders.files.target_names import with_image_patterns
-from quorum.folders.names import UNSUPPORTED_SUFFIXES
-from quorum.folders.parsers.outlines import file_of
-from quorum.folders.settings import UnclearJoinError, UnclearRolesError
 from quorum.images.suffixes import IMAGE_SUFFIXES
+from quorum.names.files import UNSUPPORTED_SUFFIXES
 
 FORMATS: tuple[Callable[[FolderQuery], FileTable | None], ...] = (
     case_table.list_files,

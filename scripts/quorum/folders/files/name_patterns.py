@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Collection
 from typing import NamedTuple
 
-from quorum.folders.names import SEPARATORS, is_mask_name
+from quorum.names.files import SEPARATORS, is_mask_name
 
 LAST_WORD = re.compile(rf"(?P<start>.+)(?P<suffix>[{SEPARATORS}][^{SEPARATORS}]+)")
 """Splits `case_1_mask` into `case_1` and `_mask`."""

@@ -4,20 +4,20 @@ import re
 from collections.abc import Container, Iterator, Mapping, Sequence
 from pathlib import Path
 
+from quorum.cases.case import FolderCase
+from quorum.cases.label_files import looks_like_mask
+from quorum.cases.patterns import PatternEntry, reusable_patterns
+from quorum.cases.settings import FolderSettings
 from quorum.core.errors import DropReason
-from quorum.folders.cases import FolderCase
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery, match_patterns, may_be_dicom
 from quorum.folders.files.dicom_index import index_folder
 from quorum.folders.files.formats import dicom, files_csv
 from quorum.folders.files.formats.dicom import MASK
 from quorum.folders.files.listing import NO_ROLE, NOT_AN_IMAGE, UNSUPPORTED, find_roles
 from quorum.folders.files.series_channels import OTHER_CHANNELS
-from quorum.folders.names import SEPARATORS, image_stem, is_mask_name
-from quorum.folders.parsers.patterns import PatternEntry, reusable_patterns
-from quorum.folders.settings import FolderSettings
-from quorum.folders.voxels.label_files import looks_like_mask
 from quorum.images.dicom.image_kinds import is_cross_section
 from quorum.images.suffixes import IMAGE_SUFFIXES
+from quorum.names.files import SEPARATORS, image_stem, is_mask_name
 
 TRAINING_PATTERNS = "the training's patterns"
 """The origin of a table from `by_training_patterns`."""

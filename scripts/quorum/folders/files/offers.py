@@ -16,20 +16,15 @@ from dataclasses import dataclass
 from itertools import product
 from pathlib import Path
 
+from quorum.cases.case import MaskSource
+from quorum.cases.label_files import read_labels
+from quorum.cases.settings import FolderSettings
 from quorum.core.errors import Dropped
-from quorum.folders.cases import MaskSource
 from quorum.folders.file_table import FolderQuery
 from quorum.folders.files.file_tree import are_masks
 from quorum.folders.files.name_patterns import split_affixes
-from quorum.folders.names import (
-    NUMBER,
-    PART_NAME,
-    group_similar_paths,
-    image_suffix,
-)
-from quorum.folders.settings import FolderSettings
-from quorum.folders.voxels.label_files import read_labels
 from quorum.images.suffixes import RASTER_SUFFIXES
+from quorum.names.files import NUMBER, PART_NAME, group_similar_paths, image_suffix
 
 _MAX_GROUPS = 150
 _MAX_SHOWN_GROUPS = 12

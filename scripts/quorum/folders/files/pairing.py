@@ -5,9 +5,9 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
+from quorum.cases.case import FolderCase
 from quorum.core.files import safe_file_name
-from quorum.folders.cases import FolderCase
-from quorum.folders.names import MASK_WORD, SEPARATORS, image_stem, plain_name, shared_folders
+from quorum.names.files import MASK_WORD, SEPARATORS, image_stem, plain_name, shared_folders
 
 _ROLE_WORD = re.compile(rf"(?<![a-z\d])(?:{MASK_WORD})(?![a-z\d])", re.IGNORECASE)
 

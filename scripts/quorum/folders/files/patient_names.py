@@ -4,7 +4,7 @@ import re
 from collections.abc import Collection
 
 from quorum.folders.files.layouts.name_clues import are_patients
-from quorum.folders.spellings import person_key
+from quorum.names.spellings import person_key
 
 # ASSUME: from six groups on, the 13 in 13_005 is a patient, and no year or batch (choice). To
 # join too many only widens the intervals, while too few leak.

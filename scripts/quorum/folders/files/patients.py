@@ -13,17 +13,17 @@ from typing import TypeAlias
 
 import pandas as pd
 
+from quorum.cases.settings import SETTINGS_FILE, FolderSettings, OpenQuestionError
 from quorum.core.errors import check_name
 from quorum.folders.file_table import NO_PATIENT, FileRow, FileTable, FolderQuery
 from quorum.folders.files import patient_names
 from quorum.folders.files.grouping import RowsByCase
-from quorum.folders.names import PART_NAME, find_patient, published_part
-from quorum.folders.parsers.spreadsheets import column_name
-from quorum.folders.settings import SETTINGS_FILE, FolderSettings, OpenQuestionError
-from quorum.folders.spellings import is_serial_number, person_key, usual_spellings
-from quorum.folders.tables.cells import is_missing
-from quorum.folders.tables.columns import CATEGORY_COLUMNS, find_columns, repeats_like_an_id
 from quorum.folders.tables.side_tables import fill_from_tables
+from quorum.names.files import PART_NAME, find_patient, published_part
+from quorum.names.spellings import is_serial_number, person_key, usual_spellings
+from quorum.spreadsheets.cells import is_missing
+from quorum.spreadsheets.columns import CATEGORY_COLUMNS, find_columns, repeats_like_an_id
+from quorum.spreadsheets.reading import column_name
 
 _Heads: TypeAlias = Mapping[str, FileRow]
 """The first row of each case, by the case's name."""

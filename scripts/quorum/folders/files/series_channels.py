@@ -6,16 +6,16 @@ from itertools import zip_longest
 from pathlib import PurePosixPath
 from typing import NamedTuple
 
+from quorum.cases.channel_registration import frame_of_reference
+from quorum.cases.settings import SETTINGS_FILE
 from quorum.core.errors import DropReason
-from quorum.folders.facts import joined
+from quorum.core.facts import joined
 from quorum.folders.file_table import FileRow, FolderQuery
 from quorum.folders.files.dicom_images import DicomImage, group_images
 from quorum.folders.files.series_volumes import is_volume_called, pick_volume, why_missing
-from quorum.folders.names import natural_order
-from quorum.folders.settings import SETTINGS_FILE
-from quorum.folders.voxels.channel_registration import frame_of_reference
 from quorum.images.dicom.frame_sets import is_in_cycle
 from quorum.images.limits import BadFile
+from quorum.names.files import natural_order
 
 OTHER_CHANNELS = "other channels"
 """Why a file isn't used: it belongs to a channel that isn't needed."""

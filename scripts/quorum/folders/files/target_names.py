@@ -3,10 +3,10 @@
 import re
 from collections.abc import Iterator, Sequence
 
+from quorum.cases.label_files import looks_like_mask
+from quorum.cases.patterns import parse_pattern
+from quorum.cases.settings import FolderSettings, OpenQuestionError, pattern_line
 from quorum.folders.file_table import FileRow, FolderQuery, match_patterns, may_be_dicom
-from quorum.folders.parsers.patterns import parse_pattern
-from quorum.folders.settings import FolderSettings, OpenQuestionError, pattern_line
-from quorum.folders.voxels.label_files import looks_like_mask
 from quorum.images.suffixes import IMAGE_SUFFIXES
 
 _NUM_EXAMPLES = 3

@@ -5,13 +5,7 @@ from collections.abc import Callable, Iterable, Sequence
 from itertools import islice
 from typing import NamedTuple, TypeAlias
 
-from quorum.core.errors import InputError
-from quorum.core.yaml_files import parse_yaml
-from quorum.folders.facts import joined
-from quorum.folders.file_table import FileRow, FolderQuery
-from quorum.folders.files.formats.annotations import find_foreign_format
-from quorum.folders.files.offers import FolderOffers
-from quorum.folders.settings import (
+from quorum.cases.settings import (
     PATTERN_KEYS,
     FolderSettings,
     OpenQuestionError,
@@ -19,6 +13,12 @@ from quorum.folders.settings import (
     UnclearRolesError,
     pattern_lines,
 )
+from quorum.core.errors import InputError
+from quorum.core.facts import joined
+from quorum.core.yaml_files import parse_yaml
+from quorum.folders.file_table import FileRow, FolderQuery
+from quorum.folders.files.formats.annotations import find_foreign_format
+from quorum.folders.files.offers import FolderOffers
 
 
 class Outcome(NamedTuple):

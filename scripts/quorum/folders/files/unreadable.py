@@ -5,10 +5,10 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from quorum.cases.case import FolderCase
 from quorum.core.errors import DropReason
 from quorum.core.terminal import printable
 from quorum.core.walking import UnusedFile
-from quorum.folders.cases import FolderCase
 from quorum.folders.file_table import FolderQuery, may_be_dicom
 from quorum.images.suffixes import IMAGE_SUFFIXES
 

@@ -14,18 +14,18 @@ from typing import TypeAlias
 
 import numpy as np
 
+from quorum.cases.case import FolderCase, MaskSource
+from quorum.cases.outlines import has_outlines, read_outlines, shape_kinds
+from quorum.cases.reading import CaseMasks
+from quorum.cases.settings import OpenQuestionError
 from quorum.core.arrays import BoolArray, IntArray
 from quorum.core.errors import Dropped
-from quorum.folders.cases import FolderCase, MaskSource
 from quorum.folders.file_table import FileTable
 from quorum.folders.files.file_tree import find_masks
 from quorum.folders.files.formats.annotations import find_foreign_format
 from quorum.folders.files.listing import NO_ROLE
 from quorum.folders.masks.numbered_lesions import are_connected
 from quorum.folders.masks.structures import MANY_OBJECTS
-from quorum.folders.parsers.outlines import has_outlines, read_outlines, shape_kinds
-from quorum.folders.settings import OpenQuestionError
-from quorum.folders.voxels.reading import CaseMasks
 from quorum.folders.voxels.survey import CaseSurvey
 from quorum.images.legend import Legend
 from quorum.images.lesions import split_components
@@ -303,11 +303,6 @@ def unread_annotations(table: FileTable, root: Path) -> Iterator[str]:
         yield f"{path} wasn't read, because it is in {known.name}"
     elif not table.unused_boxes and (path := next(filter(_ANNOTATION_FILE.search, paths), "")):
         yield f"some unused files look like annotations, such as {path}"
-
-
-def without_example(warning: str) -> str:
-    """Return a warning without the file or case that it names, for pages that are shared."""
-    return warning.partition(", such as ")[0]
 
 
 def holds_for_most(cases: Sequence[FolderCase], condition: Callable[[FolderCase], bool]) -> bool:

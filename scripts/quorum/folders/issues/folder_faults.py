@@ -9,11 +9,11 @@ from pathlib import Path
 
 import numpy as np
 
+from quorum.cases.case import FolderCase
+from quorum.cases.reading import read_channels
 from quorum.core.errors import Dropped, InputError
-from quorum.folders.cases import FolderCase
-from quorum.folders.facts import counted
+from quorum.core.facts import counted
 from quorum.folders.issues.checks import ReadMasks
-from quorum.folders.voxels.reading import read_channels
 from quorum.folders.voxels.survey import CaseSurvey
 from quorum.images.exclusions import REMEDY_BY_REASON
 from quorum.images.mask import Mask

@@ -15,15 +15,15 @@ from typing import TypeAlias
 import numpy as np
 import pandas as pd
 
+from quorum.cases.case import FolderCase
+from quorum.cases.shortcut_baseline import ShortcutBaseline
 from quorum.core.arrays import FloatArray, IntArray
-from quorum.folders.cases import FolderCase
-from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
-from quorum.folders.names import image_suffix
-from quorum.folders.parsers.findings import split_findings
-from quorum.folders.tables.columns import SCANNER_COLUMNS, find_column
 from quorum.folders.voxels.survey import CaseSurvey
 from quorum.metrics.bootstrap import MIN_PATIENTS
 from quorum.metrics.classification import weighted_auc
+from quorum.names.files import image_suffix
+from quorum.names.findings import split_findings
+from quorum.spreadsheets.columns import SCANNER_COLUMNS, find_column
 
 Properties: TypeAlias = Mapping[str, pd.DataFrame]
 """Each property's numbers or texts, with a row per case."""

@@ -3,16 +3,16 @@
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 
+from quorum.cases.case import FolderCase
+from quorum.cases.reading import CaseMasks
+from quorum.cases.settings import OpenQuestionError
 from quorum.core.errors import Dropped
-from quorum.folders.cases import FolderCase
 from quorum.folders.issues.checks import (
     ReadMasks,
     has_sparse_masks,
     holds_for_most,
     sample_evenly,
 )
-from quorum.folders.settings import OpenQuestionError
-from quorum.folders.voxels.reading import CaseMasks
 from quorum.folders.voxels.survey import CaseSurvey
 from quorum.images.mask import Mask
 from quorum.images.skipped_slices import (

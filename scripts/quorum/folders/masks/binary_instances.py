@@ -5,10 +5,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from quorum.folders.cases import FolderCase, MaskSource
-from quorum.folders.parsers.declarations import read_instance_classes
-from quorum.folders.parsers.outlines import has_outlines
-from quorum.folders.parsers.soft_masks import WHITE
+from quorum.cases.case import FolderCase, MaskSource
+from quorum.cases.instance_files import read_instance_classes
+from quorum.cases.outlines import has_outlines
+from quorum.cases.soft_masks import WHITE
 from quorum.folders.voxels.survey import MaskValues
 
 

@@ -11,14 +11,14 @@ from typing import TypeAlias
 import numpy as np
 from PIL import ExifTags, Image
 
+from quorum.cases.case import BoxVox, FolderCase, MaskSource
+from quorum.cases.grids import CaseGrid
+from quorum.cases.settings import BoxFrame, OpenQuestionError
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import Dropped, InputError
-from quorum.folders.cases import BoxVox, FolderCase, MaskSource
-from quorum.folders.facts import Fact, joined
+from quorum.core.facts import Fact, joined
 from quorum.folders.masks.readers import change_masks
 from quorum.folders.parsers.boxes import Box, ImageBoxes
-from quorum.folders.settings import BoxFrame, OpenQuestionError
-from quorum.folders.voxels.grids import CaseGrid
 from quorum.images.even_slices import EvenSlices
 from quorum.images.geometry import Geometry
 from quorum.images.legend import UNNAMED_STRUCTURE, BoxUnits

@@ -9,11 +9,11 @@ from dataclasses import replace
 from itertools import islice, pairwise
 from pathlib import Path
 
+from quorum.cases.case import FolderCase
+from quorum.cases.channel_values import MAX_MAGNITUDE_RATIO, ChannelValues, can_be_hu
+from quorum.cases.settings import SETTINGS_FILE, OpenQuestionError
 from quorum.core.errors import Dropped, InputError
-from quorum.folders.cases import FolderCase
-from quorum.folders.masks.label_names import match_names
-from quorum.folders.settings import SETTINGS_FILE, OpenQuestionError
-from quorum.folders.voxels.survey import FAT_HU, CaseSurvey, ChannelValues
+from quorum.folders.voxels.survey import CaseSurvey
 from quorum.images.channel_names import are_same_names, common_names
 from quorum.images.dicom.frame_sets import is_in_cycle
 from quorum.images.dicom.series_info import volume_name
@@ -30,15 +30,12 @@ from quorum.images.legend import (
     Channel,
 )
 from quorum.images.suffixes import RASTER_SUFFIXES
+from quorum.names.labels import match_names
 
 # What a channel's name says, in lower case. nnU-Net leaves the values of `noNorm` as they are.
 _UNIT_BY_NAME = {"suv": SUV, "adc": ABSOLUTE, "nonorm": ABSOLUTE}
 _MR_NAME = re.compile(r"mri?|flair|t[12](w|c|ce|gd|n|f)?")
 _STANDARD_UNITS = {unit.lower(): unit for unit in (HU, EIGHT_BIT, RELATIVE)}
-_MAX_HU = 32767
-_MODALITIES = ("CT", "MR", "PT")
-# ASSUME: values that are a hundred times higher or lower are in another unit (choice).
-_MAX_MAGNITUDE_RATIO = 100
 _MAX_NAMED = 3
 
 
@@ -194,46 +191,6 @@ def inherit_scaling(channels: Sequence[Channel], earlier: Sequence[Channel]) -> 
     return tuple(map(inherit, channels))
 
 
-def require_same_unit(channel: Channel, values: ChannelValues, modality: str | None = None) -> None:
-    """Check that a new image's channel is of the kind that a model was trained on.
-
-    Raises:
-        Dropped: If it has another unit, bit depth or DICOM modality.
-    """
-    if modality in _MODALITIES and channel.name in _MODALITIES and modality != channel.name:
-        raise Dropped(
-            "other unit", f"the image is {modality}, but the model was trained on {channel.name}"
-        )
-    value_range = f"values from {values.low:.5g} to {values.high:.5g} ({modality or values.dtype})"
-    has_new_air = values.has_air and channel.has_air is False
-    if channel.unit == HU and modality:
-        is_alike = modality == "CT"
-    elif channel.unit == HU:
-        is_alike = _can_be_hu(values) and (values.has_fat or not channel.has_fat)
-    elif channel.is_suv and modality in ("CT", "MR"):
-        is_alike = False
-    elif channel.unit == EIGHT_BIT:
-        is_alike = values.are_whole and values.low >= 0 and values.high <= 255
-    elif channel.is_physical:
-        is_too_low = max(values.high, -values.low) <= channel.magnitude / _MAX_MAGNITUDE_RATIO
-        is_too_high = (
-            max(values.usual_high, -values.low) >= channel.magnitude * _MAX_MAGNITUDE_RATIO
-        )
-        is_alike = not (is_too_low or is_too_high or has_new_air)
-    else:
-        is_alike = not has_new_air
-        value_range += ", as in CT"
-    if not is_alike:
-        unit = channel.unit
-        if channel.is_physical:
-            unit += f" values of up to about {channel.magnitude:g}"
-        detail = (
-            f"the image's channel {channel.name} has {value_range}, but the model was trained on: "
-            f"{unit}"
-        )
-        raise Dropped("other unit", detail)
-
-
 def _are_2d_images(cases: Sequence[FolderCase], surveys: Mapping[str, CaseSurvey]) -> bool:
     return all(
         len(case.images) == 1
@@ -301,7 +258,7 @@ def _find_unit(
         _require_one_magnitude(values, all_names)
         return _UNIT_BY_NAME[word], "its name"
     with_air = [case for case, image in values.items() if image.has_air]
-    not_hu = [case for case, image in values.items() if not (image.has_fat and _can_be_hu(image))]
+    not_hu = [case for case, image in values.items() if not (image.has_fat and can_be_hu(image))]
     is_mostly_ct = word == "ct" or 2 * len(with_air) >= len(values)
     if with_air and (not_hu or not is_mostly_ct):
         other = (not_hu or [case for case in values if case not in with_air])[0]
@@ -318,7 +275,7 @@ def _find_unit(
         return HU, f"{len(with_air)} of {len(values)} images have air below -500"
     if word != "ct":
         return RELATIVE, "assumed: no file names a unit, and no image has the air of a CT"
-    if all(map(_can_be_hu, values.values())):
+    if all(map(can_be_hu, values.values())):
         return HU, "its name"
     _require_one_magnitude(values, all_names)
     return ABSOLUTE, "it is called CT, but its values aren't HU"
@@ -329,7 +286,7 @@ def _require_one_magnitude(values: Mapping[str, ChannelValues], all_names: Seque
     highest = ((image.usual_high, case) for case, image in values.items())
     ascending = sorted((high, case) for high, case in highest if high > 0)
     for (lower, case), (higher, other) in pairwise(ascending):
-        if higher > _MAX_MAGNITUDE_RATIO * lower:
+        if higher > MAX_MAGNITUDE_RATIO * lower:
             raise OpenQuestionError(
                 f"the images' intensities differ widely: the values of {case} reach {lower:.4g}, "
                 f"but those of {other} reach {higher:.4g}",
@@ -337,13 +294,6 @@ def _require_one_magnitude(values: Mapping[str, ChannelValues], all_names: Seque
                 "normalise each image by itself, as for MR (relative)",
                 _line(all_names, RELATIVE),
             )
-
-
-def _can_be_hu(values: ChannelValues) -> bool:
-    if values.has_air:
-        return True
-    has_hu_range = values.dtype != "uint8" and values.high <= _MAX_HU and not values.lacks_intercept
-    return has_hu_range and (values.are_whole or values.low < FAT_HU)
 
 
 def _channel(name: str, unit: str, values: Sequence[ChannelValues]) -> Channel:

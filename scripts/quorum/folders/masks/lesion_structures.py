@@ -4,10 +4,10 @@ import contextlib
 import math
 from collections.abc import Callable, Sequence
 
+from quorum.cases.case import FolderCase
+from quorum.cases.reading import CaseMasks
+from quorum.cases.settings import SETTINGS_FILE
 from quorum.core.errors import Dropped, check_name
-from quorum.folders.cases import FolderCase
-from quorum.folders.settings import SETTINGS_FILE
-from quorum.folders.voxels.reading import CaseMasks
 from quorum.images.legend import MIN_ATLAS_STRUCTURES, Legend
 from quorum.images.lesions import LesionEvidence, is_lesion_by_masks, is_lesion_by_name
 from quorum.images.mask import Mask

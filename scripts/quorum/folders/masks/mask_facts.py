@@ -4,9 +4,9 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from pathlib import Path
 
-from quorum.folders.cases import FolderCase
-from quorum.folders.facts import Fact, counted
-from quorum.folders.settings import OpenQuestionError
+from quorum.cases.case import FolderCase
+from quorum.cases.settings import OpenQuestionError
+from quorum.core.facts import Fact, counted
 from quorum.folders.voxels.survey import CaseSurvey, MaskValues, mask_values
 from quorum.images.nifti_forms import IN_DOUBT, REPAIR_ADVICE
 

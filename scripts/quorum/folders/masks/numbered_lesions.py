@@ -12,21 +12,21 @@ from typing import NamedTuple
 
 import numpy as np
 
+from quorum.cases.case import FolderCase, MaskSource
+from quorum.cases.grids import labels_on_grid
+from quorum.cases.label_files import read_labels
+from quorum.cases.outlines import has_outlines
+from quorum.cases.reading import open_scans, read_grid, split_labels
+from quorum.cases.settings import OpenQuestionError
 from quorum.core.errors import Dropped
-from quorum.folders.cases import FolderCase, MaskSource
 from quorum.folders.masks.readers import change_masks
 from quorum.folders.masks.structures import MANY_OBJECTS, MAX_STRUCTURES
-from quorum.folders.names import natural_order
-from quorum.folders.parsers.outlines import has_outlines
-from quorum.folders.settings import OpenQuestionError
-from quorum.folders.voxels.grids import labels_on_grid
-from quorum.folders.voxels.label_files import read_labels
-from quorum.folders.voxels.reading import open_scans, read_grid, split_labels
 from quorum.folders.voxels.survey import MaskValues
 from quorum.images.geometry import Geometry
 from quorum.images.legend import UNNAMED_STRUCTURE, Structure
 from quorum.images.lesions import is_lesion_by_name, match_readers, split_components
 from quorum.images.mask import Mask
+from quorum.names.files import natural_order
 
 _MAX_READ_CASES = 30
 # These are in memory together.

@@ -7,13 +7,13 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from quorum.cases.case import ONLY_READER, FolderCase, MaskSource
+from quorum.cases.patterns import PatternEntry, parse_pattern
+from quorum.cases.settings import FolderSettings
 from quorum.core.errors import InputError
-from quorum.folders.cases import ONLY_READER, FolderCase, MaskSource
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
-from quorum.folders.parsers.patterns import PatternEntry, parse_pattern
-from quorum.folders.settings import FolderSettings
-from quorum.folders.spellings import person_key, usual_spellings
 from quorum.images.dicom_masks.reading import read_author
+from quorum.names.spellings import person_key, usual_spellings
 
 UNMATCHED = "its name doesn't match the pattern of segments"
 

@@ -7,9 +7,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from difflib import SequenceMatcher
 
-from quorum.folders.cases import FolderCase, MaskSource
-from quorum.folders.parsers.patterns import names_match
-from quorum.folders.settings import OpenQuestionError, StructureRule
+from quorum.cases.case import FolderCase, MaskSource
+from quorum.cases.patterns import names_match
+from quorum.cases.settings import OpenQuestionError, StructureRule
 from quorum.images.legend import Structure
 
 # ASSUME: a DICOM structure counts if at least half of the annotated series have it (choice).

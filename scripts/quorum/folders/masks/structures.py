@@ -6,11 +6,11 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from quorum.cases.case import ONLY_READER, FolderCase, MaskSource
+from quorum.cases.reading import require_known_labels
+from quorum.cases.settings import OpenQuestionError, StructureRule
+from quorum.cases.soft_masks import BINARY_LABELS, FULL_VALUES, WHITE
 from quorum.core.errors import Dropped, check_name
-from quorum.folders.cases import ONLY_READER, FolderCase, MaskSource
-from quorum.folders.parsers.soft_masks import WHITE
-from quorum.folders.settings import OpenQuestionError, StructureRule
-from quorum.folders.voxels.reading import require_known_labels
 from quorum.folders.voxels.survey import MaskValues
 from quorum.images.legend import (
     FIRST_COLOUR,
@@ -21,10 +21,6 @@ from quorum.images.legend import (
     label_name,
 )
 
-# What programs write for "inside" in a binary mask. Beside other labels, it can mean "unknown".
-_FULL_VALUES = frozenset({WHITE, 65535})
-BINARY_LABELS = frozenset({1, *_FULL_VALUES})
-"""The labels that all mean "inside" in a binary mask."""
 MAX_STRUCTURES = 255
 # ASSUME: so many labels in one mask are more often objects than structures (choice).
 MANY_OBJECTS = 16
@@ -112,7 +108,7 @@ def find_structures(files: Mapping[str, MaskValues], legend: Legend) -> tuple[St
             merged,
         )
     for label in labels:
-        if (label < 0 or label in _FULL_VALUES) and labels[-1] < FIRST_COLOUR:
+        if (label < 0 or label in FULL_VALUES) and labels[-1] < FIRST_COLOUR:
             example = next(
                 Path(path).name for path, in_file in labels_of.items() if label in in_file
             )
@@ -141,7 +137,7 @@ def refuse_void_label(files: Collection[MaskValues], legend: Legend) -> None:
     """
     numbered = [in_file for file in files if len(in_file := _foreground(file, legend)) > 1]
     labels = sorted(set().union(*numbered))
-    if labels and (labels[0] < 0 or (labels[-1] in _FULL_VALUES and 2 * labels[-2] < labels[-1])):
+    if labels and (labels[0] < 0 or (labels[-1] in FULL_VALUES and 2 * labels[-2] < labels[-1])):
         void = labels[0] if labels[0] < 0 else labels[-1]
         raise OpenQuestionError(
             f"the masks have the label {void}, which is far from the numbers of their other "

@@ -10,17 +10,17 @@ import posixpath
 from collections.abc import Mapping
 from pathlib import Path
 from typing import NamedTuple
-from xml.etree import ElementTree
 
 import numpy as np
 import yaml
 
+from quorum.cases.outlines import CocoFile, is_crowd, read_yolo
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError, reading
 from quorum.core.files import read_text
+from quorum.core.json_files import MALFORMED, read_json_object
+from quorum.core.xml_files import read_xml
 from quorum.core.yaml_files import load_yaml
-from quorum.folders.parsers.declarations import MALFORMED, read_json_object
-from quorum.folders.parsers.outlines import CocoFile, is_crowd, read_yolo
 from quorum.images.legend import BoxUnits
 
 _MAX_FILE_MB = 16
@@ -49,25 +49,6 @@ class YoloDeclaration(NamedTuple):
     """Those of `class 0`, `class 1` and so on."""
     test_sets: list[str]
     """How the paths of the test images' folders or lists end, such as `holdout/images`."""
-
-
-def read_xml(path: Path) -> ElementTree.Element:
-    """Return the root of an untrusted XML file.
-
-    Raises:
-        ValueError: If it is malformed, or declares a document type.
-    """
-    # The text is decoded first, so that no other encoding can hide a document type.
-    text = read_text(path, _MAX_FILE_MB)
-    if "<!DOCTYPE" in text:
-        raise ValueError(
-            "the XML file declares a document type (DOCTYPE), which Quorum refuses for security "
-            "reasons; delete the line with <!DOCTYPE"
-        )
-    try:
-        return ElementTree.fromstring(text)
-    except ElementTree.ParseError as error:
-        raise ValueError(str(error)) from error
 
 
 def read_voc(path: Path) -> ImageBoxes:

@@ -1,26 +1,23 @@
 """What other programs' files declare of a folder: nnU-Net's dataset.json, CVAT's labelmap.txt."""
 
-import json
 import os
 import re
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from quorum.core.errors import InputError, reading
+from quorum.cases.instance_files import read_instance_classes
+from quorum.core.errors import reading
 from quorum.core.files import read_text
-from quorum.core.yaml_files import Block
-from quorum.folders.names import image_stem, is_mask_name, natural_order, visible_folders
+from quorum.core.json_files import MALFORMED, read_json_object
 from quorum.images.legend import colour_label
+from quorum.names.files import image_stem, is_mask_name, natural_order, visible_folders
 
 DATASET_JSON = "dataset.json"
 """nnU-Net's description of a data set, in version 1 or 2."""
 NNDETECTION_FOLDER = "raw_splitted"
 """Where nnDetection keeps imagesTr and labelsTr. Its dataset.json is beside this folder."""
-MALFORMED = (AttributeError, LookupError, OverflowError, RecursionError, TypeError, ValueError)
-"""What a JSON file of the wrong shape causes."""
 
 _MAX_FILE_MB = 64
-_ESCAPED_SURROGATE = re.compile(r"\\u[dD][89a-fA-F]")
 _CLASS_NAMES = "class_names.txt"
 _VOC_VOID = 255
 _LABELMAP = "labelmap.txt"
@@ -87,39 +84,6 @@ def read_declaration(root: Path) -> Declaration:
         file_ending=str(content.get("file_ending", "")),
         has_instances=has_instances,
     )
-
-
-def read_instance_classes(mask: Path) -> dict[int, int] | None:
-    """Return the class of each object in a mask, from 0, if nnDetection's side file has them."""
-    try:
-        instances = read_json_object(instances_file(mask))["instances"]
-        return {int(label): int(category) for label, category in instances.items()}
-    except (InputError, *MALFORMED):
-        # There is none, or it is another program's.
-        return None
-
-
-def instances_file(mask: Path) -> Path:
-    """Return where nnDetection keeps the classes of a mask's objects."""
-    return mask.with_name(f"{image_stem(mask)}.json")
-
-
-def read_json_object(path: Path) -> Block:
-    """Return the object in a JSON file; raises an `InputError` for anything else."""
-    with reading(
-        path,
-        'valid JSON of the form {"key": value, ...}',
-        "correct the file in a text editor, or export it again from the program that wrote it",
-        (OSError, ValueError, RecursionError),
-    ):
-        text = read_text(path, _MAX_FILE_MB)
-        content = json.loads(text)
-        if _ESCAPED_SURROGATE.search(text):
-            # Raises for half of a pair, which is no character, and can't be written anywhere.
-            json.dumps(content, ensure_ascii=False).encode()
-        if not isinstance(content, dict):
-            raise ValueError("the file's content is not an object in curly brackets")
-    return content
 
 
 def _parse_labels(labels: object, path: Path) -> dict[str, tuple[int, ...]]:

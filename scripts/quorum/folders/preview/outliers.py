@@ -11,11 +11,11 @@ from typing import NamedTuple, TypeAlias
 
 import numpy as np
 
+from quorum.cases.case import FolderCase
+from quorum.cases.reading import CaseMasks, read_masks
 from quorum.core.errors import Dropped, DropReason
 from quorum.core.logs import progress
-from quorum.folders.cases import FolderCase
 from quorum.folders.described import FolderDescription
-from quorum.folders.voxels.reading import CaseMasks, read_masks
 from quorum.images.legend import ObjectKind
 
 # ASSUME: something is unusual if at most a quarter of the cases have it, and a size if it is three

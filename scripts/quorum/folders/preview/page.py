@@ -6,16 +6,16 @@ from pathlib import Path
 import numpy as np
 from markupsafe import Markup
 
+from quorum.cases.case import FolderCase
+from quorum.cases.planes import case_outlines, contour_colors, draw_planes, has_own_colors
+from quorum.cases.reading import open_scans, read_channels, read_masks
 from quorum.core.arrays import Array
 from quorum.core.errors import Dropped, InputError
 from quorum.core.logs import progress
-from quorum.folders.cases import FolderCase
 from quorum.folders.described import FolderDescription
-from quorum.folders.names import shared_folders
 from quorum.folders.preview.outliers import StatisticsByStructure
-from quorum.folders.preview.planes import case_outlines, contour_colors, draw_planes, has_own_colors
 from quorum.folders.summary import list_facts
-from quorum.folders.voxels.reading import open_scans, read_channels, read_masks
+from quorum.names.files import shared_folders
 from quorum.pages.formatting import MISSING, Record, capitalize
 from quorum.pages.page import Page
 from quorum.pages.parts import Bullets, CasePicture, Gallery, PageSection, Part, excluded_section

@@ -8,23 +8,23 @@ from typing import Literal, Self
 import numpy as np
 import pandas as pd
 
+from quorum.cases.settings import FolderSettings, OpenQuestionError
 from quorum.core.arrays import FloatArray
 from quorum.folders.file_table import FileRow
 from quorum.folders.parsers.boxes import Box, ImageBoxes
-from quorum.folders.parsers.spreadsheets import Spreadsheet, column_name
-from quorum.folders.settings import FolderSettings, OpenQuestionError
-from quorum.folders.tables.cells import is_missing
-from quorum.folders.tables.columns import (
+from quorum.folders.tables.identifiers import Cases
+from quorum.folders.tables.labels import label_columns
+from quorum.folders.tables.table_join import Join, find_join
+from quorum.images.legend import UNNAMED_STRUCTURE, BoxUnits
+from quorum.spreadsheets.cells import is_missing
+from quorum.spreadsheets.columns import (
     CLASS_COLUMNS,
     IMAGE_COLUMNS,
     find_column,
     find_columns,
     standard_columns,
 )
-from quorum.folders.tables.identifiers import Cases
-from quorum.folders.tables.labels import label_columns
-from quorum.folders.tables.table_join import Join, find_join
-from quorum.images.legend import UNNAMED_STRUCTURE, BoxUnits
+from quorum.spreadsheets.reading import Spreadsheet, column_name
 
 _Layout = Literal["corners", "corner", "centre", "unclear"]
 

@@ -12,10 +12,10 @@ from typing import Self, TypeAlias
 import pandas as pd
 
 from quorum.folders.file_table import FileRow
-from quorum.folders.spellings import plain_number
-from quorum.folders.tables.columns import KEY_COLUMNS, find_column
 from quorum.folders.tables.dates import DATE, WORD, read_dates
 from quorum.images.suffixes import IMAGE_SUFFIXES
+from quorum.names.spellings import plain_number
+from quorum.spreadsheets.columns import KEY_COLUMNS, find_column
 
 Cases: TypeAlias = Mapping[str, FileRow]
 """A row of each case, by the case's name."""

@@ -8,27 +8,16 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import TypeAlias
 
+from quorum.cases.settings import SETTINGS_FILE, FolderSettings, OpenQuestionError
 from quorum.core.errors import InputError, check_name
-from quorum.folders.facts import Fact, counted, joined
+from quorum.core.facts import Fact, counted, joined
 from quorum.folders.file_table import FileRow, FileTable
-from quorum.folders.parsers.findings import (
-    SEPARATOR,
-    possible_findings,
-    split_findings,
-    standard_classes,
-)
-from quorum.folders.parsers.spreadsheets import column_name
-from quorum.folders.settings import SETTINGS_FILE, FolderSettings, OpenQuestionError
 from quorum.folders.sides import sides_of_images
-from quorum.folders.spellings import plain_number, spelling_key, usual_spellings
-from quorum.folders.tables.cells import (
-    Mark,
-    are_measurements,
-    is_missing,
-    parse_column,
-    read_marks,
-)
-from quorum.folders.tables.columns import (
+from quorum.folders.tables.side_columns import sides_of_headers
+from quorum.names.findings import SEPARATOR, possible_findings, split_findings, standard_classes
+from quorum.names.spellings import plain_number, spelling_key, usual_spellings
+from quorum.spreadsheets.cells import Mark, are_measurements, is_missing, parse_column, read_marks
+from quorum.spreadsheets.columns import (
     BOX_COLUMNS,
     CLASS_COLUMNS,
     CLINICAL_COLUMNS,
@@ -36,7 +25,7 @@ from quorum.folders.tables.columns import (
     find_column,
     find_columns,
 )
-from quorum.folders.tables.side_columns import sides_of_headers
+from quorum.spreadsheets.reading import column_name
 
 Columns: TypeAlias = Mapping[str, Sequence[str]]
 """The cells of a table, by the name of their column."""

@@ -8,9 +8,9 @@ from dataclasses import dataclass
 import pandas as pd
 
 from quorum.folders.sides import sides_in, sides_of_images
-from quorum.folders.tables.cells import is_missing
-from quorum.folders.tables.columns import find_column, find_columns
 from quorum.folders.tables.identifiers import Cases, Key, LinesByCase, Names
+from quorum.spreadsheets.cells import is_missing
+from quorum.spreadsheets.columns import find_column, find_columns
 
 SIDE = "side"
 

@@ -3,7 +3,9 @@
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import combinations, product
 
-from quorum.folders.facts import Fact, joined
+from quorum.cases.outlines import file_of
+from quorum.cases.settings import FolderSettings, OpenQuestionError
+from quorum.core.facts import Fact, joined
 from quorum.folders.file_table import (
     CONFLICTING_CLASS,
     FileRow,
@@ -11,15 +13,7 @@ from quorum.folders.file_table import (
     FolderQuery,
     may_be_dicom,
 )
-from quorum.folders.names import PART_NAME
-from quorum.folders.parsers.outlines import file_of
-from quorum.folders.parsers.spreadsheets import Spreadsheet, column_name
-from quorum.folders.settings import FolderSettings, OpenQuestionError
 from quorum.folders.sides import read_lateralities
-from quorum.folders.spellings import spelling_key
-from quorum.folders.tables import columns
-from quorum.folders.tables.cells import CONFLICT, is_missing, merge_cells, read_marks
-from quorum.folders.tables.columns import find_column, find_columns, standard_columns
 from quorum.folders.tables.identifiers import Cases
 from quorum.folders.tables.labels import assign_labels
 from quorum.folders.tables.side_columns import mentions_sides
@@ -30,6 +24,12 @@ from quorum.folders.tables.table_join import (
     find_join,
     join_line,
 )
+from quorum.names.files import PART_NAME
+from quorum.names.spellings import spelling_key
+from quorum.spreadsheets import columns
+from quorum.spreadsheets.cells import CONFLICT, is_missing, merge_cells, read_marks
+from quorum.spreadsheets.columns import find_column, find_columns, standard_columns
+from quorum.spreadsheets.reading import Spreadsheet, column_name
 
 _FIELD_OF = {"patient": "patient", "class": "category", "part": "part", "site": "site"}
 _USEFUL_COLUMNS = (

@@ -10,16 +10,10 @@ from itertools import chain, groupby, islice, product
 
 import pandas as pd
 
+from quorum.cases.settings import FolderSettings, UnclearJoinError
+from quorum.core.facts import Fact
 from quorum.core.terminal import printable
-from quorum.folders.facts import Fact
-from quorum.folders.names import published_part
-from quorum.folders.parsers.spreadsheets import column_name
-from quorum.folders.settings import FolderSettings, UnclearJoinError
 from quorum.folders.sides import sides_in
-from quorum.folders.spellings import plain_number
-from quorum.folders.tables import columns
-from quorum.folders.tables.cells import CONFLICT, is_missing, merge_cells
-from quorum.folders.tables.columns import find_column, find_columns, standard_columns
 from quorum.folders.tables.dates import DATE
 from quorum.folders.tables.identifiers import (
     LETTER,
@@ -33,6 +27,12 @@ from quorum.folders.tables.identifiers import (
 )
 from quorum.folders.tables.labels import label_columns
 from quorum.folders.tables.side_columns import SIDE, side_doubt, side_keys, sides_of_cases
+from quorum.names.files import published_part
+from quorum.names.spellings import plain_number
+from quorum.spreadsheets import columns
+from quorum.spreadsheets.cells import CONFLICT, is_missing, merge_cells
+from quorum.spreadsheets.columns import find_column, find_columns, standard_columns
+from quorum.spreadsheets.reading import column_name
 
 _FOR_ALL = " for all images"
 _CHOICE = re.compile(f"(?P<keys>.*?)(?: in (?P<folders>[^=]+/))?(?P<all>{_FOR_ALL})?", re.DOTALL)

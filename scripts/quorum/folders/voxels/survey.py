@@ -2,7 +2,6 @@
 
 import contextlib
 import json
-import math
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -14,48 +13,20 @@ from typing import Self
 import numpy as np
 from pydicom.dataset import Dataset
 
+from quorum.cases.case import ONLY_READER, FolderCase, MaskSource
+from quorum.cases.channel_values import ChannelValues
+from quorum.cases.grids import CaseGrid, Placement, has_spacing, labels_on_grid
+from quorum.cases.label_files import LabelFile, NeedsThreshold, channel_segment, read_labels
+from quorum.cases.outlines import NamedLabel, file_of
+from quorum.cases.reading import Headers, open_scans, read_grid, read_mask_headers, split_labels
+from quorum.cases.settings import OpenQuestionError
+from quorum.cases.soft_masks import WHITE, Scale, SoftMaskThreshold, SoftValues, choose_threshold
 from quorum.core.arrays import Array, FloatArray, distinct_values
 from quorum.core.errors import Dropped, DropReason, InputError
 from quorum.core.logs import progress
-from quorum.folders.cases import ONLY_READER, FolderCase, MaskSource
-from quorum.folders.parsers.outlines import NamedLabel, file_of
-from quorum.folders.parsers.soft_masks import (
-    WHITE,
-    Scale,
-    SoftMaskThreshold,
-    SoftValues,
-    choose_threshold,
-)
-from quorum.folders.settings import OpenQuestionError
-from quorum.folders.voxels.duplicates import (
-    PerceptualHash,
-    central_slices,
-    image_hash,
-    perceptual_hash,
-)
-from quorum.folders.voxels.grids import (
-    CaseGrid,
-    Placement,
-    has_spacing,
-    labels_on_grid,
-)
-from quorum.folders.voxels.label_files import (
-    LabelFile,
-    NeedsThreshold,
-    channel_segment,
-    read_labels,
-)
-from quorum.folders.voxels.reading import (
-    Headers,
-    open_scans,
-    read_grid,
-    read_mask_headers,
-    split_labels,
-)
 from quorum.images.dicom.files import read_identity
+from quorum.images.duplicates import PerceptualHash, central_slices, image_hash, perceptual_hash
 from quorum.images.geometry import Geometry
-from quorum.images.identical_channels import channel_digest
-from quorum.images.intensities import bright_spot_limit
 from quorum.images.legend import FIRST_COLOUR, Plane
 from quorum.images.limits import BadFile
 from quorum.images.mask import Mask
@@ -66,85 +37,11 @@ from quorum.images.usable_files import read_usable_image
 from quorum.images.volume_files import is_nifti
 from quorum.images.whole_series import uneven_slices
 
-# ASSUME: an image with a thousandth of its values below -500 is a CT that shows air (choice).
-_AIR_HU = -500
-_MIN_AIR_SHARE = 1e-3
-# ASSUME: a CT with fat has a hundredth of its values below -50. An MR has fewer, even where its
-# interpolation overshoots (choice).
-FAT_HU = -50
-_MIN_FAT_SHARE = 0.01
-# ASSUME: without its intercept, a CT has a tenth of its values near 1024, as soft tissue (choice).
-_STORED_TISSUE_RANGE = (824, 1224)
-_MIN_STORED_TISSUE_SHARE = 0.1
-_NUM_SAMPLED = 4096
 _PERCENT = 100
 _MIN_FRAMES_DICE = 0.5
 # ASSUME: a model writes soft values if a tenth of its files show it. In the others, it may have
 # found nothing (choice).
 _MIN_SOFT_SHARE = 0.1
-
-
-@dataclass(frozen=True)
-class ChannelValues:
-    """The values in one channel of one image."""
-
-    dtype: str
-    low: float
-    high: float
-    has_air: bool
-    has_fat: bool
-    """Whether it has values as low as fat's in CT, or lower."""
-    are_whole: bool
-    lacks_intercept: bool
-    """Whether it has a CT's padding, but is 1024 too high."""
-    num_sampled_values: int
-    """The number of different values in a sample of its voxels."""
-    digest: bytes = b""
-    """Its `channel_digest`, if the image has other channels too."""
-    modality: str = ""
-    """DICOM's Modality, if it is a series. A PET's values above are as stored, not in SUV."""
-    why_no_suv: str = ""
-    """For a PET series that can't be converted to SUV: which element is missing or wrong."""
-    spot_limit: float = math.inf
-    """Its `bright_spot_limit`."""
-
-    @property
-    def usual_high(self) -> float:
-        """Its highest value, or the `spot_limit` if a few voxels exceed that."""
-        return min(self.high, self.spot_limit)
-
-    @classmethod
-    def of(cls, values: Array, *, has_others: bool = False) -> Self:
-        """Summarise a channel. If its image `has_others`, it gets a digest to compare them.
-
-        Raises:
-            Dropped: If none of its values is a number.
-        """
-        digest = channel_digest(values) if has_others else b""
-        is_float = values.dtype.kind == "f"
-        if is_float:
-            values = values[np.isfinite(values)]
-        if not values.size:
-            raise Dropped(
-                "empty image",
-                "the image has no usable values: all of its voxels are NaN or infinite",
-            )
-        has_air = np.count_nonzero(values < _AIR_HU) >= _MIN_AIR_SHARE * values.size
-        has_fat = has_air or np.count_nonzero(values < FAT_HU) >= _MIN_FAT_SHARE * values.size
-        lacks_intercept = has_air and _lacks_intercept(values)
-        sampled = values.flat[:: values.size // _NUM_SAMPLED | 1]
-        return cls(
-            dtype=values.dtype.name,
-            low=float(values.min()),
-            high=float(values.max()),
-            has_air=bool(has_air and not lacks_intercept),
-            has_fat=bool(has_fat),
-            lacks_intercept=bool(lacks_intercept),
-            are_whole=not is_float or np.array_equal(values, np.rint(values)),
-            num_sampled_values=len(np.unique(sampled)),
-            digest=digest,
-            spot_limit=bright_spot_limit(sampled),
-        )
 
 
 @dataclass(frozen=True)
@@ -592,15 +489,6 @@ def _central_slab(scan: Scan) -> Array:
     except InputError as error:
         raise Dropped("unusable file", error.what) from error
     return values[None]
-
-
-def _lacks_intercept(values: Array) -> bool:
-    lowest, highest = _STORED_TISSUE_RANGE
-    num_like_tissue = np.count_nonzero((values > lowest) & (values < highest))
-    if num_like_tissue < _MIN_STORED_TISSUE_SHARE * values.size:
-        return False
-    # Padding has one value, unlike the air around dense bone.
-    return not np.ptp(values[values < _AIR_HU])
 
 
 def _filling_labels(labels: Array) -> frozenset[int]:

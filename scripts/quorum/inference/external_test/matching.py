@@ -6,20 +6,20 @@ from collections.abc import Mapping, Sequence
 from itertools import filterfalse
 from typing import NamedTuple
 
+from quorum.cases import matching
+from quorum.cases.matching import Matches
+from quorum.cases.settings import SETTINGS_FILE, FolderSettings, StructureRule
 from quorum.core.errors import InputError, check_name
+from quorum.core.facts import joined
 from quorum.folders.described import FolderDescription
-from quorum.folders.facts import joined
-from quorum.folders.masks import matching
-from quorum.folders.masks.label_names import match_names, sides_of, words_of
-from quorum.folders.masks.matching import Matches
-from quorum.folders.names import natural_order
-from quorum.folders.parsers.findings import NO_FINDING, split_findings
-from quorum.folders.settings import SETTINGS_FILE, FolderSettings, StructureRule
-from quorum.folders.tables.class_names import find_disease
 from quorum.folders.tables.labels import rename_line
 from quorum.images.legend import UNNAMED_STRUCTURE, ObjectKind, Structure
 from quorum.inference.description import ClassifierDescription, SegmenterDescription
 from quorum.inference.masks import structure_legend
+from quorum.names.classes import find_disease
+from quorum.names.files import natural_order
+from quorum.names.findings import NO_FINDING, split_findings
+from quorum.names.labels import match_names, sides_of, words_of
 
 # ASSUME: a name is offered as another's spelling from this similarity on, as `tumor` is for
 # `tumour` (choice).

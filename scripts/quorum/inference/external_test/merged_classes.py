@@ -5,18 +5,18 @@ from dataclasses import dataclass
 
 import numpy as np
 
+from quorum.cases.settings import SETTINGS_FILE
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError, check_name
+from quorum.core.facts import joined
 from quorum.folders.described import FolderDescription
-from quorum.folders.facts import joined
-from quorum.folders.masks.label_names import match_names
-from quorum.folders.settings import SETTINGS_FILE
-from quorum.folders.tables.class_names import positive_last
 from quorum.inference.description import ClassifierDescription
 from quorum.inference.diagnostic_measures import ALL_CLASSES
 from quorum.inference.inferers.classifier import ClassifierInferer
 from quorum.inference.networks import Networks
 from quorum.inference.predictor import Predictor
+from quorum.names.classes import positive_last
+from quorum.names.labels import match_names
 
 _FIX = (
     f"correct `merged_classes` in the test folder's {SETTINGS_FILE}; for example, "

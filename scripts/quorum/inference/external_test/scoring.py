@@ -28,13 +28,13 @@ from quorum.agreement.scoring import (
     score_case,
 )
 from quorum.agreement.structure import StructureMasks
+from quorum.cases.case import FolderCase
+from quorum.cases.planes import Outline
+from quorum.cases.reading import CaseImage, CaseMasks, read_masks
 from quorum.core.errors import Dropped
 from quorum.core.logs import LOG
 from quorum.core.tables import Row, round_significant
-from quorum.folders.cases import FolderCase
 from quorum.folders.described import FolderDescription
-from quorum.folders.preview.planes import Outline
-from quorum.folders.voxels.reading import CaseImage, CaseMasks, read_masks
 from quorum.images.instances import Instance
 from quorum.images.legend import ObjectKind
 from quorum.images.mask import Mask

@@ -9,9 +9,9 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import IO, Any, ClassVar, NamedTuple, Self
 
+from quorum.cases.case import FolderCase
 from quorum.core.errors import InputError
 from quorum.core.registry import Registry
-from quorum.folders.cases import FolderCase
 from quorum.inference.card import ModelCard
 from quorum.inference.class_thresholds import Threshold
 from quorum.inference.clinical import clinical_columns

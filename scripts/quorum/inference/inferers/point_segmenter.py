@@ -10,13 +10,13 @@ from markupsafe import Markup
 
 from quorum.agreement.measurements import MEASUREMENTS
 from quorum.agreement.measurements.measuring import ImageMeasurer, source_columns
+from quorum.cases.as_scan import mask_on_grid, to_scan
+from quorum.cases.case import FolderCase
+from quorum.cases.writing import MaskWriter, NewMask
 from quorum.chest.nodule_masks import CLICK_RADIUS_VOX
 from quorum.chest.positions import position_in_scan
 from quorum.core.errors import Dropped
 from quorum.core.tables import Row
-from quorum.folders.cases import FolderCase
-from quorum.folders.voxels.as_scan import mask_on_grid, to_scan
-from quorum.folders.voxels.writing import MaskWriter, NewMask
 from quorum.images.geometry import Geometry
 from quorum.images.instances import PredictedObject
 from quorum.images.lesions import label_components

@@ -8,6 +8,7 @@ from pathlib import Path
 from snakemake.io import ancient
 from snakemake.iocontainers import Wildcards
 
+from quorum.cases.settings import SETTINGS_FILE, read_settings
 from quorum.config.nnunet import NNUNET_VARIANTS
 from quorum.config.training import NAMED_FILES, TrainingConfig
 from quorum.core.content_digests import content_digest
@@ -16,7 +17,6 @@ from quorum.core.extensions import find_script
 from quorum.core.files import sha256_file
 from quorum.core.saved_listings import saved_for_jobs
 from quorum.data.datasets.folder import FolderSource
-from quorum.folders.settings import SETTINGS_FILE, read_settings
 from quorum.jobs.inputs.paths import Paths, existing_files, expand_paths, optional_path
 from quorum.jobs.params import format_flags, module_code, project_file
 from quorum.jobs.results_folder import unrecorded_mark

@@ -10,11 +10,11 @@ from quorum.config.training import TrainingConfig, selects_other_plugin
 from quorum.config.types import Window, join_windows, list_windows
 from quorum.core.errors import InputError
 from quorum.core.yaml_files import flatten, merge
-from quorum.folders.masks.label_names import match_names
 from quorum.images.legend import Channel
 from quorum.learning.planning.augmentation import plan_windows
 from quorum.learning.planning.draft import Draft
 from quorum.learning.planning.fingerprint import Fingerprint
+from quorum.names.labels import match_names
 
 
 def inherit_plan(draft: Draft, recipe: Recipe, base: TrainingConfig) -> None:

@@ -14,13 +14,13 @@ from torch import Tensor, nn
 
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
-from quorum.folders.masks.label_names import match_names
 from quorum.images.legend import Channel, Legend
 from quorum.learning.planning.inheriting import match_channels
 from quorum.learning.training.model_files import TrainedModel, Weights, load_model
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.task import create_task
 from quorum.learning.training.transfer import backbone_names, find_start, load_pretrained
+from quorum.names.labels import match_names
 
 
 def load_start(network: nn.Module, run: RunSpec) -> None:

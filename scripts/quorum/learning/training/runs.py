@@ -11,6 +11,7 @@ import numpy as np
 import pandas as pd
 from pydantic import JsonValue
 
+from quorum.cases.settings import OpenQuestionError
 from quorum.config.experiment import Experiment
 from quorum.config.types import Consensus
 from quorum.core.errors import InputError
@@ -23,7 +24,6 @@ from quorum.data.samples.fields import TARGET
 from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.seen_patients import find_seen
 from quorum.data.splits.split import TEST_PART, fold_name, run_samples
-from quorum.folders.settings import OpenQuestionError
 from quorum.inference.domain import Intensities, StructureDomain, TrainingDomain
 from quorum.inference.scale import WholeImageSizes
 from quorum.learning.planning.fingerprint import spread_out

@@ -8,13 +8,13 @@ import pandas as pd
 from quorum.agreement.lesion_scores.summary import LesionScores
 from quorum.agreement.measures import MEASURES
 from quorum.agreement.presence import PRESENCE_MEASURES
+from quorum.cases.shortcut_baseline import ShortcutBaseline
 from quorum.core.output_folders import updated_at
 from quorum.core.provenance import installed_versions
 from quorum.core.tables import read_table, read_tables
 from quorum.core.yaml_files import load_yaml
 from quorum.data.datasets.folder import FolderSource
 from quorum.data.samples.description import read_description
-from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
 from quorum.inference.card import HeldOutScore, ModelCard
 from quorum.inference.diagnostic_measures import with_own_counts
 from quorum.learning.tasks.classification import ClassificationConfig

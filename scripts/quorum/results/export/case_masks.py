@@ -8,6 +8,9 @@ import pandas as pd
 
 from quorum.agreement.consensus import consensus_method
 from quorum.agreement.consensus.readings import ImageReadings
+from quorum.cases.case import FolderCase
+from quorum.cases.reading import CaseMasks, read_masks
+from quorum.cases.writing import MaskWriter, NewMask
 from quorum.config.types import Consensus
 from quorum.core.errors import Dropped, InputError, reading
 from quorum.core.logs import progress
@@ -15,9 +18,6 @@ from quorum.data.datasets.folder import CaseSource
 from quorum.data.samples.description import read_description
 from quorum.data.samples.listing import read_listing
 from quorum.data.samples.source import SourceConfig
-from quorum.folders.cases import FolderCase
-from quorum.folders.voxels.reading import CaseMasks, read_masks
-from quorum.folders.voxels.writing import MaskWriter, NewMask
 from quorum.images.dicom_masks.sources import series_headers
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap

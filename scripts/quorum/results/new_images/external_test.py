@@ -8,16 +8,16 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from quorum.agreement.consensus import consensus_method
 from quorum.agreement.rules import ScoringRules
+from quorum.cases.case import FolderCase
+from quorum.cases.settings import SETTINGS_FILE, FolderSettings, read_settings
 from quorum.core.errors import InputError
+from quorum.core.facts import joined
 from quorum.core.files import sha256_text
 from quorum.core.paths import find_config_file
-from quorum.folders.cases import FolderCase
 from quorum.folders.described import FolderDescription
 from quorum.folders.description import describe_folder
-from quorum.folders.facts import joined
 from quorum.folders.issues.checks import SCATTERED_OBJECTS
-from quorum.folders.settings import SETTINGS_FILE, FolderSettings, read_settings
-from quorum.folders.voxels.duplicates import join_duplicates
+from quorum.images.duplicates import join_duplicates
 from quorum.inference.batch import Batch
 from quorum.inference.class_thresholds import Threshold
 from quorum.inference.external_test.matching import (

@@ -11,13 +11,13 @@ from quorum.agreement.consensus.readings import ImageReadings
 from quorum.agreement.rules import ScoringRules
 from quorum.agreement.scoring import ALL_SCORES, CONSENSUS, MODEL, score_case
 from quorum.agreement.structure import StructureMasks
+from quorum.cases.case import FolderCase
+from quorum.cases.reading import CaseMasks
 from quorum.core.errors import Dropped, DropReason
+from quorum.core.facts import joined
 from quorum.core.logs import progress
 from quorum.core.tables import Row
 from quorum.data.datasets.folder.lesions import find_case_lesions, reason_to_drop
-from quorum.folders.cases import FolderCase
-from quorum.folders.facts import joined
-from quorum.folders.voxels.reading import CaseMasks
 from quorum.images.geometry import Geometry
 from quorum.images.mask import Mask
 from quorum.images.points import Point, rounded_point

@@ -14,6 +14,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple, TypeAlias
 
+from quorum.cases.case import FolderCase
+from quorum.cases.settings import SETTINGS_FILE
 from quorum.core.errors import Dropped, DropReason, InputError
 from quorum.core.files import sha256_file
 from quorum.core.logs import collecting_warnings, progress
@@ -23,16 +25,14 @@ from quorum.data.samples.description import read_description
 from quorum.data.samples.listing import read_listing
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.samples.source import SourceConfig
-from quorum.folders.cases import FolderCase
 from quorum.folders.described import FolderDescription
 from quorum.folders.files.patient_names import person_in_path
-from quorum.folders.settings import SETTINGS_FILE
-from quorum.folders.spellings import person_key
-from quorum.folders.voxels.duplicates import PerceptualHash, find_duplicates, image_hash
 from quorum.folders.voxels.survey import ImageSurveyor
 from quorum.images.dicom.series_info import VOLUME_MARK
+from quorum.images.duplicates import PerceptualHash, find_duplicates, image_hash
 from quorum.inference.description import ModelDescription
 from quorum.inference.preparation import read_new_image
+from quorum.names.spellings import person_key
 from quorum.results.prediction.ensembles import Ensemble
 
 IF_OTHER_PATIENTS = (

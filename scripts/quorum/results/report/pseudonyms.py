@@ -8,9 +8,9 @@ import pandas as pd
 
 from quorum.data.samples.fields import COMMON_FIELDS, LESION_FIELDS
 from quorum.data.samples.shards import SampleSet
-from quorum.folders.tables.personal_columns import identifying_columns
 from quorum.pages.private_names import PrivateNames
 from quorum.results.report.inputs import ReportInputs
+from quorum.spreadsheets.personal_columns import identifying_columns
 
 # These have one name in each cell.
 _ID_COLUMNS = r"(.*_)?(sample|patient|nearest)_id|case|series_?uid"

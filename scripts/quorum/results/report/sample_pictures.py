@@ -9,9 +9,9 @@ import numpy as np
 import pandas as pd
 
 from quorum.agreement.voting import reader_indices
+from quorum.cases.planes import Outline
 from quorum.core.arrays import Array, BoolArray, ReaderBits
 from quorum.data.samples.shards import CONSENSUS_VALUES, SampleSet
-from quorum.folders.preview.planes import Outline
 from quorum.images.burned_in_text import cover_text, cover_text_in_volume
 from quorum.images.display import LUNG, Display, best_slices, choose_display
 from quorum.images.instances import majority_instances

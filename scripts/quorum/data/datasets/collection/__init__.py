@@ -11,6 +11,7 @@ from typing import Annotated
 
 from pydantic import AfterValidator, Field
 
+from quorum.cases.settings import FolderSettings
 from quorum.core.errors import InputError
 from quorum.core.paths import CONFIG
 from quorum.core.settings import unique
@@ -19,7 +20,6 @@ from quorum.data.download.catalog import IdcCollection, read_catalog
 from quorum.data.samples.fields import CT_IMAGE, SampleField
 from quorum.data.samples.sample import MAX_READERS, ListedSample
 from quorum.data.samples.source import DATASETS, INDEX_TABLE
-from quorum.folders.settings import FolderSettings
 from quorum.images.legend import Legend, Structure
 
 

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import numpy as np
 
+from quorum.cases.grids import by_same_form
 from quorum.chest.lungs import read_lungs
 from quorum.chest.nodule_masks import MIN_DIAMETER_MM
 from quorum.chest.series.files import without_format
@@ -15,7 +16,6 @@ from quorum.data.datasets.lidc_scans.labels import balls_on_grid
 from quorum.data.datasets.lidc_scans.recipe import Ball
 from quorum.data.datasets.lidc_scans.scans import LungScan
 from quorum.data.samples.sample import ListedSample
-from quorum.folders.voxels.grids import by_same_form
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import read_image
 from quorum.images.lesions import equivalent_diameter_mm, split_components

@@ -7,6 +7,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from quorum.cases.settings import FolderSettings, read_settings
+from quorum.cases.shortcut_baseline import ShortcutBaseline
 from quorum.config.samples import LesionSelectionConfig, SamplesConfig
 from quorum.config.types import Shape, expand_path
 from quorum.core.errors import InputError
@@ -17,17 +19,15 @@ from quorum.core.yaml_files import Block
 from quorum.data.samples.fields import LESION_FIELDS, TEXT, SampleField
 from quorum.data.samples.sample import ImageSize, ListedSample, Sample
 from quorum.data.samples.source import DATASETS, FolderSize, SourceConfig
-from quorum.folders.issues.shortcut_baseline import ShortcutBaseline
-from quorum.folders.settings import FolderSettings, read_settings
 from quorum.images.legend import Channel, Legend, Structure
 
 if TYPE_CHECKING:
+    from quorum.cases.case import FolderCase
     from quorum.data.datasets.folder.lesions import LesionReader
     from quorum.data.datasets.folder.splits_file import SplitsFile
     from quorum.data.datasets.folder.study import UsedFiles
     from quorum.data.samples.context import ReadContext
     from quorum.data.samples.lesion import AnnotatedLesion
-    from quorum.folders.cases import FolderCase
     from quorum.folders.described import FolderDescription
 
 
@@ -36,8 +36,8 @@ class CaseSource(SourceConfig):
 
     def read_sample(self, listed: ListedSample, context: ReadContext) -> Sample:
         """Return an image with every reader's structures."""
+        from quorum.cases.case import FolderCase
         from quorum.data.datasets.folder.samples import read_case
-        from quorum.folders.cases import FolderCase
 
         sample = read_case(listed.recipe_as(FolderCase), self._series_root, context.images)
         if sample.repairs:
@@ -50,8 +50,8 @@ class CaseSource(SourceConfig):
 
     def measure(self, listed: ListedSample) -> ImageSize:
         """Return an image's size and spacing, from its headers."""
-        from quorum.folders.cases import FolderCase
-        from quorum.folders.voxels.reading import open_scans, read_grid
+        from quorum.cases.case import FolderCase
+        from quorum.cases.reading import open_scans, read_grid
         from quorum.images.orientation import find_orientation
 
         case = listed.recipe_as(FolderCase)
@@ -61,7 +61,7 @@ class CaseSource(SourceConfig):
 
     def private_files(self, listed: ListedSample) -> list[str]:
         """Return the paths and series UIDs of a sample's images and masks."""
-        from quorum.folders.cases import FolderCase
+        from quorum.cases.case import FolderCase
 
         return listed.recipe_as(FolderCase).all_files()
 
@@ -195,13 +195,13 @@ class FolderSource(FolderSettings, CaseSource):
 
     def editable_files(self, listed: ListedSample) -> list[Path]:
         """Return the files of a sample's images and masks."""
-        from quorum.folders.cases import FolderCase
+        from quorum.cases.case import FolderCase
 
         return listed.recipe_as(FolderCase).files_on_disk(self.require_root())
 
     def image_files(self, listed: ListedSample) -> list[Path]:
         """Return the files of a sample's images."""
-        from quorum.folders.cases import FolderCase
+        from quorum.cases.case import FolderCase
 
         case = listed.recipe_as(FolderCase)
         only_images = replace(case, masks=(), target_image=None, field_of_view=None)
@@ -209,7 +209,7 @@ class FolderSource(FolderSettings, CaseSource):
 
     def measure(self, listed: ListedSample) -> ImageSize:
         """Return an image's size and spacing."""
-        from quorum.folders.cases import FolderCase
+        from quorum.cases.case import FolderCase
 
         survey = self._description.surveys[listed.recipe_as(FolderCase).name]
         return ImageSize(survey.shape_vox, survey.spacing_mm)
@@ -227,7 +227,7 @@ class FolderSource(FolderSettings, CaseSource):
 
     def role_warnings(self) -> tuple[str, ...]:
         """Return the description's warnings, without their examples."""
-        from quorum.folders.issues.checks import without_example
+        from quorum.core.facts import without_example
         from quorum.folders.summary import channel_offers, label_warnings
 
         description = self._description
@@ -241,7 +241,7 @@ class FolderSource(FolderSettings, CaseSource):
 
     def shortcuts(self, listed: Sequence[ListedSample]) -> ShortcutBaseline | None:
         """Return how well the labels can be predicted from the files' size, site and the like."""
-        from quorum.folders.cases import FolderCase
+        from quorum.cases.case import FolderCase
         from quorum.folders.issues.shortcuts import find_shortcuts
 
         if self.cubes:

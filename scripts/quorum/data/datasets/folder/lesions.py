@@ -9,6 +9,16 @@ from typing import NamedTuple
 import numpy as np
 
 from quorum.agreement.voting import votes_for_majority
+from quorum.cases.as_scan import to_scan
+from quorum.cases.case import FolderCase
+from quorum.cases.reading import CaseMasks, open_scans, read_channels, read_masks, repairs_of
+from quorum.cases.settings import (
+    SETTINGS_FILE,
+    FolderSettings,
+    OpenQuestionError,
+    UnclearRolesError,
+    read_settings,
+)
 from quorum.config.samples import MAX_CUBE_SIDE_VOX, LesionSelectionConfig, SamplesConfig
 from quorum.config.types import Shape
 from quorum.core import advice
@@ -17,26 +27,10 @@ from quorum.core.errors import Dropped, DropReason, InputError, check_name
 from quorum.core.logs import LOG, progress
 from quorum.data.samples.lesion import AnnotatedLesion
 from quorum.data.samples.sample import MAX_READERS, WHOLE_SCAN, ListedSample
-from quorum.folders.cases import FolderCase
 from quorum.folders.described import FolderDescription
 from quorum.folders.description import describe_folder
 from quorum.folders.masks.numbered_lesions import are_labels_numbers, numbered_names
 from quorum.folders.parsers.declarations import read_declaration
-from quorum.folders.settings import (
-    SETTINGS_FILE,
-    FolderSettings,
-    OpenQuestionError,
-    UnclearRolesError,
-    read_settings,
-)
-from quorum.folders.voxels.as_scan import to_scan
-from quorum.folders.voxels.reading import (
-    CaseMasks,
-    open_scans,
-    read_channels,
-    read_masks,
-    repairs_of,
-)
 from quorum.images.geometry import Geometry
 from quorum.images.instances import Instance, match_instances
 from quorum.images.legend import HU, UNNAMED_STRUCTURE, Legend, Structure

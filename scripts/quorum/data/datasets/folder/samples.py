@@ -8,16 +8,8 @@ import numpy as np
 import pandas as pd
 from numpy.typing import ArrayLike
 
-from quorum.core.arrays import MAX_NAMED_READERS, Array, BoolArray, reader_dtype
-from quorum.core.errors import Dropped, InputError
-from quorum.core.logs import LOG
-from quorum.data.samples.fields import CT_IMAGE, TARGET, TEXT, SampleField, target_fields
-from quorum.data.samples.sample import ListedSample, Sample
-from quorum.folders.cases import FolderCase
-from quorum.folders.described import FolderDescription
-from quorum.folders.issues.shortcuts import with_acquisition
-from quorum.folders.tables.personal_columns import identifying_columns
-from quorum.folders.voxels.reading import (
+from quorum.cases.case import FolderCase
+from quorum.cases.reading import (
     CaseImage,
     CaseMasks,
     open_scans,
@@ -25,7 +17,14 @@ from quorum.folders.voxels.reading import (
     read_masks,
     repairs_of,
 )
-from quorum.folders.voxels.targets import read_target
+from quorum.cases.targets import read_target
+from quorum.core.arrays import MAX_NAMED_READERS, Array, BoolArray, reader_dtype
+from quorum.core.errors import Dropped, InputError
+from quorum.core.logs import LOG
+from quorum.data.samples.fields import CT_IMAGE, TARGET, TEXT, SampleField, target_fields
+from quorum.data.samples.sample import ListedSample, Sample
+from quorum.folders.described import FolderDescription
+from quorum.folders.issues.shortcuts import with_acquisition
 from quorum.images.intensities import (
     channel_scales,
     loses_values,
@@ -35,6 +34,7 @@ from quorum.images.intensities import (
 from quorum.images.label_map import LabelMap, LabelMapBuilder
 from quorum.images.legend import HU, Legend
 from quorum.images.scans import ScanIndex
+from quorum.spreadsheets.personal_columns import identifying_columns
 
 # ASSUME: a mask may reach beyond the image's values by a hundredth of its size (choice).
 _MAX_SHARE_WITHOUT_IMAGE = 0.01

@@ -9,14 +9,14 @@ from pathlib import Path
 
 from pydantic import BaseModel, Field, TypeAdapter, ValidationError
 
+from quorum.cases.case import FolderCase
+from quorum.cases.leaks import Membership, find_leaks
 from quorum.core.errors import DropReason, InputError, reading
 from quorum.core.files import sha256_text, write_text
 from quorum.core.logs import LOG
 from quorum.data.samples.sample import ListedSample
-from quorum.folders.cases import FolderCase
-from quorum.folders.issues.leaks import Membership, find_leaks
-from quorum.folders.names import image_stem, plain_name
-from quorum.folders.spellings import person_key
+from quorum.names.files import image_stem, plain_name
+from quorum.names.spellings import person_key
 
 SPLITS_FILE = "splits_final.json"
 

@@ -7,6 +7,8 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import NamedTuple
 
+from quorum.cases.outlines import file_of
+from quorum.cases.settings import FolderSettings, read_settings
 from quorum.config.cohort import SplitConfig
 from quorum.config.samples import MAX_SHARDS
 from quorum.core.content_digests import content_digest
@@ -21,13 +23,11 @@ from quorum.data.samples.source import FolderSize
 from quorum.folders.description import describe_folder
 from quorum.folders.file_table import FileTable, FolderQuery
 from quorum.folders.files import listing
-from quorum.folders.names import plain_name, published_part
 from quorum.folders.parsers.declarations import read_declaration
-from quorum.folders.parsers.outlines import file_of
-from quorum.folders.parsers.spreadsheets import find_spreadsheets
-from quorum.folders.settings import FolderSettings, read_settings
 from quorum.images.volume_files import detached_data_files
 from quorum.metrics.bootstrap import MIN_PATIENTS
+from quorum.names.files import plain_name, published_part
+from quorum.spreadsheets.reading import find_spreadsheets
 
 # ASSUME: a job of a few minutes reads this much (choice).
 _GB_PER_SHARD = 2

@@ -16,8 +16,8 @@ from quorum.core.table_schemas import column_names, load_schema
 from quorum.data.datasets.lidc.marks import AnnotationTables, marks_by_series, z_by_series
 from quorum.data.datasets.lidc.nodule_table import Grouping
 from quorum.data.datasets.lidc.reader_grouping import Action, Override, group_readers
-from quorum.folders.parsers.spreadsheets import read_user_table
 from quorum.images.contours import split_annotation_id
+from quorum.spreadsheets.reading import read_user_table
 
 # ASSUME: a point belongs to a nodule if it is in the bounding box of its contours, extended by
 # 3 mm, the size below which LIDC's readers only set a point (Armato 2011, doi 10.1118/1.3528204)

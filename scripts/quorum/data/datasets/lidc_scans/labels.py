@@ -13,10 +13,10 @@ from quorum.data.datasets._nodule_boxes import NoduleBoxes
 from quorum.data.datasets.lidc import pylidc_database
 from quorum.data.datasets.lidc.marks import enclosed_pixels, voxel_points
 from quorum.data.datasets.lidc.pylidc_grouping import group_series
-from quorum.folders.parsers.spreadsheets import read_user_table
 from quorum.images.contours import SliceContour, contours_by_annotation
 from quorum.images.geometry import Geometry, ball_box
 from quorum.images.scans import Raster
+from quorum.spreadsheets.reading import read_user_table
 
 _BALL_COLUMNS = ["x_mm", "y_mm", "z_mm", "diameter_mm"]
 

@@ -9,7 +9,7 @@ import pandas as pd
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError, reading
 from quorum.core.files import read_text
-from quorum.folders.parsers.spreadsheets import read_user_table
+from quorum.spreadsheets.reading import read_user_table
 
 COORDINATES = ["coordX", "coordY", "coordZ"]
 """The columns of a position: x, y and z in LPS [mm]."""

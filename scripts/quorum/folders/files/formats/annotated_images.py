@@ -8,10 +8,12 @@ from dataclasses import replace
 from itertools import chain, combinations
 from pathlib import Path, PurePosixPath
 
+from quorum.cases.outlines import CocoFile, file_of, is_yolo
 from quorum.core.errors import Dropped, InputError, reading
+from quorum.core.facts import joined
 from quorum.core.files import read_head, read_text
+from quorum.core.json_files import MALFORMED
 from quorum.core.logs import LOG
-from quorum.folders.facts import joined
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery, match_patterns, may_be_dicom
 from quorum.folders.files import layouts
 from quorum.folders.files.file_tree import find_masks
@@ -19,17 +21,15 @@ from quorum.folders.files.formats import annotations, dicom, nnunet
 from quorum.folders.files.formats.annotations import ImageIndex, find_files, part_in, stem_of
 from quorum.folders.files.grouping import CASE_FIELDS, RowsByCase, group_by_case
 from quorum.folders.files.layouts.name_clues import are_readers
-from quorum.folders.names import NUMBER, PART_NAME
 from quorum.folders.parsers import boxes
-from quorum.folders.parsers.declarations import MALFORMED
-from quorum.folders.parsers.outlines import CocoFile, file_of, is_yolo
-from quorum.folders.parsers.spreadsheets import sniff_csv
 from quorum.folders.sides import read_lateralities
 from quorum.folders.tables.box_table import BoxTable
 from quorum.folders.tables.labels import label_columns
 from quorum.folders.tables.side_columns import mentions_sides
 from quorum.folders.tables.table_join import Join
 from quorum.images.suffixes import IMAGE_SUFFIXES
+from quorum.names.files import NUMBER, PART_NAME
+from quorum.spreadsheets.reading import sniff_csv
 
 _VOC = re.compile(r"<annotation\b.*<bndbox>", re.DOTALL)
 _YOLO = re.compile(r"\A\s*(?=.*\.\d)[\d.]+(?:(?:[ \t]+-?[01][\d.e+-]*){2}){2,}[ \t\r]*$", re.M)

@@ -7,13 +7,13 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path, PurePosixPath
 from typing import NamedTuple
 
+from quorum.cases.outlines import POINT_SHAPES, CocoFile, read_coco, shape_kinds
 from quorum.core.errors import InputError, reading
 from quorum.core.files import read_head
+from quorum.core.json_files import MALFORMED, read_json_object
 from quorum.folders.file_table import FolderQuery
 from quorum.folders.files.layouts.name_clues import IMAGE_FOLDER
-from quorum.folders.names import PART_NAME, image_stem
-from quorum.folders.parsers.declarations import MALFORMED, read_json_object
-from quorum.folders.parsers.outlines import POINT_SHAPES, CocoFile, read_coco, shape_kinds
+from quorum.names.files import PART_NAME, image_stem
 
 _NUM_OPENED_FILES = 20
 # So many files are searched for a first annotation. Most images may have none.

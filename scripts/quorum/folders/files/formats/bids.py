@@ -4,7 +4,7 @@ import re
 from pathlib import Path
 
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
-from quorum.folders.names import image_stem, is_mask_name
+from quorum.names.files import image_stem, is_mask_name
 
 _SESSION = re.compile(r"(sub-[^_]+)(?:_ses-[^_]+)?")
 _MASK_WORD = re.compile(r"seg|ma?sk|label|lesion|roi|manual", re.IGNORECASE)

@@ -10,15 +10,19 @@ from typing import NamedTuple
 import numpy as np
 import pandas as pd
 
+from quorum.cases.case import FolderCase
+from quorum.cases.settings import SETTINGS_FILE, FolderSettings
 from quorum.core.errors import InputError
-from quorum.folders.cases import FolderCase
-from quorum.folders.facts import Fact
+from quorum.core.facts import Fact
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
-from quorum.folders.names import PART_NAME, image_stem, is_mask_name, stems_or_paths
-from quorum.folders.parsers.spreadsheets import CsvFile, Spreadsheet, column_name
-from quorum.folders.settings import SETTINGS_FILE, FolderSettings
-from quorum.folders.spellings import plain_number
-from quorum.folders.tables.columns import (
+from quorum.folders.tables.identifiers import LETTER
+from quorum.folders.tables.labels import find_findings
+from quorum.folders.tables.table_join import Join, agreed_key, join_fact, spelled_out_keys
+from quorum.images.legend import Structure
+from quorum.images.suffixes import IMAGE_SUFFIXES
+from quorum.names.files import PART_NAME, image_stem, is_mask_name, stems_or_paths
+from quorum.names.spellings import plain_number
+from quorum.spreadsheets.columns import (
     CLASS_COLUMNS,
     IMAGE_COLUMNS,
     KEY_COLUMNS,
@@ -28,11 +32,7 @@ from quorum.folders.tables.columns import (
     standard_columns,
     with_standard_names,
 )
-from quorum.folders.tables.identifiers import LETTER
-from quorum.folders.tables.labels import find_findings
-from quorum.folders.tables.table_join import Join, agreed_key, join_fact, spelled_out_keys
-from quorum.images.legend import Structure
-from quorum.images.suffixes import IMAGE_SUFFIXES
+from quorum.spreadsheets.reading import CsvFile, Spreadsheet, column_name
 
 _SUFFIXES = (*IMAGE_SUFFIXES, ".dcm")
 _SPECIAL_COLUMNS = ("image", "patient", "class", "part", "site")

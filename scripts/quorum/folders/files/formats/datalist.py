@@ -4,10 +4,10 @@ import os
 from pathlib import Path
 
 from quorum.core.errors import InputError, reading
+from quorum.core.json_files import read_json_object
 from quorum.core.yaml_files import Block
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
-from quorum.folders.names import image_stem
-from quorum.folders.parsers.declarations import read_json_object
+from quorum.names.files import image_stem
 
 _PARTS = ("training", "validation", "test", "testing")
 # A folder with more has a side file for each image.

@@ -8,6 +8,8 @@ from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
+from quorum.cases.label_files import looks_like_mask
+from quorum.cases.settings import OpenQuestionError, pattern_line
 from quorum.core.data_kinds import label_of
 from quorum.core.stand_ins import Identifier, hide
 from quorum.core.walking import UnusedFile, walk_files
@@ -23,15 +25,13 @@ from quorum.folders.files.dicom_index import DicomIndex, index_folder
 from quorum.folders.files.grouping import CASE_FIELDS
 from quorum.folders.files.pairing import find_case, unique_aliases
 from quorum.folders.masks import readers
-from quorum.folders.names import PART_NAME, published_part, visible_folders
-from quorum.folders.settings import OpenQuestionError, pattern_line
-from quorum.folders.spellings import person_key
-from quorum.folders.voxels.label_files import looks_like_mask
 from quorum.images.dicom.files import read_identity
 from quorum.images.dicom.image_kinds import is_cross_section
 from quorum.images.dicom.search import DicomFile, read_file
 from quorum.images.dicom.series_info import SeriesInfo, stored_uid
 from quorum.images.limits import BadFile
+from quorum.names.files import PART_NAME, published_part, visible_folders
+from quorum.names.spellings import person_key
 
 MASK = "mask"
 """Why a file isn't used in prediction: it is a mask."""

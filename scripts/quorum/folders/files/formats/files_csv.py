@@ -3,6 +3,8 @@
 import os
 import typing
 
+from quorum.cases.outlines import file_of
+from quorum.cases.patterns import WILDCARDS
 from quorum.core.errors import InputError, check_name
 from quorum.folders.file_table import (
     COLUMNS,
@@ -14,10 +16,8 @@ from quorum.folders.file_table import (
     Role,
     may_be_dicom,
 )
-from quorum.folders.parsers.outlines import file_of
-from quorum.folders.parsers.patterns import WILDCARDS
-from quorum.folders.parsers.spreadsheets import Spreadsheet, sniff_csv
-from quorum.folders.tables.columns import with_standard_names
+from quorum.spreadsheets.columns import with_standard_names
+from quorum.spreadsheets.reading import Spreadsheet, sniff_csv
 
 _CASE_COLUMNS = ("patient", "class", "part", "site")
 _YES = ("yes", "true", "1")

@@ -3,10 +3,10 @@
 import os
 import re
 
+from quorum.cases.settings import FolderSettings
 from quorum.core.errors import InputError
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery, match_patterns
 from quorum.folders.parsers.declarations import DATASET_JSON, NNDETECTION_FOLDER, read_declaration
-from quorum.folders.settings import FolderSettings
 
 _PARTS = {"Tr": "train", "Ts": "test"}
 CHANNEL_NUMBER = re.compile(r"(?<=.)_(\d{4})$")

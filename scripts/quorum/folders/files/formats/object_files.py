@@ -7,11 +7,11 @@ Example:
 import re
 from collections import Counter
 
+from quorum.cases.settings import FolderSettings
 from quorum.folders.file_table import FileTable, FolderQuery, match_patterns
 from quorum.folders.files.layouts.name_clues import are_readers
 from quorum.folders.files.name_patterns import literal
-from quorum.folders.names import NUMBER, PART_NAME
-from quorum.folders.settings import FolderSettings
+from quorum.names.files import NUMBER, PART_NAME
 
 _MASK = re.compile(r"(?P<parent>(?:[^/]+/)*)(?P<case>[^/]+)/masks/(?P<name>[^/]+)")
 

@@ -2,16 +2,16 @@
 
 from pathlib import Path
 
-from quorum.folders.facts import joined
+from quorum.core.facts import joined
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
 from quorum.folders.files import layouts
 from quorum.folders.files.file_tree import find_masks
 from quorum.folders.files.formats.annotations import find_foreign_format
-from quorum.folders.names import PART_NAME, is_mask_name, stems_or_paths
-from quorum.folders.parsers.spreadsheets import Spreadsheet
 from quorum.folders.tables.identifiers import Cases
 from quorum.folders.tables.labels import label_columns
 from quorum.folders.tables.table_join import find_join
+from quorum.names.files import PART_NAME, is_mask_name, stems_or_paths
+from quorum.spreadsheets.reading import Spreadsheet
 
 
 def list_files(query: FolderQuery) -> FileTable | None:

@@ -12,9 +12,9 @@ from quorum.core.errors import InputError
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
 from quorum.folders.files.formats.nnunet import CHANNEL_NUMBER
 from quorum.folders.files.series_channels import OTHER_CHANNELS
-from quorum.folders.names import SEPARATORS, image_stem, shared_folders, unique_plain_names
 from quorum.images.dicom.series_info import VOLUME_MARK
 from quorum.images.image_files import read_header
+from quorum.names.files import SEPARATORS, image_stem, shared_folders, unique_plain_names
 
 UNNAMED_CHANNEL = "image"
 """What training calls the only channel of images that don't name it."""

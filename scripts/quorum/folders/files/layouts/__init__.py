@@ -9,6 +9,7 @@ offers.py suggests patterns.
 from collections.abc import Callable, Iterable, Sequence
 from typing import TypeAlias
 
+from quorum.cases.settings import FolderSettings
 from quorum.folders.file_table import FileTable, FolderQuery, match_patterns
 from quorum.folders.files.file_tree import FileTree
 from quorum.folders.files.layouts import (
@@ -18,7 +19,6 @@ from quorum.folders.files.layouts import (
     mask_suffixes,
     masks_only,
 )
-from quorum.folders.settings import FolderSettings
 
 # ASSUME: a layout fits if it leaves at most one file unmatched, or one per ten matched (choice).
 _MAX_UNMATCHED_SHARE = 0.1

@@ -12,6 +12,7 @@ Examples:
 
 from collections.abc import Iterable
 
+from quorum.cases.settings import FolderSettings
 from quorum.folders.files.file_tree import FileGroups, FileTree, TreeFile, files_in
 from quorum.folders.files.layouts.name_clues import (
     MAX_DISTINCT_NAMES,
@@ -20,8 +21,7 @@ from quorum.folders.files.layouts.name_clues import (
     has_reserved_folder,
 )
 from quorum.folders.files.name_patterns import LAST_WORD, literal, with_wildcard
-from quorum.folders.names import SEPARATORS, is_mask_name
-from quorum.folders.settings import FolderSettings
+from quorum.names.files import SEPARATORS, is_mask_name
 
 
 def propose(tree: FileTree) -> FolderSettings | None:

@@ -7,10 +7,10 @@ Examples:
 
 from collections import Counter
 
+from quorum.cases.settings import FolderSettings
 from quorum.folders.files.file_tree import FileTree, stems_of
 from quorum.folders.files.layouts.name_clues import has_class_folders
-from quorum.folders.names import is_mask_name
-from quorum.folders.settings import FolderSettings
+from quorum.names.files import is_mask_name
 
 
 def propose(tree: FileTree) -> FolderSettings | None:

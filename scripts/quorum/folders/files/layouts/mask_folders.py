@@ -8,6 +8,7 @@ Examples:
 
 import re
 
+from quorum.cases.settings import FolderSettings
 from quorum.folders.files.file_tree import FileTree, files_in, stems_of
 from quorum.folders.files.layouts.name_clues import (
     IMAGE_FOLDER,
@@ -16,8 +17,7 @@ from quorum.folders.files.layouts.name_clues import (
     are_patients,
 )
 from quorum.folders.files.name_patterns import pair_stems, with_wildcard
-from quorum.folders.names import MASK_WORD
-from quorum.folders.settings import FolderSettings
+from quorum.names.files import MASK_WORD
 
 _MASK_FOLDER = re.compile(rf"(?:{MASK_WORD})(?:[_ -].+)?", re.IGNORECASE)
 

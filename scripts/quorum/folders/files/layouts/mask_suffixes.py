@@ -9,6 +9,7 @@ Examples:
 import re
 from collections.abc import Sequence
 
+from quorum.cases.settings import FolderSettings
 from quorum.folders.files.file_tree import FileGroups, FileTree, TreeFile, files_in, stems_of
 from quorum.folders.files.layouts.name_clues import (
     MAX_DISTINCT_NAMES,
@@ -16,8 +17,7 @@ from quorum.folders.files.layouts.name_clues import (
     has_class_folders,
 )
 from quorum.folders.files.name_patterns import added_suffix, mask_stem_patterns
-from quorum.folders.names import is_mask_name
-from quorum.folders.settings import FolderSettings
+from quorum.names.files import is_mask_name
 
 _LETTER = re.compile(r"[^\W\d_]")
 

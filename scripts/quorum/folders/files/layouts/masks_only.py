@@ -9,11 +9,11 @@ Examples:
 
 import re
 
+from quorum.cases.settings import FolderSettings
 from quorum.folders.files.file_tree import FileTree, stems_of
 from quorum.folders.files.layouts.case_files import group_by_template, without_case
 from quorum.folders.files.layouts.name_clues import are_case_ids, are_patients, are_readers
 from quorum.folders.files.name_patterns import with_wildcard
-from quorum.folders.settings import FolderSettings
 
 _NUM_CHECKED_FOLDERS = 8
 _NUMBERED_NAME = re.compile(r"\D*\d+")

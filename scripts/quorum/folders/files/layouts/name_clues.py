@@ -4,7 +4,7 @@ import re
 from collections.abc import Collection, Iterable
 
 from quorum.folders.files.file_tree import FileTree
-from quorum.folders.names import MASK_WORD, PART_NAME
+from quorum.names.files import MASK_WORD, PART_NAME
 
 IMAGE_FOLDER = re.compile(r"images?|imgs?|scans?|volumes?", re.IGNORECASE)
 MAX_DISTINCT_NAMES = 200

@@ -10,8 +10,8 @@ from quorum.core.arrays import Array, FloatArray
 from quorum.core.errors import InputError, check_name
 from quorum.data.datasets.lidc.ratings import DROPPED, RULES, SUSPICIOUS, UNSUSPICIOUS
 from quorum.data.samples.shards import SampleSet
-from quorum.folders.parsers.findings import NO_FINDING, split_findings
-from quorum.folders.tables.class_names import class_order, positive_last
+from quorum.names.classes import class_order, positive_last
+from quorum.names.findings import NO_FINDING, split_findings
 
 _FIX = (
     "set task.label in your training settings to the column, or columns, that the classifier "

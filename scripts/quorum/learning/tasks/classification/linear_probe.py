@@ -9,7 +9,6 @@ import torch
 
 from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.core.errors import InputError
-from quorum.folders.tables.class_names import healthy_classes
 from quorum.learning.networks.blocks.added_inputs import CLINICAL_PREFIX
 from quorum.learning.networks.dinov2_probe.model import LesionProbe
 from quorum.learning.tasks.classification.calibration import ClassificationCalibration
@@ -26,6 +25,7 @@ from quorum.learning.training.fine_tuning import load_start
 from quorum.learning.training.fit import TrainingData, TrainingResult
 from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.records import TrainingStatistics
+from quorum.names.classes import healthy_classes
 
 # ASSUME: in the training sets of COVID-CT and BUSI, 10 and 100 cross-validated alike, 1000 worse.
 _PENALTY = 100

@@ -25,7 +25,6 @@ from quorum.core.arrays import FloatArray, IntArray
 from quorum.core.logs import LOG
 from quorum.core.table_schemas import column_names
 from quorum.data.samples.shards import SampleSet
-from quorum.folders.tables.class_names import healthy_classes
 from quorum.inference import diagnostic_measures
 from quorum.inference.class_thresholds import predict_classes
 from quorum.inference.class_windows import WindowPooling, window_starts
@@ -52,6 +51,7 @@ from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.store import Store, Stores
 from quorum.learning.training.task import AnyTask, Metrics, Task, TrainingContext
 from quorum.metrics.classification import weighted_auc
+from quorum.names.classes import healthy_classes
 
 # A class that all training samples have would get the weight 0, whose logarithm is infinite.
 _MIN_CLASS_WEIGHT = 1e-3

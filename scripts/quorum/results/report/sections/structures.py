@@ -3,7 +3,7 @@
 import pandas as pd
 
 from quorum.agreement.summarizing import estimate_mean
-from quorum.folders.facts import joined
+from quorum.core.facts import joined
 from quorum.pages.formatting import Record
 from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section

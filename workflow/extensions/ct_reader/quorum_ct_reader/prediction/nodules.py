@@ -11,17 +11,17 @@ from typing import IO, NamedTuple
 import numpy as np
 from markupsafe import Markup
 
+from quorum.cases import reading as folder_reading
+from quorum.cases.as_scan import mask_on_grid
+from quorum.cases.case import FolderCase
+from quorum.cases.reading import CaseImage
+from quorum.cases.writing import NewMask
 from quorum.chest.positions import position_in_scan
 from quorum.chest.series.opening import open_files, open_series
 from quorum.core.arrays import Array
 from quorum.core.errors import Dropped, InputError
 from quorum.core.logs import collecting_warnings
 from quorum.core.tables import Row
-from quorum.folders.cases import FolderCase
-from quorum.folders.voxels import reading as folder_reading
-from quorum.folders.voxels.as_scan import mask_on_grid
-from quorum.folders.voxels.reading import CaseImage
-from quorum.folders.voxels.writing import NewMask
 from quorum.images.display import LUNG
 from quorum.images.geometry import cube_geometry
 from quorum.images.legend import HU, Channel, Legend, Structure

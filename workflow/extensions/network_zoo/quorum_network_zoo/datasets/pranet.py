@@ -7,11 +7,11 @@ from typing import ClassVar
 
 from pydantic import PositiveInt, PrivateAttr
 
+from quorum.cases.settings import FolderSettings
 from quorum.core.errors import InputError
 from quorum.data.datasets.folder import CaseSource
 from quorum.data.samples.sample import ListedSample
 from quorum.data.samples.source import DATASETS
-from quorum.folders.settings import FolderSettings
 from quorum.images.legend import UNNAMED_STRUCTURE, Legend
 
 TRAINING_FOLDER = "TrainDataset"
@@ -60,7 +60,7 @@ class PraNetSource(CaseSource):
 
     def editable_files(self, listed: ListedSample) -> list[Path]:
         """Return the files of a sample's image and mask."""
-        from quorum.folders.cases import FolderCase
+        from quorum.cases.case import FolderCase
 
         return listed.recipe_as(FolderCase).files_on_disk(self._training_folder())
 

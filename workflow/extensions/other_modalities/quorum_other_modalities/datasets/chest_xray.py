@@ -119,7 +119,7 @@ class ChestXRaySource(SourceConfig):
 
     def _read_entries(self, root: Path) -> list[_Entry]:
         """Read the collection's official table, or else the labels.csv of a republished part."""
-        from quorum.folders.parsers.spreadsheets import read_user_table
+        from quorum.spreadsheets.reading import read_user_table
 
         if official_tables := sorted(root.glob("Data_Entry_2017*.csv")):
             table = read_user_table(official_tables[0], ("Image Index", "Finding Labels"))

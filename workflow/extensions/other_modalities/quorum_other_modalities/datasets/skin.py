@@ -55,7 +55,7 @@ class SkinSource(SourceConfig):
         """Return one sample per photograph. Those of one lesion stay together."""
         import pandas as pd
 
-        from quorum.folders.parsers.spreadsheets import read_user_table
+        from quorum.spreadsheets.reading import read_user_table
 
         root = self.require_root()
         metadata = read_user_table(_find_metadata(root), _COLUMNS)

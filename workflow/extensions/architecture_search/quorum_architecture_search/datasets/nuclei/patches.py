@@ -15,9 +15,9 @@ from skimage.draw import polygon
 from quorum.core.arrays import Array, BoolArray
 from quorum.core.errors import InputError, reading
 from quorum.core.walking import list_data_files
+from quorum.core.xml_files import read_xml
 from quorum.data.samples.sample import ListedSample
 from quorum.data.splits.split import TRAINING_PART, fold_name
-from quorum.folders.parsers.boxes import read_xml
 from quorum.images.usable_files import read_usable_image
 from quorum_architecture_search.datasets.nuclei.monuseg_split import TEST_IMAGES, TRAINING_IMAGES
 

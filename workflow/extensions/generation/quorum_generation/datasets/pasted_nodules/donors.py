@@ -9,7 +9,7 @@ import pandas as pd
 
 from quorum.core.errors import InputError
 from quorum.data.datasets.lidc_scans.labels import pylidc_textures
-from quorum.folders.parsers.spreadsheets import read_user_table
+from quorum.spreadsheets.reading import read_user_table
 from quorum_generation.datasets.pasted_nodules.settings import (
     CopyRecipe,
     NodulePool,

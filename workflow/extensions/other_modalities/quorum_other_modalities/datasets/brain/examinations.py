@@ -9,15 +9,15 @@ from typing import NamedTuple
 
 import pandas as pd
 
+from quorum.cases.case import ONLY_READER, FolderCase, MaskSource
 from quorum.core.errors import DropReason, InputError
-from quorum.folders.cases import ONLY_READER, FolderCase, MaskSource
 from quorum.folders.file_table import FolderQuery
 from quorum.folders.files.dicom_index import DicomIndex, index_folder
 from quorum.folders.files.dicom_masks import segment_rows
 from quorum.folders.files.grouping import mask_source
 from quorum.folders.masks.segments import fill_absent, match_segment
-from quorum.folders.names import plain_name
 from quorum.images.legend import RELATIVE, Channel, Legend, Structure
+from quorum.names.files import plain_name
 from quorum_other_modalities.datasets.brain.regions import REGIONS
 
 # The other channels are moved onto the grid of the first.

@@ -52,8 +52,8 @@ class FundusSource(CaseSource):
 
     def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
         """Return one sample per photograph. Both eyes of a child stay together."""
+        from quorum.cases.case import FolderCase, MaskSource
         from quorum.data.datasets.folder.samples import to_listed
-        from quorum.folders.cases import FolderCase, MaskSource
 
         root = self.root_folder or tables[DOWNLOADED_FILES]
         paths = sorted(root.rglob("Image_*.jpg"))

@@ -12,10 +12,10 @@ from pydicom.data import get_testdata_file
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import Dropped, InputError
 from quorum.data.samples.sample import ListedSample
-from quorum.folders.names import plain_name
 from quorum.images.dicom.files import read_dicom
 from quorum.images.limits import BadFile
 from quorum.images.parse_errors import PARSE_ERRORS
+from quorum.names.files import plain_name
 
 # ASSUME: an ECG's waves lie between 1 and 64 Hz (choice).
 FREQUENCIES_HZ = np.geomspace(64, 1, 32)

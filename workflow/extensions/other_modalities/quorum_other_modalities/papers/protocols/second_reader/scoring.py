@@ -7,9 +7,9 @@ import numpy as np
 import pandas as pd
 from scipy import ndimage
 
+from quorum.cases.case import FolderCase
 from quorum.core.arrays import Array, BoolArray
 from quorum.data.samples.source import DATASETS
-from quorum.folders.cases import FolderCase
 from quorum.images.image_files import read_image
 from quorum.metrics.bootstrap import Bootstrap
 from quorum.metrics.overlap import dice

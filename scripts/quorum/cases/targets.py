@@ -7,10 +7,10 @@ from pathlib import Path
 import numpy as np
 import scipy  # Loads its parts on first use.
 
+from quorum.cases.case import FolderCase
+from quorum.cases.grids import by_same_form
+from quorum.cases.reading import CaseImage, read_channels
 from quorum.core.errors import Dropped
-from quorum.folders.cases import FolderCase
-from quorum.folders.voxels.grids import by_same_form
-from quorum.folders.voxels.reading import CaseImage, read_channels
 from quorum.images.geometry import Geometry
 from quorum.images.orientation import Orientation, orientation_to
 from quorum.images.usable_files import require_same_grid

@@ -10,13 +10,13 @@ import numpy as np
 import scipy  # Loads its parts on first use.
 from PIL import Image
 
+from quorum.cases.case import MaskSource
+from quorum.cases.instance_files import read_instance_classes
+from quorum.cases.mask_pixels import read_mask_pixels
+from quorum.cases.outlines import IGNORED, NamedLabel, has_outlines, read_outlines
+from quorum.cases.soft_masks import WHITE, SoftMaskThreshold, SoftValues, are_soft
 from quorum.core.arrays import Array, distinct_values
 from quorum.core.errors import Dropped
-from quorum.folders.cases import MaskSource
-from quorum.folders.parsers.declarations import read_instance_classes
-from quorum.folders.parsers.outlines import IGNORED, NamedLabel, has_outlines, read_outlines
-from quorum.folders.parsers.soft_masks import WHITE, SoftMaskThreshold, SoftValues, are_soft
-from quorum.folders.voxels.mask_pixels import read_mask_pixels
 from quorum.images import tiff_files
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_raster_image, write_volume

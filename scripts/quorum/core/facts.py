@@ -30,3 +30,8 @@ def joined(texts: Iterable[str], limit: int = _MAX_NAMED) -> str:
     items = list(texts)
     more = f" and {len(items) - limit} more" if len(items) > limit else ""
     return ", ".join(items[:limit]) + more
+
+
+def without_example(warning: str) -> str:
+    """Return a warning without the file or case that it names, for pages that are shared."""
+    return warning.partition(", such as ")[0]

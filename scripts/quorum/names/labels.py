@@ -3,7 +3,7 @@
 import re
 from collections.abc import Callable, Collection, Hashable
 
-from quorum.folders.spellings import spelling_key
+from quorum.names.spellings import spelling_key
 
 # Abbreviations as in `Kidney_L`, the nomenclature of radiotherapy (AAPM TG-263).
 _SIDES = {"l": "left", "lt": "left", "r": "right", "rt": "right"}

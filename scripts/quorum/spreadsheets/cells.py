@@ -5,8 +5,8 @@ import re
 from collections.abc import Collection, Iterable, Sequence
 from typing import Literal, TypeAlias
 
-from quorum.folders.cases import CaseLabel
-from quorum.folders.spellings import plain_number, spelling_key
+from quorum.cases.case import CaseLabel
+from quorum.names.spellings import plain_number, spelling_key
 
 Mark: TypeAlias = Literal["positive", "negative", "unknown", "blank", "-1"]
 """What a cell says about a finding. The meaning of the last two depends on its column."""

@@ -7,10 +7,10 @@ from typing import Literal, NamedTuple, TypeAlias
 
 import numpy as np
 
+from quorum.cases.label_files import LabelFile
+from quorum.cases.outlines import has_outlines
 from quorum.core.arrays import Array, FloatArray, IntArray, paste
 from quorum.core.errors import Dropped
-from quorum.folders.parsers.outlines import has_outlines
-from quorum.folders.voxels.label_files import LabelFile
 from quorum.images.geometry import Geometry, flip_array
 from quorum.images.image_files import as_itk
 from quorum.images.itk import import_itk

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 from markupsafe import Markup
 
+from quorum.cases.case import FolderCase
 from quorum.core.arrays import Array, FloatArray
-from quorum.folders.cases import FolderCase
 from quorum.images.burned_in_text import cover_text
 from quorum.images.display import Display, best_slices, choose_display
 from quorum.images.geometry import Geometry
@@ -27,7 +27,7 @@ from quorum.pages.pictures import (
 )
 
 if TYPE_CHECKING:
-    from quorum.folders.voxels.reading import CaseMasks
+    from quorum.cases.reading import CaseMasks
 
 _SIDE_PX = 320
 _OBJECTS_SIDE_PX = 640

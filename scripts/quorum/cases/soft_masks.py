@@ -14,6 +14,10 @@ import scipy  # Loads its parts on first use.
 from quorum.core.arrays import Array, distinct_values
 
 WHITE = 255
+# What programs write for "inside" in a binary mask. Beside other labels, it can mean "unknown".
+FULL_VALUES = frozenset({WHITE, 65535})
+BINARY_LABELS = frozenset({1, *FULL_VALUES})
+"""The labels that all mean "inside" in a binary mask."""
 
 Scale: TypeAlias = float | Literal["logits"]
 """The value that stands for a probability of 1, or `logits`."""

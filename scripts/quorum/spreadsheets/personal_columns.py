@@ -2,7 +2,7 @@
 
 import pandas as pd
 
-from quorum.folders.tables.columns import (
+from quorum.spreadsheets.columns import (
     CLASS_COLUMNS,
     CLINICAL_COLUMNS,
     ID_COLUMNS,

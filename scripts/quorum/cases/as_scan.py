@@ -3,10 +3,10 @@
 import numpy as np
 import pandas as pd
 
+from quorum.cases.case import FolderCase
+from quorum.cases.grids import from_canonical
+from quorum.cases.reading import CaseImage
 from quorum.core.arrays import BoolArray, paste
-from quorum.folders.cases import FolderCase
-from quorum.folders.voxels.grids import from_canonical
-from quorum.folders.voxels.reading import CaseImage
 from quorum.images.geometry import Geometry
 from quorum.images.mask import Mask
 from quorum.images.padding import OUTSIDE_HU

@@ -7,15 +7,15 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TypeAlias
 
+from quorum.cases.patterns import names_match
+from quorum.cases.settings import FolderSettings, OpenQuestionError, StructureRule
+from quorum.cases.soft_masks import BINARY_LABELS
 from quorum.core.errors import InputError
-from quorum.folders.masks.label_names import spellings_of
-from quorum.folders.masks.structures import BINARY_LABELS
-from quorum.folders.names import natural_order
-from quorum.folders.parsers.patterns import names_match
-from quorum.folders.settings import FolderSettings, OpenQuestionError, StructureRule
 from quorum.images.legend import FIRST_COLOUR, Structure, format_label
 from quorum.images.mask import Mask
 from quorum.metrics.overlap import dice_of_counts
+from quorum.names.files import natural_order
+from quorum.names.labels import spellings_of
 
 MaskKey: TypeAlias = int | str
 """A label in a model's label maps, or the name of one of its files or segments."""

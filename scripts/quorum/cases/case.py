@@ -8,14 +8,14 @@ from itertools import chain
 from pathlib import Path
 from typing import Literal, NamedTuple, TypeAlias
 
+from quorum.cases.instance_files import instances_file
+from quorum.cases.soft_masks import SoftMaskThreshold
 from quorum.core.data_kinds import DataKind
 from quorum.core.errors import Dropped, DropReason
-from quorum.folders.parsers.declarations import instances_file
-from quorum.folders.parsers.findings import split_findings
-from quorum.folders.parsers.soft_masks import SoftMaskThreshold
 from quorum.images.legend import Channel, Legend
 from quorum.images.points import Point
 from quorum.images.suffixes import IMAGE_SUFFIXES
+from quorum.names.findings import split_findings
 
 CaseLabel: TypeAlias = str | int | float
 Coding: TypeAlias = Literal["labels", "colours", "SEG", "RTSTRUCT", "boxes"]
@@ -224,7 +224,7 @@ class FolderCase:
     def files_on_disk(self, root: Path) -> list[Path]:
         """Return the files that it is read from. `series_files` are relative to `root`."""
         # These import the readers of all formats, which the steps after make_samples don't need.
-        from quorum.folders.parsers.outlines import file_of
+        from quorum.cases.outlines import file_of
         from quorum.images.tiff_files import side_files
         from quorum.images.volume_files import detached_data_files
 

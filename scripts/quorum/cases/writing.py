@@ -7,13 +7,13 @@ from typing import Literal, NamedTuple
 import numpy as np
 from pydicom.dataset import Dataset
 
+from quorum.cases.label_files import write_labels
+from quorum.cases.soft_masks import WHITE
 from quorum.core.advice import install_package
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, paste
 from quorum.core.errors import InputError
 from quorum.core.files import safe_file_name
 from quorum.core.logs import LOG
-from quorum.folders.parsers.soft_masks import WHITE
-from quorum.folders.voxels.label_files import write_labels
 from quorum.images.dicom_masks.sources import image_header, scan_headers
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_volume

@@ -5,8 +5,8 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from quorum.core.errors import DropReason
-from quorum.folders.names import natural_order
-from quorum.folders.voxels.duplicates import join_duplicates
+from quorum.images.duplicates import join_duplicates
+from quorum.names.files import natural_order
 
 HELD_OUT_ELSEWHERE = "held out elsewhere"
 

@@ -10,10 +10,10 @@ from typing import Annotated, Literal, Never, Self, TypeAlias
 import yaml
 from pydantic import AfterValidator, BeforeValidator, Field, PositiveFloat
 
+from quorum.cases.patterns import PatternEntry, parse_pattern
 from quorum.core.errors import InputError
 from quorum.core.settings import Settings
 from quorum.core.user_regex import UserRegex
-from quorum.folders.parsers.patterns import PatternEntry, parse_pattern
 from quorum.images.legend import BoxUnits, colour_label
 
 SETTINGS_FILE = "quorum.yaml"

@@ -8,8 +8,8 @@ from collections.abc import Iterable, Sequence
 
 import pandas as pd
 
-from quorum.folders.names import published_part
-from quorum.folders.parsers.spreadsheets import column_name
+from quorum.names.files import published_part
+from quorum.spreadsheets.reading import column_name
 
 _ID = "(id|uid|no|nr|num|number|nummer|code|key|identifier)"
 _FILE = "(file)?(path|name)?s?"

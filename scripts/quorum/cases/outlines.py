@@ -23,8 +23,8 @@ from PIL.PngImagePlugin import PngImageFile
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
 from quorum.core.errors import Dropped, InputError
 from quorum.core.files import read_text
+from quorum.core.json_files import MALFORMED, read_json_object
 from quorum.core.yaml_files import Block
-from quorum.folders.parsers.declarations import MALFORMED, read_json_object
 from quorum.images.dicom.images_2d import split_frame_path
 from quorum.images.limits import BadFile, check_size
 

@@ -15,14 +15,9 @@ import numpy as np
 import pandas as pd
 import scipy  # Loads its parts on first use.
 
-from quorum.core.arrays import Array, BoolArray, distinct_values
-from quorum.core.errors import Dropped
-from quorum.core.logs import LOG
-from quorum.folders.cases import FolderCase, MaskSource, UnusableMask
-from quorum.folders.names import image_suffix
-from quorum.folders.parsers.outlines import has_outlines
-from quorum.folders.voxels.channel_registration import ChannelRegistration
-from quorum.folders.voxels.grids import (
+from quorum.cases.case import FolderCase, MaskSource, UnusableMask
+from quorum.cases.channel_registration import ChannelRegistration
+from quorum.cases.grids import (
     CaseGrid,
     channels_on_grid,
     enclosing_grid,
@@ -30,7 +25,11 @@ from quorum.folders.voxels.grids import (
     labels_on_grid,
     resample_labels,
 )
-from quorum.folders.voxels.label_files import LabelFile, read_labels
+from quorum.cases.label_files import LabelFile, read_labels
+from quorum.cases.outlines import has_outlines
+from quorum.core.arrays import Array, BoolArray, distinct_values
+from quorum.core.errors import Dropped
+from quorum.core.logs import LOG
 from quorum.images.channel_names import in_order_of
 from quorum.images.dicom.files import SliceHeader, read_identity, referenced_series_uid
 from quorum.images.dicom.frame_sets import FrameKey, frame_keys
@@ -57,6 +56,7 @@ from quorum.images.whole_series import (
     series_slices,
     uneven_slices,
 )
+from quorum.names.files import image_suffix
 
 Headers: TypeAlias = Mapping[str, Geometry]
 """The geometry of files, by their paths."""

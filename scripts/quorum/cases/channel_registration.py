@@ -5,9 +5,9 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from quorum.cases.case import FolderCase
 from quorum.core.arrays import Array
 from quorum.core.errors import Dropped, InputError
-from quorum.folders.cases import FolderCase
 from quorum.images.dicom.files import read_identity
 from quorum.images.geometry import Geometry
 from quorum.images.limits import BadFile

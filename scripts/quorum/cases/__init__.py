@@ -1,0 +1,1 @@
+"""A stated data set, and how to load its cases."""

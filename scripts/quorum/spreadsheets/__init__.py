@@ -1,0 +1,1 @@
+"""Users' tables: their files, and what their headers and cells mean."""
