@@ -18,6 +18,7 @@ from quorum.core.command_line import run_step
 import pandas as pd
 from pydantic import ValidationError
 
+from quorum.cases.aliases import find_case, with_written_names
 from quorum.cases.case import FolderCase, MaskSource
 from quorum.cases.settings import OpenQuestionError, read_settings
 from quorum.core.errors import InputError, reading
@@ -36,7 +37,6 @@ from quorum.data.samples.sample import ListedSample
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.samples.source import SourceConfig
 from quorum.data.splits.split import TEST_PART, samples_of
-from quorum.folders.files.pairing import find_case, with_written_names
 from quorum.images.image_files import read_header
 from quorum.images.volume_files import is_nifti
 from quorum.names.files import image_stem, plain_name

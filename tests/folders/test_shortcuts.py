@@ -6,9 +6,9 @@ import pytest
 from labelled_folders import describe, photo, save_labelled
 from sample_steps import make_data_set
 
+from quorum.cases.shortcuts import measure_shortcuts
 from quorum.core.tables import read_table, write_table
 from quorum.data.samples.checks import SHORTCUT_ACCURACY
-from quorum.folders.issues.shortcuts import measure_shortcuts
 from quorum.folders.summary import summarize
 
 

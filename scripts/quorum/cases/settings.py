@@ -1,9 +1,10 @@
 """What a user can say about a folder, in its file quorum.yaml."""
 
+import json
 import math
 import os
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Annotated, Literal, Never, Self, TypeAlias
 
@@ -370,3 +371,10 @@ def pattern_line(key: str, entries: Sequence[PatternEntry]) -> str:
         list(entries), default_flow_style=True, sort_keys=False, allow_unicode=True, width=math.inf
     ).strip()
     return f"{key}: {text[1:-1] if len(entries) == 1 else text}"
+
+
+def rename_line(new_names: Mapping[str, str | None], settings: FolderSettings) -> str:
+    """Return the line of a quorum.yaml that renames some classes, besides those that it does."""
+    earlier = (settings.rename_classes or {}).items()
+    renamed = {old: new and new_names.get(new, new) for old, new in earlier} | dict(new_names)
+    return f"rename_classes: {json.dumps(renamed, ensure_ascii=False)}"

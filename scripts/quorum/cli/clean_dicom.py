@@ -8,6 +8,7 @@ import numpy as np
 from pydicom.dataset import Dataset, FileDataset, FileMetaDataset
 from pydicom.pixels.processing import apply_color_lut
 
+from quorum.cases.outside_files import warn_of_outside_files
 from quorum.core.arrays import Array
 from quorum.core.errors import InputError
 from quorum.core.files import remove
@@ -17,7 +18,6 @@ from quorum.core.provenance import step
 from quorum.core.pseudonyms import Pseudonyms, as_private_as
 from quorum.core.tables import Row, write_table
 from quorum.core.walking import UnusedFile, unreadable_among, walk, warn_of_unreadable
-from quorum.folders.file_table import warn_of_outside_files
 from quorum.images.burned_in_text import has_text
 from quorum.images.dicom.files import read_dicom
 from quorum.images.dicom.limits import check_bounds

@@ -14,8 +14,10 @@ from functools import partial
 from pathlib import Path
 
 from quorum.cases import matching
+from quorum.cases.aliases import case_aliases, find_case
 from quorum.cases.case import FolderCase, MaskSource
 from quorum.cases.matching import MaskKey, Matches
+from quorum.cases.outside_files import warn_of_outside_files
 from quorum.cases.reading import image_frames, known_labels, open_scans, read_grid, read_masks
 from quorum.cases.settings import (
     SETTINGS_FILE,
@@ -32,19 +34,13 @@ from quorum.core.walking import warn_of_unreadable
 from quorum.folders import model_objects
 from quorum.folders.described import FolderDescription
 from quorum.folders.draft import split_segments
-from quorum.folders.file_table import (
-    FolderQuery,
-    match_patterns,
-    unsupported_format_error,
-    warn_of_outside_files,
-)
+from quorum.folders.file_table import FolderQuery, match_patterns, unsupported_format_error
 from quorum.folders.files import trials
 from quorum.folders.files.dicom_index import index_folder
 from quorum.folders.files.dicom_masks import segment_rows
 from quorum.folders.files.formats import annotations
 from quorum.folders.files.formats.annotated_images import AnnotatedImages
 from quorum.folders.files.grouping import mask_source
-from quorum.folders.files.pairing import case_aliases, find_case
 from quorum.folders.issues.checks import check_instances
 from quorum.folders.masks import boxes
 from quorum.folders.masks.binary_instances import mark_binary_masks

@@ -11,15 +11,17 @@ import pandas as pd
 
 from quorum.cases.case import FolderCase
 from quorum.cases.leaks import Membership, find_leaks
+from quorum.cases.outside_files import outside_files, outside_warning
 from quorum.cases.reading import read_masks
 from quorum.cases.settings import FolderSettings
 from quorum.cases.shortcut_baseline import ShortcutBaseline
+from quorum.cases.shortcuts import find_shortcuts
 from quorum.core.errors import DropReason
 from quorum.core.facts import Fact
 from quorum.core.walking import UnusedFile
-from quorum.folders.file_table import FileTable, outside_files, outside_warning
+from quorum.folders.file_table import FileTable
 from quorum.folders.issues import checks
-from quorum.folders.issues.shortcuts import find_shortcuts, with_acquisition
+from quorum.folders.issues.acquisition import with_acquisition
 from quorum.folders.masks import channels
 from quorum.folders.voxels.survey import (
     CaseSurvey,

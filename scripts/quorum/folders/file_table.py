@@ -5,7 +5,7 @@ import functools
 import os
 import re
 import unicodedata
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Literal, TypeAlias
@@ -13,13 +13,11 @@ from typing import Literal, TypeAlias
 import pandas as pd
 
 from quorum.cases.case import CaseLabel, Coding
-from quorum.cases.outlines import file_of
 from quorum.cases.patterns import WILDCARDS, Pattern, parse_pattern
 from quorum.cases.settings import SETTINGS_FILE, FolderSettings, OpenQuestionError
 from quorum.core.data_kinds import DataKind
 from quorum.core.errors import InputError, check_name
 from quorum.core.facts import Fact
-from quorum.core.logs import LOG
 from quorum.core.output_folders import MANIFEST_NAME, Manifest
 from quorum.core.tables import csv_text
 from quorum.core.walking import UNREADABLE, UnusedFile, is_hidden, unreadable_among, walk
@@ -44,7 +42,6 @@ _NOT_DICOM = re.compile(
     r"\.(?:(?:json|[ct]sv|xlsx?)(?:#[^/]+)?|xml|txt|ya?ml|md|html?|pdf|db|ini|cfg|py|z?raw|zip|gz)$",
     re.IGNORECASE,
 )
-_NUM_NAMED_OUTSIDE = 4
 _NUM_NEAREST_PATHS = 3
 _MAX_COMPARED_PATHS = 500
 
@@ -259,32 +256,6 @@ def may_be_dicom(path: str) -> bool:
     """Return whether a file's name is that of no other known format."""
     is_image = path.lower().endswith((*IMAGE_SUFFIXES, *UNSUPPORTED_SUFFIXES))
     return not is_image and not _NOT_DICOM.search(path)
-
-
-def outside_files(root: Path, paths: Iterable[str]) -> dict[str, str]:
-    """Return the real paths of those files that a link, `..` or an absolute path puts elsewhere.
-
-    Args:
-        root: The folder that they seem to belong to.
-        paths: Relative to it, or absolute. They are the keys of the result.
-    """
-    inside = os.path.join(os.path.realpath(root), "")
-    files = (path for path in dict.fromkeys(map(file_of, paths)) if os.path.isfile(root / path))
-    real_paths = {path: os.path.realpath(root / path) for path in files}
-    return {path: real for path, real in real_paths.items() if not real.startswith(inside)}
-
-
-def outside_warning(real_paths: Mapping[str, str], *, is_private: bool = False) -> str:
-    """Return a sentence on some `outside_files`. It names none if they are private."""
-    count = "1 file is" if len(real_paths) == 1 else f"{len(real_paths)} files are"
-    named = [f"{path} ({real})" for path, real in real_paths.items()][:_NUM_NAMED_OUTSIDE]
-    return f"{count} outside the folder" + ("" if is_private else f", such as {', '.join(named)}")
-
-
-def warn_of_outside_files(root: Path, paths: Iterable[str]) -> None:
-    """Log a warning if some of a folder's paths are `outside_files`."""
-    if real_paths := outside_files(root, paths):
-        LOG.warning("warning: %s", outside_warning(real_paths))
 
 
 def match_patterns(

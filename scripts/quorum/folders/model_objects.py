@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 import numpy as np
 
+from quorum.cases.aliases import case_aliases, find_case
 from quorum.cases.case import FolderCase
 from quorum.cases.settings import SETTINGS_FILE, OpenQuestionError, read_settings
 from quorum.core.errors import InputError
@@ -15,7 +16,6 @@ from quorum.core.logs import LOG
 from quorum.core.tables import read_table
 from quorum.folders.file_table import FileRow, FolderQuery
 from quorum.folders.files.formats.annotated_images import AnnotatedImages
-from quorum.folders.files.pairing import case_aliases, find_case
 from quorum.folders.parsers.boxes import Box, ImageBoxes
 from quorum.pages.formatting import Record, python_rows
 

@@ -10,6 +10,7 @@ from pathlib import Path
 
 from quorum.cases.case import FolderCase
 from quorum.cases.outlines import file_of
+from quorum.cases.outside_files import warn_of_outside_files
 from quorum.cases.patterns import WITHHELD_REGEX
 from quorum.cases.reading import segmented_series
 from quorum.cases.settings import SETTINGS_FILE, FolderSettings, read_settings
@@ -17,13 +18,7 @@ from quorum.core.errors import Dropped, DropReason, InputError, reading
 from quorum.core.logs import LOG
 from quorum.core.walking import warn_of_unreadable
 from quorum.folders.described import FolderDescription
-from quorum.folders.file_table import (
-    FileRow,
-    FileTable,
-    FolderQuery,
-    may_be_dicom,
-    warn_of_outside_files,
-)
+from quorum.folders.file_table import FileRow, FileTable, FolderQuery, may_be_dicom
 from quorum.folders.files import new_images
 from quorum.folders.files.formats.nnunet import CHANNEL_NUMBER
 from quorum.folders.files.formats.unlabelled import UNNAMED_CHANNEL

@@ -4,6 +4,7 @@ import re
 from collections.abc import Collection
 
 from quorum.folders.files.layouts.name_clues import are_patients
+from quorum.names.patients import PERSON
 from quorum.names.spellings import person_key
 
 # ASSUME: from six groups on, the 13 in 13_005 is a patient, and no year or batch (choice). To
@@ -19,7 +20,6 @@ _VIEW = (
 _IMAGE = "image|img|im|scan|series|study|exam|photo|run|phase"
 _DATE = r"(?:19|20)\d\d[_-]?[01]\d[_-]?[0-3]\d"
 _NO_GROUP = "(?!site|cent|hosp|batch|class|grade)"
-_PERSON = r"(?<![a-z])(?:patient|person|participant|subject|subj|sub|pat)[_ -]?\d+"
 _SHORT_ID = r"(?:case|pt?|id)[_-]?\d+"
 
 _WITH_VIEW = re.compile(rf"^(.*?\d)(?:[_ -]?(?:{_VIEW})[_ -]?\d*){{1,3}}$", re.I)
@@ -27,7 +27,7 @@ _WITH_VIEW = re.compile(rf"^(.*?\d)(?:[_ -]?(?:{_VIEW})[_ -]?\d*){{1,3}}$", re.I
 _AUGMENTED = re.compile(r"^(.+)\.rf\.[0-9a-f]{32}$")
 # What the names of one patient's images share, and from how many patients on it counts.
 _MIN_PATIENTS_BY_PATTERN = {
-    re.compile(f"({_PERSON})", re.I): 1,
+    re.compile(f"({PERSON})", re.I): 1,
     _WITH_VIEW: 2,
     re.compile(rf"^({_SHORT_ID})(?:[_ .-]|[a-z]?$)", re.I): 2,
     re.compile(rf"^(?:{_VIEW}|{_IMAGE})[_-]?\d*[_ -]({_SHORT_ID})$", re.I): 2,
@@ -41,8 +41,6 @@ _MIN_PATIENTS_BY_PATTERN = {
     re.compile(rf"^(\D+?)[_ -](?:{_SIDE}|(?:slice|visit)[_ -]?\d+)$", re.I): MIN_UNNAMED_PATIENTS,
 }
 _NAME_AND_DATE = re.compile(rf"^{_NO_GROUP}(\D+?)[_ -]{_DATE}$", re.I)
-_PERSON_IN_PATH = re.compile(rf".*(?:{_PERSON}|(?<![^/])pt?[_-]?\d+)(?![^\W_])", re.I)
-# Each folder may number its files anew, so such a name is no patient's.
 
 # These folders have long numbers too, as train2017 and images_001 do.
 _BATCH = re.compile(
@@ -76,12 +74,6 @@ def without_view(patient: str) -> str:
     """Return a patient's name without a side or a visit: `P7` for `P7_left` and `P7_visit2`."""
     match = _WITH_VIEW.search(patient)
     return match[1] if match else patient
-
-
-def person_in_path(path: str) -> str:
-    """Return a path up to the last word that clearly names a patient, such as `ulm/patient07`."""
-    match = _PERSON_IN_PATH.match(path)
-    return match[0] if match else ""
 
 
 def are_batches(folders: Collection[str]) -> bool:

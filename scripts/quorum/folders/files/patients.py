@@ -20,6 +20,7 @@ from quorum.folders.files import patient_names
 from quorum.folders.files.grouping import RowsByCase
 from quorum.folders.tables.side_tables import fill_from_tables
 from quorum.names.files import PART_NAME, find_patient, published_part
+from quorum.names.patients import person_in_path
 from quorum.names.spellings import is_serial_number, person_key, usual_spellings
 from quorum.spreadsheets.cells import is_missing
 from quorum.spreadsheets.columns import CATEGORY_COLUMNS, find_columns, repeats_like_an_id
@@ -201,7 +202,7 @@ def _join_by_other_evidence(heads: Collection[FileRow], table: FileTable) -> Non
     # By the kind of evidence and the ID that it gives, the patients so far.
     owners: dict[str, dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
     for row in heads:
-        ids = {"their paths": patient_names.person_in_path(row.path), **row.patient_ids}
+        ids = {"their paths": person_in_path(row.path), **row.patient_ids}
         if table.patient_origin != _ASSUMED:
             ids["their names without the side or visit"] = patient_names.without_view(row.patient)
         for evidence, text in ids.items():
@@ -289,7 +290,7 @@ def _are_renumbered(heads: Collection[FileRow], table: FileTable) -> bool:
 
     Dividing one collection never puts the same file name into two parts.
     """
-    if table.are_patients_stated or any(patient_names.person_in_path(row.path) for row in heads):
+    if table.are_patients_stated or any(person_in_path(row.path) for row in heads):
         return False
     names = defaultdict(set)
     for row in heads:

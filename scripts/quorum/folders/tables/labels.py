@@ -1,14 +1,13 @@
 """Decide what a classifier learns from a folder: each case's class, or its findings."""
 
 import difflib
-import json
 import math
 import re
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import TypeAlias
 
-from quorum.cases.settings import SETTINGS_FILE, FolderSettings, OpenQuestionError
+from quorum.cases.settings import SETTINGS_FILE, FolderSettings, OpenQuestionError, rename_line
 from quorum.core.errors import InputError, check_name
 from quorum.core.facts import Fact, counted, joined
 from quorum.folders.file_table import FileRow, FileTable
@@ -93,13 +92,6 @@ def find_findings(columns: Columns) -> list[str]:
         if has_answers and not find_column([name], CLINICAL_COLUMNS + _BOOKKEEPING_COLUMNS):
             findings.append(name)
     return findings
-
-
-def rename_line(new_names: Mapping[str, str | None], settings: FolderSettings) -> str:
-    """Return the line of a quorum.yaml that renames some classes, besides those that it does."""
-    earlier = (settings.rename_classes or {}).items()
-    renamed = {old: new and new_names.get(new, new) for old, new in earlier} | dict(new_names)
-    return f"rename_classes: {json.dumps(renamed, ensure_ascii=False)}"
 
 
 def _on_their_sides(columns: Columns, rows: Sequence[FileRow]) -> dict[str, list[str]]:

@@ -8,11 +8,10 @@ from typing import NamedTuple
 
 from quorum.cases import matching
 from quorum.cases.matching import Matches
-from quorum.cases.settings import SETTINGS_FILE, FolderSettings, StructureRule
+from quorum.cases.settings import SETTINGS_FILE, FolderSettings, StructureRule, rename_line
 from quorum.core.errors import InputError, check_name
 from quorum.core.facts import joined
 from quorum.folders.described import FolderDescription
-from quorum.folders.tables.labels import rename_line
 from quorum.images.legend import UNNAMED_STRUCTURE, ObjectKind, Structure
 from quorum.inference.description import ClassifierDescription, SegmenterDescription
 from quorum.inference.masks import structure_legend

@@ -26,12 +26,12 @@ from quorum.data.samples.listing import read_listing
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.samples.source import SourceConfig
 from quorum.folders.described import FolderDescription
-from quorum.folders.files.patient_names import person_in_path
 from quorum.folders.voxels.survey import ImageSurveyor
 from quorum.images.dicom.series_info import VOLUME_MARK
 from quorum.images.duplicates import PerceptualHash, find_duplicates, image_hash
 from quorum.inference.description import ModelDescription
 from quorum.inference.preparation import read_new_image
+from quorum.names.patients import person_in_path
 from quorum.names.spellings import person_key
 from quorum.results.prediction.ensembles import Ensemble
 

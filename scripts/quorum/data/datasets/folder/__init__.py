@@ -242,7 +242,7 @@ class FolderSource(FolderSettings, CaseSource):
     def shortcuts(self, listed: Sequence[ListedSample]) -> ShortcutBaseline | None:
         """Return how well the labels can be predicted from the files' size, site and the like."""
         from quorum.cases.case import FolderCase
-        from quorum.folders.issues.shortcuts import find_shortcuts
+        from quorum.cases.shortcuts import find_shortcuts
 
         if self.cubes:
             return None

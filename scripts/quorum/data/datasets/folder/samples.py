@@ -24,7 +24,7 @@ from quorum.core.logs import LOG
 from quorum.data.samples.fields import CT_IMAGE, TARGET, TEXT, SampleField, target_fields
 from quorum.data.samples.sample import ListedSample, Sample
 from quorum.folders.described import FolderDescription
-from quorum.folders.issues.shortcuts import with_acquisition
+from quorum.folders.issues.acquisition import with_acquisition
 from quorum.images.intensities import (
     channel_scales,
     loses_values,

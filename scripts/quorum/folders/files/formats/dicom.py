@@ -8,6 +8,7 @@ from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
+from quorum.cases.aliases import find_case, unique_aliases
 from quorum.cases.label_files import looks_like_mask
 from quorum.cases.settings import OpenQuestionError, pattern_line
 from quorum.core.data_kinds import label_of
@@ -23,7 +24,6 @@ from quorum.folders.files.dicom_images import (
 )
 from quorum.folders.files.dicom_index import DicomIndex, index_folder
 from quorum.folders.files.grouping import CASE_FIELDS
-from quorum.folders.files.pairing import find_case, unique_aliases
 from quorum.folders.masks import readers
 from quorum.images.dicom.files import read_identity
 from quorum.images.dicom.image_kinds import is_cross_section

@@ -8,8 +8,6 @@ independence).
 """
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import replace
-from pathlib import Path
 from typing import TypeAlias
 
 import numpy as np
@@ -18,12 +16,9 @@ import pandas as pd
 from quorum.cases.case import FolderCase
 from quorum.cases.shortcut_baseline import ShortcutBaseline
 from quorum.core.arrays import FloatArray, IntArray
-from quorum.folders.voxels.survey import CaseSurvey
 from quorum.metrics.bootstrap import MIN_PATIENTS
 from quorum.metrics.classification import weighted_auc
-from quorum.names.files import image_suffix
 from quorum.names.findings import split_findings
-from quorum.spreadsheets.columns import SCANNER_COLUMNS, find_column
 
 Properties: TypeAlias = Mapping[str, pd.DataFrame]
 """Each property's numbers or texts, with a row per case."""
@@ -40,13 +35,6 @@ _NUM_PERMUTATIONS = 999
 # Time and memory grow at least with the square of the cases. Of more, a random sample is used.
 _MAX_CASES = 2000
 _MAX_CLASSES = 30
-
-
-def with_acquisition(case: FolderCase, survey: CaseSurvey) -> FolderCase:
-    """Return a case with its `acquisition`, if it has an image and labels to predict."""
-    if not (case.images and (case.category or case.legend.findings)):
-        return case
-    return replace(case, acquisition=_properties(case, survey))
 
 
 def find_shortcuts(
@@ -118,21 +106,6 @@ def measure_shortcuts(
         accuracy=round(float(is_correct.mean()), 3) if is_exclusive else None,
         suspects=suspects,
     )
-
-
-def _properties(case: FolderCase, survey: CaseSurvey) -> dict[str, list[float | str]]:
-    depth, height, width = survey.shape_vox
-    scanner_columns = [name for name in case.labels if find_column([name], SCANNER_COLUMNS)]
-    return {
-        "size": [depth, height, width, width / height],
-        "spacing": [float(f"{step_mm:.3g}") for step_mm in survey.spacing_mm],
-        "format": [
-            image_suffix(Path(case.images[0])),
-            " ".join(channel.dtype for channel in survey.channels),
-        ],
-        "site": [str(case.labels.get("site", ""))],
-        "scanner": [survey.scanner, *(str(case.labels[name]) for name in scanner_columns)],
-    }
 
 
 def _kernel(table: pd.DataFrame) -> FloatArray:
