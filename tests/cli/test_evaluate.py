@@ -2,6 +2,7 @@
 
 import re
 import shutil
+from dataclasses import replace
 from pathlib import Path
 
 import nibabel
@@ -19,6 +20,7 @@ from score_factory import changed_plan
 
 import quorum
 from quorum.cli.evaluate import evaluate
+from quorum.cli.export_onnx import export_onnx
 from quorum.cli.predict import predict
 from quorum.core.errors import InputError
 from quorum.core.pseudonyms import patient_digest
@@ -97,6 +99,7 @@ def save_study(data, results):
 def score(folder, model, **flags):
     """Return the measures by site and name, and why cases weren't scored."""
     out = folder.parent / "out"
+    flags.setdefault("has_new_patients", not model.is_dir())
     evaluate(folder=folder, models=[model], out_folder=out, max_cases=1, threads=1, **flags)
     summary = read_table(out / "summary.csv", "external_summary").fillna({"site": "all"})
     reasons = read_table(out / "cases.csv", "predicted_cases").set_index("image")["reason"]
@@ -165,7 +168,7 @@ def test_a_classifier_is_scored_at_its_own_threshold_and_by_site(tmp_path, names
     assert [values[site, "sensitivity"] for site in ("all", "a", "b")] == [0.6667, 1, 0]
     assert list(reasons) == ["c5"]
     assert shown_cases(tmp_path) == ["c3"]
-    assert "can't check" in caplog.text
+    assert "rests on your statement" in caplog.text
 
 
 def save_levels(folder, levels_by_class):
@@ -323,7 +326,64 @@ def test_learned_images_are_excluded_and_namesakes_only_warn(tmp_path, caplog, s
         save(tmp_path / f"other/{name}.{suffix}", image_2d(seed, side_px=side_px))
     assert score(tmp_path / "other", results)[1] == {"renamed": "learned in training"}
     assert "name as one in the training data, such as c1" in caplog.text
-    assert "can't check" not in caplog.text
+    assert "rests on your statement" not in caplog.text
+
+
+@pytest.fixture
+def study_and_other(tmp_path):
+    """A study, and a folder with a renamed training image, a training patient and a new one."""
+    classes = {"class": ["benign", "malignant", "benign"]}
+    save_labelled(tmp_path / "data", classes | {"patient": ["A10", "A11", "A12"]}, image_2d)
+    patients = {"patient": ["B7", "a-11", "B8"]}
+    save_labelled(tmp_path / "other", classes | patients, lambda number: image_2d(10 * number))
+    return save_study(tmp_path / "data", tmp_path / "results/studies/data"), tmp_path / "other"
+
+
+def take_model(results, kind):
+    if kind == "onnx":
+        export_onnx(models=[results], out_folder=Path("taken"))
+        return next(Path("taken").glob("*.onnx"))
+    return Path(shutil.copy(next(results.rglob("model.pt")), made(Path("taken/model.pt"))))
+
+
+@pytest.mark.parametrize("kind", ["copy", pytest.param("onnx", marks=pytest.mark.slow)])
+def test_a_model_outside_its_study_is_checked_against_it_or_stops(study_and_other, kind):
+    results, other = study_and_other
+    model = take_model(results, kind)
+    known = {"c0": "learned in training", "c1": "patient seen in training"}
+    assert score(other, model, has_new_patients=False)[1] == known
+    assert score(other, model, has_new_patients=True)[1] == known
+
+    # A study of the same name, with another model, says nothing about this one.
+    shutil.rmtree("out")
+    save_classifier(next(results.rglob("model.pt")), ["A12"])
+    with pytest.raises(InputError, match="--has-new-patients"):
+        score(other, model, has_new_patients=False)
+    assert not Path("out").exists()
+    by_id = {"c1": "patient seen in training"} if kind == "copy" else {}
+    assert score(other, model, has_new_patients=True)[1] == by_id
+
+
+def test_a_study_without_its_images_and_samples_needs_the_statement(tmp_path, study_and_other):
+    results, other = study_and_other
+    shutil.rmtree(tmp_path / "data")
+    shutil.rmtree(results / "make_samples")
+    with pytest.raises(InputError, match="--has-new-patients"):
+        score(other, results)
+    assert score(other, results, has_new_patients=True)[1] == {"c1": "patient seen in training"}
+
+
+def test_the_patients_of_the_starting_weights_are_known_by_their_ids(study_and_other):
+    results, other = study_and_other
+    path = next(results.rglob("model.pt"))
+    model = load_model(path)
+    replace(model, patients=(*model.patients, patient_digest("B8"))).save(path)
+    save_labelled(
+        other.with_name("third"),
+        {"class": ["benign", "malignant"], "patient": ["b8", "B9"]},
+        lambda number: image_2d(30 + number),
+    )
+    assert score(other.with_name("third"), results)[1] == {"c0": "patient seen in training"}
 
 
 def test_training_images_are_the_last_to_check(tmp_path):

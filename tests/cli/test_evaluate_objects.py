@@ -91,6 +91,7 @@ def save_cells(folder, kind, seeds=(0, 1)):
 
 def score(folder, model, **flags):
     out = folder.parent / "out"
+    flags.setdefault("has_new_patients", not model.is_dir())
     evaluate(folder=folder, models=[model], out_folder=out, max_cases=1, threads=1, **flags)
     return read_table(out / "summary.csv", "external_summary").set_index("measure")["value"]
 

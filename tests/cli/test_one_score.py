@@ -135,7 +135,12 @@ def run_evaluate(folder, samples, monkeypatch):
     TrainedModel(run, weights, WholeImageCalibration(thresholds=[0.5])).save(folder / "model.pt")
     out = folder / "external"
     evaluate(
-        folder=folder / "data", models=[folder / "model.pt"], out_folder=out, max_cases=0, threads=1
+        folder=folder / "data",
+        models=[folder / "model.pt"],
+        out_folder=out,
+        max_cases=0,
+        threads=1,
+        has_new_patients=True,
     )
     assert "No verdict on" in (out / "index.html").read_text(encoding="utf-8")
     return pd.read_csv(out / "summary.csv"), pd.read_csv(out / "fifth_reader.csv")

@@ -147,7 +147,7 @@ def test_an_external_test_scores_each_lesion_that_every_reader_marked(model, tmp
         for reader, centers in zip(("ann", "bob"), by_reader, strict=True):
             write(balls(*centers), folder / f"masks_{reader}/{name}.nii.gz", "PIR")
     out = tmp_path / "out"
-    evaluate(folder=folder, models=[model], out_folder=out, threads=1)
+    evaluate(folder=folder, models=[model], out_folder=out, threads=1, has_new_patients=True)
 
     scores = read_table(out / "structure_scores.csv", "evaluated_structures")
     assert scores["image"].tolist() == ["p1", "p1", "p2"]
@@ -169,7 +169,7 @@ def test_one_reader_can_test_a_model_that_asked_for_two(model, tmp_path, capsys,
     folder, out = tmp_path / "folder", tmp_path / "out"
     write_liver(folder / "images/p1.nii.gz")
     write(balls(LARGE, SMALL), folder / "masks/p1.nii.gz")
-    evaluate(folder=folder, models=[model], out_folder=out, threads=1)
+    evaluate(folder=folder, models=[model], out_folder=out, threads=1, has_new_patients=True)
     assert len(read_table(out / "structure_scores.csv", "evaluated_structures")) == 2
     assert "all of them marked are scored: p1" in capsys.readouterr().out
 

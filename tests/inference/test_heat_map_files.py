@@ -111,7 +111,7 @@ def test_evaluate_scores_each_finding_where_it_has_a_mask(save_probe, tmp_path):
     labels.to_csv(folder / "labels.csv", index=False)
     (folder / "quorum.yaml").write_text("findings: [bright, dark]\n")
     out = tmp_path / "out"
-    evaluate(folder=folder, models=[save_probe(depth=1)], out_folder=out)
+    evaluate(folder=folder, models=[save_probe(depth=1)], out_folder=out, has_new_patients=True)
 
     scores = read_table(out / "heat_map_scores.csv", "evaluated_heat_maps")
     assert scores.query("map == 'bright'")["pointing"].tolist() == [True, True, True, False]

@@ -265,7 +265,13 @@ def test_the_commands_show_the_warnings(tmp_path, model_file, command, capsys, c
     if command == "predict":
         predict(images=tmp_path / "data/images", models=[model_file], out_folder=out)
     else:
-        evaluate(folder=tmp_path / "data", models=[model_file], out_folder=out, threads=1)
+        evaluate(
+            folder=tmp_path / "data",
+            models=[model_file],
+            out_folder=out,
+            threads=1,
+            has_new_patients=True,
+        )
 
     sizes = read_table(out / "structures.csv", "segmented_images")
     assert sizes["volume_ml"].tolist() == [4, 1.728, 8]

@@ -505,7 +505,9 @@ def test_after_failing_writes_an_external_test_gives_the_usual_result(exported, 
     sitk.WriteImage(as_itk(expected.labels), tmp_path / "ct_mask.nii")
     (tmp_path / "quorum.yaml").write_text("structures: {left: 3, right: 7}")
     flags = {"folder": tmp_path, "models": [exported], "out_folder": tmp_path / "out", "threads": 1}
-    assert_survives_failing_writes(lambda: evaluate(**flags), tmp_path / "out")
+    assert_survives_failing_writes(
+        lambda: evaluate(**flags, has_new_patients=True), tmp_path / "out"
+    )
 
 
 def test_an_image_whose_forms_give_other_sizes_is_left_out_until_one_is_trusted(run, tmp_path):
@@ -579,13 +581,13 @@ def test_an_external_test_needs_nothing_that_only_training_installs(exported, ex
 import sys
 sys.path.insert(0, {str(ROOT / "scripts")!r})
 from quorum.cli import main
-main(["evaluate", "other", "--models", {str(exported)!r}, "--threads", "1"])
+main(["evaluate", "other", "--has-new-patients", "--models", {str(exported)!r}, "--threads", "1"])
 assert not {{"torch", "monai", "h5py", "onnx", "sklearn", "statsmodels"}} & sys.modules.keys()
 """
     subprocess.run([sys.executable, "-c", code], cwd=tmp_path, check=True)
     scores = read_table(tmp_path / "external/structure_scores.csv", "evaluated_structures")
     assert scores["dice"].tolist() == pytest.approx([1, 1], abs=0.01)
-    assert "these test images are new" in (tmp_path / "external/index.html").read_text()
+    assert "rests on your statement" in (tmp_path / "external/index.html").read_text()
 
 
 def test_on_a_gpu_the_windows_are_stitched_there(results, monkeypatch):

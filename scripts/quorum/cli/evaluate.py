@@ -36,6 +36,7 @@ def evaluate(
     models: list[Path],
     class_path: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
     allow_changed_code: bool = False,
+    has_new_patients: bool = False,
     out_folder: Path = Path("external"),
     images: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
     masks: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
@@ -63,10 +64,12 @@ def evaluate(
 
     Args:
         folder: Images with classes, masks or boxes, in any layout that training takes.
-        models: Files of quorum export onnx, which need no PyTorch. Or a study's results: then
-            images that the model learned from are recognised, and excluded.
+        models: A study's results, copies of its model.pt, or files of quorum export onnx, which
+            need no PyTorch. The patients that a model learned from are excluded.
         class_path: The class of your own network, such as `my_net.MyNet`, to allow its import.
         allow_changed_code: Go on even if your network's code has changed since the training.
+        has_new_patients: State that none of these patients was in the model's training. This is
+            needed if the model's study isn't at hand, so that Quorum can't compare the images.
         out_folder: It gets index.html, summary.csv, each case's scores, and the predictions.
         images: A pattern of the images' paths, such as `{site}/{class}/{case}.png`. Repeat the flag
             for more patterns.
@@ -87,7 +90,8 @@ def evaluate(
         threads: Number of threads; 0 for one per allotted core.
 
     Raises:
-        InputError: If the folder's labels aren't the model's, or no case can be scored.
+        InputError: If the folder's labels aren't the model's, no case can be scored, or it isn't
+            known that the patients are new.
     """
     allow_classes(class_path, allow_changed_code=allow_changed_code)
     check_output_folder(out_folder, kind=ExternalTestPage.kind, source=folder)
@@ -104,7 +108,9 @@ def evaluate(
     with recording_warnings(logged):
         described = describe_for(loaded, folder, settings, threads)
     say(*summarize(described))
-    test = prepare_test(loaded, described, rules, threads, user_threshold)
+    test = prepare_test(
+        loaded, described, rules, threads, user_threshold, has_new_patients=has_new_patients
+    )
     say(*(f"note: {note}" for note in test.notes))
     say(*describe_scales(test.predictor.models))
     criteria = plan.criteria.with_declared_lesions(described.settings.lesions)

@@ -41,3 +41,8 @@ def portable_path(path: Path, directory: Path = Path()) -> str:
     directory = directory.resolve()
     is_below = directory in path.parents and ".." not in path.parts
     return path.relative_to(directory).as_posix() if is_below else str(path)
+
+
+def results_folders() -> list[Path]:
+    """Return the folders in which the working directory's studies usually have their results."""
+    return [STUDIES.parent, *STUDIES.parent.glob("*/"), *STUDIES.glob("*/")]

@@ -41,6 +41,8 @@ class ModelCard(Settings):
     """The mean number that a run learned from, if its study's results were at hand."""
     runs: tuple[str, ...]
     """The fold and the seed of each network."""
+    model_digests: tuple[str, ...] = ()
+    """The SHA-256 of each network's model.pt, by which its study can be found."""
     held_out: tuple[HeldOutScore, ...]
     """The study's scores of these runs, or of a final probe's folds, if they were at hand."""
     shortcuts: ShortcutBaseline | None = None

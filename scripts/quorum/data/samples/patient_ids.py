@@ -1,5 +1,6 @@
 """Recognise a patient whom another study knows by a digest or a pseudonym."""
 
+import os
 from collections.abc import Set
 
 from quorum.core.pseudonyms import Pseudonyms, key_id, patient_digest
@@ -25,3 +26,11 @@ def is_among(digests: Set[str], patient_id: str, original_id: str | None = None)
     if not digests:
         return False
     return not digests.isdisjoint(map(patient_digest, possible_ids(patient_id, original_id)))
+
+
+def is_listed_under_any_id(digests: Set[str], original_id: str) -> bool:
+    """Return whether a patient `is_among` some digests, by their own ID or by its pseudonym."""
+    has_key = os.access(PROJECT_KEY_FILE, os.R_OK)
+    return is_among(digests, original_id) or (
+        has_key and is_among(digests, original_id, original_id)
+    )

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from quorum.core.errors import InputError
 from quorum.core.files import write_text
-from quorum.core.paths import STUDIES
+from quorum.core.paths import results_folders
 from quorum.core.pseudonyms import Pseudonyms, first_key_id, key_id
 
 PROJECT_KEY_FILE = Path(".quorum", "pseudonyms.key")
@@ -20,7 +20,7 @@ def project_pseudonyms() -> Pseudonyms:
         InputError: If the key is missing although results have used one, or can't be read.
     """
     if not PROJECT_KEY_FILE.is_file():
-        for results in [STUDIES.parent, *STUDIES.parent.glob("*/"), *STUDIES.glob("*/")]:
+        for results in results_folders():
             require_key_of(results)
         # The working directory may be the user's own Git repository.
         write_text(PROJECT_KEY_FILE.with_name(".gitignore"), "*\n")

@@ -9,6 +9,7 @@ from quorum.agreement.lesion_scores.summary import LesionScores
 from quorum.agreement.measures import MEASURES
 from quorum.agreement.presence import PRESENCE_MEASURES
 from quorum.cases.shortcut_baseline import ShortcutBaseline
+from quorum.core.files import sha256_file
 from quorum.core.output_folders import updated_at
 from quorum.core.provenance import installed_versions
 from quorum.core.tables import read_table, read_tables
@@ -45,6 +46,7 @@ def make_card(ensemble: Ensemble) -> ModelCard:
         channels=tuple(f"{channel.name} [{channel.unit}]" for channel in run.legend.channels),
         num_training_patients=_num_training_patients(files),
         runs=tuple(_describe_run(model.run) for model in ensemble.models),
+        model_digests=tuple(map(sha256_file, files)),
         held_out=tuple(_held_out_scores(run, files)),
         shortcuts=_shortcuts(ensemble),
         ranking=_ranking_verdict(ensemble),

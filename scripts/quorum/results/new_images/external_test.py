@@ -38,6 +38,7 @@ from quorum.inference.predictor import Predictor
 from quorum.inference.records import current_recipe
 from quorum.inference.scale import Scale
 from quorum.results.evaluation.analysis_plan import AnalysisPlan, read_frozen_plan
+from quorum.results.new_images.new_patients import without_training_cases
 from quorum.results.new_images.predictors import (
     find_models,
     open_predictor,
@@ -45,18 +46,6 @@ from quorum.results.new_images.predictors import (
 
 if TYPE_CHECKING:
     from quorum.results.prediction.ensembles import Ensemble
-
-_UNCHECKED = (
-    "an exported file doesn't list its training images, so Quorum can't check that these test "
-    "images are new to the model; to have that checked, pass the study's results folder as "
-    "--models"
-)
-_SEARCH_LIMITS = (
-    "Quorum looked for training images among the test images, but it can miss a copy that was "
-    "rotated obliquely, strongly filtered, or cropped and also resampled or compressed. It can "
-    "also miss any altered image of at most 32 pixels a side, and it can't recognise a new scan "
-    "of a known patient under another ID"
-)
 
 
 class ModelsUnderTest(NamedTuple):
@@ -150,18 +139,21 @@ def prepare_test(
     rules: ScoringRules,
     threads: int,
     threshold: Threshold | None = None,
+    *,
+    has_new_patients: bool = False,
 ) -> ExternalTest:
     """Return the test of some models on a folder. Call it within a command.
 
     The threshold is as in `Predictor.with_options`, for the classes that are left after merging.
+    `has_new_patients` is as in `without_training_cases`.
 
     Raises:
-        InputError: If the folder lacks the models' labels or their clinical data, or the threshold
-            doesn't suit a classifier.
+        InputError: If the folder lacks the models' labels or their clinical data, the threshold
+            doesn't suit a classifier, or the images may be those of the training.
     """
     if models.at_points:
         inferer = models.at_points.with_options(Options(threshold=threshold))
-        return _prepare_test_at_points(inferer, models, folder, rules, threads)
+        return _prepare_test_at_points(inferer, models, folder, rules, threads, has_new_patients)
     merged = with_merged_classes(models.predictor, folder)
     predictor = _with_references(merged, folder).with_options(threshold=threshold)
     _require_clinical_data(predictor, folder)
@@ -186,9 +178,11 @@ def prepare_test(
         heat_references=_heat_references(predictor, folder),
     )
     cases = _with_linked_patients(fit_to_model(folder, predictor.models[0]), folder)
-    cases, warnings = _without_training_cases(cases, folder, predictor, models.ensembles, threads)
+    cases, warnings, search_notes = without_training_cases(
+        cases, folder, predictor, models.ensembles, threads, has_new_patients=has_new_patients
+    )
     warnings += _caveats(merged, scorer, folder)
-    notes = [*_describe_matches(scorer, folder), *([_SEARCH_LIMITS] if models.ensembles else [])]
+    notes = [*_describe_matches(scorer, folder), *search_notes]
     notes += _describe_decisions(predictor, folder)
     if object_kind and segmenter and segmenter.legend.object_kind != folder.legend.object_kind:
         whose = "folder's" if folder.legend.object_kind == "instances" else "model's"
@@ -217,6 +211,7 @@ def _prepare_test_at_points(
     folder: FolderDescription,
     rules: ScoringRules,
     threads: int,
+    has_new_patients: bool,
 ) -> ExternalTest:
     from quorum.results.new_images.point_scoring import PointScorer
 
@@ -248,12 +243,14 @@ def _prepare_test_at_points(
         )
     scorer = PointScorer(predictor, reference, rules, inferer.card.min_readers)
     cases = _with_linked_patients(fit_to_model(folder, model), folder)
-    cases, warnings = _without_training_cases(cases, folder, predictor, models.ensembles, threads)
+    cases, warnings, search_notes = without_training_cases(
+        cases, folder, predictor, models.ensembles, threads, has_new_patients=has_new_patients
+    )
     cases, counts = scorer.with_points(cases, folder.root)
     note = f"the reference is the folder's structure {reference}"
     if len(folder.legend.readers) > 1:
         note += f", by the consensus `{rules.consensus}` of the readers who marked each lesion"
-    notes = [NO_DETECTION, *counts, note, *([_SEARCH_LIMITS] if models.ensembles else [])]
+    notes = [NO_DETECTION, *counts, note, *search_notes]
     recipe = {**current_recipe([model], predictor.files), "other labels": ascii((reference, rules))}
     batch = Batch(cases, folder.root, scorer.read_case, recipe)
     return ExternalTest(predictor, batch, warnings, notes)
@@ -323,37 +320,6 @@ def _with_linked_patients(cases: list[FolderCase], folder: FolderDescription) ->
         [case.patient for case in cases], [folder.duplicate_groups.get(case.name) for case in cases]
     )
     return [replace(case, patient=patient_of[case.patient]) for case in cases]
-
-
-def _without_training_cases(
-    cases: list[FolderCase],
-    folder: FolderDescription,
-    predictor: Predictor,
-    ensembles: Sequence[Ensemble],
-    threads: int,
-) -> tuple[list[FolderCase], list[str]]:
-    """Return the cases, of which the training's are `dropped`, and what remains in doubt."""
-    if not ensembles:
-        return cases, [_UNCHECKED]
-    # Only an installation that can train reads a study's samples.
-    from quorum.results.new_images.training_overlap import IF_OTHER_PATIENTS, find_overlap
-
-    ensemble_of = {ensemble.name: ensemble for ensemble in ensembles}
-    warnings = []
-    for model in predictor.models:
-        overlap = find_overlap(ensemble_of[model.name], model, cases, folder, threads)
-        cases = [
-            replace(case, dropped=overlap.duplicates.get(case.name, case.dropped)) for case in cases
-        ]
-        warnings += overlap.warnings
-        if all(case.dropped for case in cases) and overlap.duplicates:
-            raise InputError(
-                f"the model {model.name} has learned from all {len(overlap.duplicates)} usable "
-                f"images in {folder.root}, or from their patients, so none is left for a fair test",
-                "test images that the model has never seen",
-                f"evaluate it on a folder with images of other patients; or, {IF_OTHER_PATIENTS}",
-            )
-    return cases, list(dict.fromkeys(warnings))
 
 
 def _caveats(predictor: Predictor, scorer: Scorer, folder: FolderDescription) -> Iterator[str]:

@@ -8,7 +8,7 @@ import contextlib
 import functools
 import os
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence, Set
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from pathlib import Path
@@ -20,11 +20,14 @@ from quorum.core.errors import Dropped, DropReason, InputError
 from quorum.core.files import sha256_file
 from quorum.core.logs import collecting_warnings, progress
 from quorum.core.pseudonyms import patient_digest
+from quorum.core.tables import read_table
 from quorum.data.datasets.folder import FolderSource
 from quorum.data.samples.description import read_description
 from quorum.data.samples.listing import read_listing
+from quorum.data.samples.patient_ids import is_listed_under_any_id
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.samples.source import SourceConfig
+from quorum.data.splits.split import TEST_PART
 from quorum.folders.described import FolderDescription
 from quorum.folders.voxels.survey import ImageSurveyor
 from quorum.images.dicom.series_info import VOLUME_MARK
@@ -55,10 +58,13 @@ class TrainingOverlap(NamedTuple):
         duplicates: By their names, the cases with a training image's content or DICOM UID, the
             other cases of their patients, and the cases with a training patient's ID.
         warnings: What only may be shared, or couldn't be checked.
+        has_compared_images: Whether the content or the UID of any training image was at hand.
+            Otherwise, a training image under another name would pass.
     """
 
     duplicates: dict[str, DropReason]
     warnings: list[str]
+    has_compared_images: bool
 
 
 def find_overlap(
@@ -68,7 +74,7 @@ def find_overlap(
     folder: FolderDescription,
     threads: int,
 ) -> TrainingOverlap:
-    """Compare cases with the samples in an ensemble's results folder.
+    """Compare cases with an ensemble's list of patients, and with the samples of its study.
 
     Args:
         ensemble: The trained runs.
@@ -78,26 +84,18 @@ def find_overlap(
         threads: Number of training images to read at a time.
     """
     results = ensemble.results_folder
-    patients = {digest for run in ensemble.models for digest in run.patients}
-    shards = sorted(results.glob("make_samples/*.h5")) if results else []
-    if not (results and patients and (results / "list_samples" / "description.json").is_file()):
-        unchecked = f"Quorum can't check whether {ensemble.name} learned from these images"
-        return TrainingOverlap(
-            {},
-            [
-                (
-                    f"{unchecked}, because the samples of its study are no longer in the model's "
-                    "results folder"
-                )
-            ],
-        )
+    patients = _learned_patients(ensemble)
+    usable = [case for case in cases if not case.dropped]
+    if not (results and patients):
+        of_patients = _with_same_patient_id(usable, folder, set(), patients, duplicates=())
+        return TrainingOverlap(of_patients, warnings=[], has_compared_images=False)
 
+    shards = sorted(results.glob("make_samples/*.h5"))
     source = read_description(results / "list_samples" / "description.json").source
     listing = results / "list_samples" / "samples.parquet"
     # A colleague's list of DICOM files is as private as the key of the pseudonyms.
     is_listed = os.access(listing, os.R_OK)
     training = _training_cases(listing, source, patients) if is_listed else {}
-    usable = [case for case in cases if not case.dropped]
     known: _Hashes = {}
     listed_patients = [sample.patient_id for sample in read_listing(listing)] if is_listed else []
     if shards:
@@ -105,9 +103,10 @@ def find_overlap(
             # A cube doesn't look like its scan.
             known = _sample_hashes(samples, patients) if samples.is_whole else {}
             listed_patients = list(samples.patient_id)
-    num_elsewhere = len(patients - set(map(patient_digest, listed_patients)))
+    elsewhere = patients - set(map(patient_digest, listed_patients))
     prepared = _prepared_hashes(usable, folder.root, model) if known else {}
     duplicates = _with_same_content(prepared, known)
+    has_compared_images = bool(known)
     compared = "only their resampled copies were" if known else "they weren't"
 
     known = _file_hashes(training, source, results, threads)
@@ -115,10 +114,13 @@ def find_overlap(
     duplicates |= _with_same_content(new, known)
     duplicates |= _with_same_uid(cases, training.values())
     duplicates = _with_whole_patients(cases, duplicates)
-    if folder.settings.names_in_parts != "different_patients":
-        are_names_ids = folder.settings.names_in_parts == "same_patients"
-        of_patients = _with_same_patient_id(usable, training.values(), duplicates, are_names_ids)
-        duplicates = of_patients | duplicates
+    ids = {case.patient for case in training.values()}
+    unlisted = elsewhere if is_listed else patients
+    duplicates = _with_same_patient_id(usable, folder, ids, unlisted, duplicates) | duplicates
+    has_uids = not isinstance(source, FolderSource) or any(
+        case.is_series or case.instance_uid for case in training.values()
+    )
+    has_compared_images |= bool(known) or (bool(training) and has_uids)
 
     warnings = []
     if not is_listed:
@@ -143,12 +145,12 @@ def find_overlap(
             f"are the same patients, write `names_in_parts: same_patients` into {SETTINGS_FILE} "
             "in the test folder"
         )
-    if num_elsewhere:
+    if elsewhere:
         warnings.append(
-            f"{ensemble.name} also learned from {num_elsewhere} patients who aren't among its "
-            "study's samples, so Quorum can't check for their images"
+            f"{ensemble.name} also learned from {len(elsewhere)} patients who aren't among its "
+            "study's samples, so Quorum can only check for their IDs, and not for their images"
         )
-    return TrainingOverlap(duplicates, warnings)
+    return TrainingOverlap(duplicates, warnings, has_compared_images)
 
 
 def find_training_images(
@@ -167,7 +169,7 @@ def find_training_images(
         if not results or not os.access(results / "list_samples" / "samples.parquet", os.R_OK):
             continue
         source = read_description(results / "list_samples" / "description.json").source
-        patients = {digest for run in ensemble.models for digest in run.patients}
+        patients = _learned_patients(ensemble)
         training = _training_cases(results / "list_samples" / "samples.parquet", source, patients)
         if not isinstance(source, FolderSource):
             learned.update(_with_same_uid(usable, training.values()))
@@ -188,6 +190,19 @@ def find_training_images(
                 known = _sample_hashes(samples, patients) if samples.is_whole else {}
             learned.update(_with_same_content(_prepared_hashes(namesakes, root, model), known))
     return learned
+
+
+def _learned_patients(ensemble: Ensemble) -> set[str]:
+    """Return the `patient_digest` of each patient whom an ensemble has learned from.
+
+    If it keeps them secret, all patients of its study count, except those of the test set.
+    """
+    listed = {digest for run in ensemble.models for digest in run.patients}
+    results = ensemble.results_folder
+    if listed or not (results and (results / "split_patients" / "splits.csv").is_file()):
+        return listed
+    splits = read_table(results / "split_patients" / "splits.csv", "splits")
+    return set(map(patient_digest, splits.loc[splits["part"] != TEST_PART, "patient_id"]))
 
 
 def _image_files(case: FolderCase, start: Path = Path()) -> list[Path]:
@@ -259,17 +274,27 @@ def _series_of(uid: str) -> str:
 
 def _with_same_patient_id(
     cases: Sequence[FolderCase],
-    training: Iterable[FolderCase],
+    folder: FolderDescription,
+    ids: Iterable[str],
+    digests: Set[str],
     duplicates: Collection[str],
-    are_names_ids: bool,
 ) -> dict[str, DropReason]:
     """Return why the cases of patients with a training patient's ID are excluded.
 
-    Any folder may have a `case1`. So a mere file name only counts if `are_names_ids`, or if a
-    training image has kept its name, which shows that both folders are from one collection.
+    The training patients are given by their `ids`, or else by their `digests`.
+
+    Any folder may have a `case1`. So a mere file name only counts if the folder's settings say so,
+    or if a training image has kept its name, which shows that both folders are from one collection.
     """
-    known = {person_key(case.patient) for case in training}
-    namesakes = [case for case in cases if person_key(case.patient) in known]
+    if folder.settings.names_in_parts == "different_patients":
+        return {}
+    known = set(map(person_key, ids))
+    namesakes = [
+        case
+        for case in cases
+        if person_key(case.patient) in known or is_listed_under_any_id(digests, case.patient)
+    ]
+    are_names_ids = folder.settings.names_in_parts == "same_patients"
     are_names_ids |= any(case.name in duplicates for case in namesakes)
     reason = DropReason(_SAME_PATIENT, f"a training patient has the same ID; {IF_OTHER_PATIENTS}")
     return {

@@ -103,7 +103,13 @@ def test_the_study_predict_and_the_export_give_the_same_mask(models, image_hu, t
     expected[:5] = 0
     write(expected, tmp_path / "folder/masks/a.nii.gz")
     out = tmp_path / "scores"
-    evaluate(folder=tmp_path / "folder", models=[tmp_path / "onnx"], out_folder=out, threads=1)
+    evaluate(
+        folder=tmp_path / "folder",
+        models=[tmp_path / "onnx"],
+        out_folder=out,
+        threads=1,
+        has_new_patients=True,
+    )
     dice = read_table(out / "structure_scores.csv", "evaluated_structures")["dice"].item()
     assert dice == pytest.approx(2 * 891 / (2 * 891 + 45), abs=1e-3)
     with pytest.raises(InputError, match="quorum predict --points"):
