@@ -1,4 +1,4 @@
-title: "Quorum's own recipe, trained on a CPU, beside today's"
+title: "Quorum's own recipe, trained on a CPU"
 kind: recipe
 source: The weekly report of 2021 whose recipe Quorum follows. It isn't a publication.
 url: null
@@ -40,18 +40,18 @@ figures:
     note: NODE21 has cubes for only some of the nodules.
 
 caveats:
-  - question: How close is each recipe to a radiologist?
+  - question: How close is it to a radiologist?
     explanation: >-
-      One reader at a time is left out, and both that reader and the models are compared with the majority of the
-      other three. All are told where the nodule is.
+      One reader at a time is left out, and both that reader and the U-Net are compared with the majority of the
+      other three. It is told where the nodule is.
     measurements:
-      the original: recipe2021_short/dice/others
-      today's recipe: unet/dice/others
-      a radiologist: unet/reader_dice/others
-  - question: How close is each recipe to the consensus?
+      the U-Net: recipe2021_short/dice/others
+      a radiologist: recipe2021_short/reader_dice/others
+  - question: How close is it to the consensus, and how close are rules without a network?
     explanation: >-
-      Both are compared with the study's consensus of the four readers, which the original learns. To learn
+      All are compared with the study's consensus of the four readers, which the U-Net learns. To learn
       from STAPLE instead, run the study with `consensus: staple`.
     measurements:
-      the original: recipe2021_short/dice/consensus
-      today's recipe: unet/dice/consensus
+      the U-Net: recipe2021_short/dice/consensus
+      a threshold: threshold/dice/consensus
+      a ball: ball/dice/consensus

@@ -31,7 +31,7 @@ def build_consensus(*, shard: Path, out_consensus: Path, consensus: Consensus) -
 
     Args:
         shard: HDF5 file of make_samples.
-        out_consensus: HDF5 file to write; see docs/guides/lidc.md#the-format-of-shards.
+        out_consensus: HDF5 file to write; see docs/explanations/stored-formats.md.
         consensus: The method: `majority`, `staple`, `shape`, a share of the readers such as 0.75,
             one reader such as `reader1`, or your own.
 

@@ -67,7 +67,7 @@ def make_samples(
         issues: Table `issues` of that check.
         folder: The shard's downloaded files.
         root: The folder that the paths in `slices` are relative to.
-        out_shard: HDF5 file to write; see docs/guides/lidc.md#the-format-of-shards.
+        out_shard: HDF5 file to write; see docs/explanations/stored-formats.md#the-format-of-shards.
         out_samples: Table `samples` to write, one row per sample in the shard.
         out_structure_agreement: Table `structure_agreement` to write, one row per whole image
             and structure.

@@ -47,7 +47,7 @@ def test_other_networks_baselines_and_tasks_do_not_get_the_recipe(experiment):
 
 def test_no_default_changes_what_a_paper_trains():
     resolved = {}
-    # A comparison trains whatever a first run does. So does recipe2021_cubes, beside the original.
+    # A comparison trains whatever a first run does. The next test covers recipe2021_cubes.
     names = paper_paths().keys() - {"recipe2021_cubes"}
     papers = [paper for paper in map(find_paper, names) if paper.kind != "comparison"]
     for path in filter(None, (paper.study for paper in papers)):
@@ -65,6 +65,12 @@ def test_the_original_recipe_differs_on_a_cpu_only_in_its_schedule():
     short = StudyConfig.read(PROJECT / "config/studies/recipe2021_cubes.yaml")
     original = short.experiment("recipe2021_short").settings.replace(batch_size=8, max_steps=20000)
     assert original == settings_of("recipe2021")
+
+
+def test_only_a_smaller_network_than_the_original_recipes_is_called_reduced():
+    network = settings_of("recipe2021").network
+    assert network.display_name() == "3D U-Net"
+    assert network.replace(channels=(16, 32, 64, 128)).display_name() == "reduced 3D U-Net"
 
 
 def test_the_published_run_of_the_original_recipe_is_only_shorter():

@@ -295,7 +295,7 @@ recipe2021:
   source: {disk_budget_gb: 20.0, kind: idc}
   split_patients: {test_fraction: 0.0}
 recipe2021_cubes:
-  experiments: [unet, recipe2021_short]
+  experiments: [recipe2021_short, threshold, ball]
   pathvars: {results: results/studies/recipe2021_cubes}
   predict_samples: {flips: false}
   select_nodules: {num_patients: null}

@@ -3,7 +3,7 @@
     samples = open_shards(["make_samples/shard00.h5", ...], ["build_consensus/shard00.h5", ...])
     samples.sample_id[0], samples.image(0), samples.label_map(0), samples.columns["diameter_mm"][0]
 
-docs/guides/lidc.md#the-format-of-shards explains the format, and how to read it with plain h5py.
+docs/explanations/stored-formats.md explains the format, and how to read it with plain h5py.
 """
 
 import functools

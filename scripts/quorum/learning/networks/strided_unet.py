@@ -18,6 +18,8 @@ from quorum.learning.networks.blocks.settings import (
 if TYPE_CHECKING:
     from torch import nn
 
+_RECIPE_CHANNELS = (32, 64, 128, 256)
+
 
 @NETWORKS.register
 class StridedUNetConfig(NetworkConfig):
@@ -41,6 +43,12 @@ class StridedUNetConfig(NetworkConfig):
     """Probability of dropout."""
     norm: Literal["instance", "batch"] = "instance"
     """The normalisation. With `batch`, the network learns more from few steps."""
+
+    @override
+    def reductions(self) -> list[str]:
+        # The network of Quorum's original recipe has its full size, and stands in for no paper's.
+        is_of_recipe = self.dimensions == 3 and self.channels == _RECIPE_CHANNELS
+        return [] if is_of_recipe else super().reductions()
 
     @override
     def total_stride(self) -> Shape:
