@@ -6,13 +6,12 @@ import torch
 from monai.inferers import sliding_window_inference
 from scipy.signal.windows import gaussian
 
-from quorum.core.array_backend import ArrayBackend
 from quorum.images import sliding_windows
 from quorum.images.geometry import Geometry
 from quorum.images.resampling import grid_weights, interpolate
 from quorum.images.sliding_windows import even_starts, stitch, stitch_volume
-from quorum.inference.segmenting import MaskRule
-from quorum.results.prediction.networks import TorchBackend
+from quorum.inference.mask_rule import MaskRule
+from quorum.results.prediction.torch_backend import TorchBackend
 
 SHAPE = (12, 24, 16)
 IMAGE = torch.rand(3, *SHAPE, generator=torch.Generator().manual_seed(0))
@@ -105,8 +104,9 @@ def test_a_large_tile_comes_in_parts_with_the_same_result(monkeypatch, window_vo
 
 
 def labels_of(rule, probabilities, weights=()):
-    masks = rule.apply(probabilities.numpy(), ArrayBackend(), weights)
-    return sum((number + 1) * mask for number, mask in masks)
+    weights = weights or [np.eye(side) for side in probabilities.shape[1:]]
+    masks = rule.label_map(probabilities.numpy(), weights).masks()
+    return sum(number * mask.to_array() for number, mask in enumerate(masks, start=1))
 
 
 def test_after_a_softmax_interpolated_probabilities_compete_with_the_background():

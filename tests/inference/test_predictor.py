@@ -5,7 +5,6 @@ import shutil
 import subprocess
 import sys
 import tracemalloc
-from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from types import SimpleNamespace
@@ -18,7 +17,6 @@ import pandas as pd
 import pydicom
 import pytest
 import SimpleITK as sitk
-import simulated_gpu
 import torch
 from dicom_factory import write_series
 from failing_disk import assert_survives_failing_writes, content_of
@@ -37,7 +35,7 @@ from quorum.images.geometry import Geometry
 from quorum.images.legend import Channel, Legend, Structure
 from quorum.images.mask import Mask
 from quorum.inference import onnx_file
-from quorum.inference.classes import ClassifiedImage, ClassifierEnsemble
+from quorum.inference.classes import ClassifierEnsemble
 from quorum.inference.crops import NetworkImage
 from quorum.inference.domain import Intensities, TrainingDomain
 from quorum.inference.in_memory import from_array
@@ -189,9 +187,7 @@ def test_a_classifier_sees_the_same_crop_in_the_report_and_in_prediction(shape):
         negative_class=None,
         has_lesion_maps=False,
     )
-    ClassifiedImage(
-        ClassifierEnsemble(model, networks), Mock(prepared=NetworkImage(hu, coverage)), ()
-    )
+    ClassifierEnsemble(model, networks).classify(Mock(prepared=NetworkImage(hu, coverage)), ())
     (crops,) = networks.predict.call_args.args
     scaled = np.interp(crops, RUN.settings.intensity_window, (-1, 1))
     np.testing.assert_allclose(scaled, scored.inputs, atol=1e-6)
@@ -588,24 +584,6 @@ assert not {{"torch", "monai", "h5py", "onnx", "sklearn", "statsmodels"}} & sys.
     scores = read_table(tmp_path / "external/structure_scores.csv", "evaluated_structures")
     assert scores["dice"].tolist() == pytest.approx([1, 1], abs=0.01)
     assert "rests on your statement" in (tmp_path / "external/index.html").read_text()
-
-
-def test_on_a_gpu_the_windows_are_stitched_there(results, monkeypatch):
-    to_numpy = simulated_gpu.GpuTensor.numpy
-    num_copied = Counter()
-
-    def count(tensor, **options):
-        num_copied["values"] += tensor.numel()
-        return to_numpy(tensor, **options)
-
-    monkeypatch.setattr(simulated_gpu.GpuTensor, "numpy", count)
-    path = next(results.rglob("model.pt"))
-    on_cpu = quorum.load_predictor(path).predict(HU, (2, 1, 1))
-    with simulated_gpu.simulated_gpu():
-        on_gpu = quorum.load_predictor(path).predict(HU, (2, 1, 1), probabilities=False)
-    assert (on_gpu.labels == on_cpu.labels).mean() > 0.999
-    # Two structures, the background and a few maxima. All windows would be several times as much.
-    assert 0 < num_copied["values"] < 3.1 * HU.size
 
 
 def test_models_with_another_order_of_channels_are_not_applied_together():

@@ -4,18 +4,22 @@ The probabilities of 100 structures in a whole CT would take 60 GB. So they neve
 image is cut into tiles that the same windows cover, and a tile is handed on as soon as its last
 window is done. Only the overlaps wait in memory. The result is that of blending the whole image.
 
+On a GPU, an operation on a small tile takes longer to start than to run. So there, the tiles are as
+large as the memory allows: whole rows, whole slices or, usually, the whole image.
+
 Source: Isensee 2021, nnU-Net (doi 10.1038/s41592-020-01008-z).
 """
 
 import itertools
 import math
 from collections.abc import Callable, Iterator, Sequence
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple
 
 import numpy as np
 
-from quorum.core.array_backend import ArrayBackend, DeviceArray
+from quorum.core.array_backend import NUMPY, ArrayBackend, DeviceArray
 from quorum.core.arrays import Array, FloatArray
+from quorum.images.tiles import MAX_TILE_VOX, Box, Tile, outer
 
 # ASSUME: windows overlap by half and are weighted less towards their edges (as in nnU-Net,
 # doi 10.1038/s41592-020-01008-z).
@@ -26,15 +30,17 @@ LARGE_IMAGE_WINDOW_OVERLAP = 0.25
 LARGE_IMAGE_NUM_CROPS = 20
 
 MAX_WAITING_BYTES = 2 << 30
-"""The most that the overlap of two layers of windows may take. Beyond it, an image is stitched in
-bands along y, and the windows between two bands are predicted twice."""
-MAX_TILE_VOX = 1 << 20
-"""The most target voxels in a tile. One window of coarse voxels may cover all of a large CT."""
+"""The most that the overlap of two layers of windows may take on the CPU. Beyond it, an image is
+stitched in bands along y, and the windows between two bands are predicted twice."""
 
 # As in MONAI.
 _SIGMA_PER_WINDOW = 0.125
-
-Box: TypeAlias = tuple[slice, ...]
+_BYTES_PER_VALUE = 4
+# Turning a tile into masks takes a few copies of its channels, and of two more.
+_TILE_BYTES_PER_VALUE = 16
+_TILE_EXTRA_CHANNELS = 2
+# Interpolating a larger tile multiplies more zeros, and a GPU is busy with this size.
+_MAX_GPU_TILE_VOX = 1 << 24
 
 
 class SlidingWindow(NamedTuple):
@@ -45,16 +51,11 @@ class SlidingWindow(NamedTuple):
     core: Box
     """The image's voxels that are nearer to its centre than to any other window's."""
 
-
-class Tile(NamedTuple):
-    """A finished part of an image."""
-
-    box: Box
-    """Where it is on the target grid."""
-    probabilities: DeviceArray
-    """The blended values that it is interpolated from: (channel, z, y, x), on the image's grid."""
-    weights: list[FloatArray]
-    """The `grid_weights` from these voxels to those of the box."""
+    @property
+    def own_core(self) -> Box:
+        """Its `core`, counted from its own first voxel."""
+        sides = zip(self.core, self.start, strict=True)
+        return tuple(slice(side.start - start, side.stop - start) for side, start in sides)
 
 
 def stitch(
@@ -79,12 +80,16 @@ def stitch(
         starts: The windows' first voxels along z, y and x, such as `even_starts`.
         backend: The operations on the values.
     """
-    axes = [_Axis(*axis) for axis in zip(weights, window_vox, starts, strict=True)]
-    along_z, along_y, along_x = axes
-    # Unfinished tiles stay in memory as float32. Working in bands along y limits their total size.
-    row_bytes = along_z.num_waiting * along_x.length * num_channels * 4
-    for band in _bands(along_y.spans, MAX_WAITING_BYTES / max(row_bytes, 1)):
-        yield from _stitch_spans(predict, axes, [along_z.spans, band, along_x.spans], backend)
+    axes = [_Axis(*axis, backend) for axis in zip(weights, window_vox, starts, strict=True)]
+    max_tile_vox = MAX_TILE_VOX
+    if backend.gpu_bytes:
+        voxel_bytes = (num_channels + _TILE_EXTRA_CHANNELS) * _TILE_BYTES_PER_VALUE
+        max_tile_vox = min(backend.gpu_bytes // voxel_bytes, _MAX_GPU_TILE_VOX)
+    for spans in _plan_tiles(axes, num_channels * _BYTES_PER_VALUE, backend.gpu_bytes):
+        for tile in _stitch_spans(predict, axes, spans, backend):
+            yield from tile.split(max_tile_vox)
+            # Otherwise, it would still take memory while the next window is predicted.
+            del tile
 
 
 def even_starts(shape_vox: Sequence[int], window_vox: Sequence[int]) -> list[list[int]]:
@@ -129,7 +134,7 @@ def stitch_volume(
         for length, size in zip(volume.shape, window_vox, strict=True)
     ]
     same_grid = [np.eye(side) for side in volume.shape]
-    tiles = stitch(predict_windows, same_grid, window_vox, 1, starts=starts, backend=ArrayBackend())
+    tiles = stitch(predict_windows, same_grid, window_vox, 1, starts=starts, backend=NUMPY)
     stitched = np.zeros(volume.shape, np.float32)
     for tile in tiles:
         stitched[tile.box] = tile.probabilities[0]
@@ -150,13 +155,30 @@ class _Span(NamedTuple):
 class _Axis:
     """The windows and the tiles along one axis. The arguments are one axis of `stitch`'s."""
 
-    def __init__(self, weights: FloatArray, size: int, starts: Sequence[int]) -> None:
+    def __init__(
+        self, weights: FloatArray, size: int, starts: Sequence[int], backend: ArrayBackend
+    ) -> None:
         self.weights = weights
         self.length = weights.shape[1]
         self.size = size
         self.starts = starts
-        self.shares = self._shares()
+        self.shares = backend.from_numpy(self._shares())
         self.spans = self._spans()
+
+    @property
+    def whole(self) -> list[_Span]:
+        """Its spans, joined into one."""
+        first, last = self.spans[0], self.spans[-1]
+        windows = range(first.windows.start, last.windows.stop)
+        return [_Span(range(len(self.weights)), range(self.length), windows)]
+
+    @property
+    def num_open(self) -> int:
+        """The most voxels in the tiles that one window adds to."""
+        return max(
+            sum(len(span.source) for span in self.spans if window in span.windows)
+            for window in range(len(self.starts))
+        )
 
     @property
     def num_waiting(self) -> int:
@@ -208,6 +230,23 @@ class _Axis:
         ]
 
 
+def _plan_tiles(
+    axes: Sequence[_Axis], voxel_bytes: int, gpu_bytes: int
+) -> list[list[Sequence[_Span]]]:
+    """Return the spans along z, y and x of each pass over the image, so that its tiles fit."""
+    z, y, x = axes
+    gpu_vox = gpu_bytes // voxel_bytes
+    if z.length * y.length * x.length <= gpu_vox:
+        return [[z.whole, y.whole, x.whole]]
+    if z.num_open * y.length * x.length <= gpu_vox:
+        return [[z.spans, y.whole, x.whole]]
+    along_x = x.whole if z.num_open * y.num_open * x.length <= gpu_vox else x.spans
+    # Unfinished tiles stay in memory. Working in bands along y limits their total size.
+    row_bytes = z.num_waiting * x.length * voxel_bytes
+    max_rows = (gpu_bytes or MAX_WAITING_BYTES) / max(row_bytes, 1)
+    return [[z.spans, band, along_x] for band in _bands(y.spans, max_rows)]
+
+
 def _bands(spans: Sequence[_Span], max_voxels: float) -> list[list[_Span]]:
     """Return successive spans in groups of at most `max_voxels`, or of a single span."""
     bands: list[list[_Span]] = [[]]
@@ -244,7 +283,7 @@ def _stitch_spans(
                 waiting[tile] = backend.zeros_like(values, [len(span.source) for span in tile])
             _add_window(waiting[tile], values, axes, tile, numbers, backend)
             if numbers == tuple(span.windows[-1] for span in tile):
-                yield from _split(_finished(waiting.pop(tile), axes, tile))
+                yield _finished(waiting.pop(tile), axes, tile)
         # Otherwise, they would still take memory while the next window is predicted.
         del values
 
@@ -271,9 +310,7 @@ def _add_window(
         in_tile.append(_slice(voxels, span.source.start))
         in_window.append(_slice(voxels, axis.starts[number]))
         shares.append(axis.shares[number, _slice(voxels)])
-    share_z, share_y, share_x = shares
-    share = share_z[:, None, None] * share_y[:, None] * share_x
-    backend.add_weighted(total[:, *in_tile], values[:, *in_window], share)
+    backend.add_weighted(total[:, *in_tile], values[:, *in_window], outer(*shares))
 
 
 def _finished(total: DeviceArray, axes: Sequence[_Axis], tile: Sequence[_Span]) -> Tile:
@@ -283,26 +320,6 @@ def _finished(total: DeviceArray, axes: Sequence[_Axis], tile: Sequence[_Span]) 
         for axis, span in zip(axes, tile, strict=True)
     ]
     return Tile(box, total, weights)
-
-
-def _split(tile: Tile) -> Iterator[Tile]:
-    """Yield a tile in parts of at most `MAX_TILE_VOX`, by halving its longest side."""
-    shape_vox = [len(matrix) for matrix in tile.weights]
-    if math.prod(shape_vox) <= MAX_TILE_VOX:
-        yield tile
-        return
-    axis = int(np.argmax(shape_vox))
-    start = tile.box[axis].start
-    for half in np.array_split(tile.weights[axis], 2):
-        used = np.flatnonzero(half.any(axis=0))
-        source = [slice(None)] * 3
-        source[axis] = slice(used[0], used[-1] + 1)
-        weights = list(tile.weights)
-        weights[axis] = half[:, source[axis]]
-        box = list(tile.box)
-        box[axis] = slice(start, start + len(half))
-        yield from _split(Tile(tuple(box), tile.probabilities[:, *source], weights))
-        start += len(half)
 
 
 def _stride(size: int, overlap: float) -> int:

@@ -91,6 +91,28 @@ class ClassifierEnsemble(NamedTuple):
             )
         return self._replace(user_thresholds=dict(threshold))
 
+    def classify(self, image: NewImage, constants: Sequence[float]) -> ClassifiedImage:
+        """Apply the networks to the windows that cover an image.
+
+        Args:
+            image: Prepared for them.
+            constants: The values of the channels after the image's, such as `clinical_constants`.
+
+        Raises:
+            InputError: If a network's output isn't a probability.
+            Dropped: If the windows contradict each other, and no class is known to be the worse.
+        """
+        model, prepared = self.model, image.prepared
+        box = prepared.covered_box
+        corners = [*(side.start for side in box), *(side.stop for side in box)]
+        starts = window_starts(prepared.shape_vox, corners, model.crop_vox)
+        crops = (prepared.crop(start, model.crop_vox, constants) for start in starts.tolist())
+        by_window, lesion_maps = zip(*map(self._predict, crops), strict=True)
+        windows = WindowOutputs(starts, constants, np.stack(by_window, axis=1), lesion_maps)
+        if self.pooling.is_undecidable(windows.probabilities.mean(0)):
+            raise Dropped("parts disagree", _describe_disagreement(model, len(starts)))
+        return ClassifiedImage(self, image, windows)
+
     def decide(self, probabilities: FloatArray, own_thresholds: FloatArray) -> BoolArray:
         """Return `predict_classes`, where each of `user_thresholds` alone decides on its class."""
         decided = probabilities.copy()
@@ -99,43 +121,49 @@ class ClassifierEnsemble(NamedTuple):
             decided[:, output] = np.where(probabilities[:, output] >= threshold, np.inf, -np.inf)
         return predict_classes(decided, own_thresholds, self.model.is_exclusive)
 
+    def _predict(self, crop: FloatArray) -> tuple[FloatArray, FloatArray]:
+        """Return one window's probabilities (run, output), and its lesion maps, if any."""
+        if self.model.has_lesion_maps:
+            by_run, maps = self.networks.predict_with_maps(crop)
+        else:
+            outputs = map(self.networks.backend.to_numpy, self.networks.predict(crop[None]))
+            by_run, maps = np.concatenate(list(outputs)), np.empty(0)
+        require_finite(by_run)
+        return by_run.astype(float), maps
+
+
+class WindowOutputs(NamedTuple):
+    """What a classifier's networks saw of an image, and what they gave."""
+
+    starts: IntArray
+    """The windows' first voxels: (window, 3)."""
+    constants: Sequence[float]
+    probabilities: FloatArray
+    """(run, window, output)."""
+    lesion_maps: Sequence[FloatArray]
+    """Each window's (output, z, y, x); empty unless the model `has_lesion_maps`."""
+
 
 class ClassifiedImage(ImageResult):
-    """A new image with an ensemble's classes.
-
-    Args:
-        classifier: It is applied at once.
-        image: Prepared for it.
-        constants: The values of the channels after the image's, such as `clinical_constants`.
+    """A new image with an ensemble's classes; see `ClassifierEnsemble.classify`.
 
     Attributes:
         names: All classes. Of two exclusive ones, the negative class comes first.
         probabilities: The runs' mean for each, (class,).
         is_predicted: Which of them are predicted, (class,).
         explained: The most probable of the predicted outputs, or else of all.
-
-    Raises:
-        InputError: If a network's output isn't a probability.
-        Dropped: If its windows contradict each other, and no class is known to be the worse one.
     """
 
     def __init__(
-        self, classifier: ClassifierEnsemble, image: NewImage, constants: Sequence[float]
+        self, classifier: ClassifierEnsemble, image: NewImage, windows: WindowOutputs
     ) -> None:
         self.image = image
         self._model = model = classifier.model
         self._networks = classifier.networks
-        self._constants = constants
-        self._lesion_maps: list[FloatArray] = []
+        self._starts, self._constants, by_run_and_window, self._lesion_maps = windows
         self._shows_heat = False
-        box = image.prepared.covered_box
-        corners = [*(side.start for side in box), *(side.stop for side in box)]
-        self._starts = window_starts(image.prepared.shape_vox, corners, model.crop_vox)
-        by_run_and_window = np.stack([self._predict(start) for start in self._starts], axis=1)
         self._by_window = by_run_and_window.mean(0)
-        if classifier.pooling.is_undecidable(self._by_window):
-            raise Dropped("parts disagree", _describe_disagreement(model, len(self._starts)))
-        by_run = np.array([classifier.pooling.pool(windows) for windows in by_run_and_window])
+        by_run = np.array(list(map(classifier.pooling.pool, by_run_and_window)))
 
         mean = by_run.mean(0)
         is_predicted = classifier.decide(mean[None], classifier.own_thresholds)[0]
@@ -244,17 +272,6 @@ class ClassifiedImage(ImageResult):
 
     def _crop(self, start: IntArray) -> FloatArray:
         return self.image.prepared.crop(start.tolist(), self._model.crop_vox, self._constants)
-
-    def _predict(self, start: IntArray) -> FloatArray:
-        """Return one window's probabilities (run, output), and keep its lesion maps."""
-        if self._model.has_lesion_maps:
-            by_run, maps = self._networks.predict_with_maps(self._crop(start))
-            self._lesion_maps.append(maps)
-        else:
-            outputs = self._networks.predict(self._crop(start)[None])
-            by_run = np.concatenate(list(map(self._networks.backend.to_numpy, outputs)))
-        require_finite(by_run)
-        return by_run.astype(float)
 
     def _row(self, index: int) -> Row:
         threshold = self._thresholds.get(self.names[index])

@@ -1,12 +1,14 @@
 """An image as a network sees it, and the crops that it gets."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
+from typing import Self
 
 import numpy as np
 
-from quorum.core.arrays import Array, BoolArray, FloatArray
+from quorum.core.array_backend import NUMPY, ArrayBackend, DeviceArray
+from quorum.core.arrays import BoolArray, FloatArray
 from quorum.images.geometry import tight_box
 
 
@@ -14,40 +16,52 @@ from quorum.images.geometry import tight_box
 class NetworkImage:
     """An image with the orientation, the scale and the spacing of a model's training samples."""
 
-    values: Array
+    values: DeviceArray
     """(channel, z, y, x)."""
     coverage: BoolArray
     """Where it has data, (z, y, x)."""
     box: tuple[slice, ...] | None = None
     """The box around its data, if `coverage` also leaves out voxels that readers ignored."""
+    backend: ArrayBackend = NUMPY
+    """Where its values and its crops are."""
 
     @property
     def shape_vox(self) -> tuple[int, ...]:
         """Its size along z, y and x."""
         return self.coverage.shape
 
+    def on_device(self, backend: ArrayBackend) -> Self:
+        """Return the image with its values on a network's device."""
+        return replace(self, values=backend.from_numpy(self.values), backend=backend)
+
     def crop(
         self, start: Sequence[int], crop_vox: Sequence[int], constants: Sequence[float] = ()
     ) -> FloatArray:
-        """Return a network's input: float32 (channel, z, y, x).
+        """Return one of its `crops` as an array: float32 (channel, z, y, x)."""
+        return self.backend.to_numpy(self.crops([start], crop_vox, constants)[0])
+
+    def crops(
+        self,
+        starts: Sequence[Sequence[int]],
+        crop_vox: Sequence[int],
+        constants: Sequence[float] = (),
+    ) -> DeviceArray:
+        """Return a network's input: float32 (crop, channel, z, y, x).
 
         As in training, the nearest voxel is repeated outside the box around the covered ones.
 
         Args:
-            start: The crop's first voxel (z, y, x), which may be outside the image.
-            crop_vox: Its size.
+            starts: Each crop's first voxel (z, y, x), which may be outside the image.
+            crop_vox: Their size.
             constants: The values of further channels, such as clinical data.
         """
-        z, y, x = (
-            np.arange(first, first + size).clip(side.start, side.stop - 1)
-            for first, size, side in zip(start, crop_vox, self.covered_box, strict=True)
-        )
         num_channels = len(self.values)
-        crop = np.empty((num_channels + len(constants), *crop_vox), np.float32)
-        inside = self.values[:, z[0] : z[-1] + 1, y[0] : y[-1] + 1, x[0] : x[-1] + 1]
-        crop[:num_channels] = inside.take(z - z[0], 1).take(y - y[0], 2).take(x - x[0], 3)
-        crop[num_channels:] = np.reshape(constants, (-1, 1, 1, 1))
-        return crop
+        crops = self.backend.zeros((len(starts), num_channels + len(constants), *crop_vox))
+        for crop, start in zip(crops, starts, strict=True):
+            self._copy_into(crop[:num_channels], start)
+        for channel, constant in enumerate(constants, num_channels):
+            crops[:, channel] += float(constant)
+        return crops
 
     @cached_property
     def covered_box(self) -> tuple[slice, ...]:
@@ -57,3 +71,21 @@ class NetworkImage:
         if not self.coverage.any():
             return tuple(slice(0, side) for side in self.shape_vox)
         return tight_box(self.coverage, margin=0)
+
+    def _copy_into(self, crop: DeviceArray, start: Sequence[int]) -> None:
+        axes = map(_overlap, start, crop.shape[1:], self.covered_box)
+        in_image, in_crop = zip(*axes, strict=True)
+        crop[:, *in_crop] = self.values[:, *in_image]
+        for axis, side in enumerate(in_crop, start=1):
+            planes = crop.swapaxes(0, axis)
+            if side.start > 0:
+                planes[: side.start] = planes[side.start]
+            if side.stop < len(planes):
+                planes[side.stop :] = planes[side.stop - 1]
+
+
+def _overlap(start: int, size: int, covered: slice) -> tuple[slice, slice]:
+    """Return the covered voxels of a crop's axis, in the image and in the crop; or the nearest."""
+    first, last = np.clip([start, start + size - 1], covered.start, covered.stop - 1).tolist()
+    offset = min(max(first - start, 0), size - 1)
+    return slice(first, last + 1), slice(offset, offset + last + 1 - first)

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from functools import cached_property, partial
 from pathlib import Path
-from typing import IO, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
 from markupsafe import Markup
@@ -27,7 +27,6 @@ from quorum.images.image_files import write_raster_image
 from quorum.images.instances import PredictedObject
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend, Structure
-from quorum.images.resampling import grid_weights
 from quorum.images.scans import Scan
 from quorum.images.whole_series import uneven_slices
 from quorum.inference.coco import coco_image
@@ -51,7 +50,7 @@ from quorum.inference.results import (
     StructureRow,
     lowest,
 )
-from quorum.inference.segmenting import Segmenter
+from quorum.inference.segmenting import Segmentation
 from quorum.pages.formatting import Record
 from quorum.pages.pictures import structure_color
 
@@ -92,10 +91,9 @@ class SegmentedImage(ImageResult):
     """A new image with an ensemble's masks.
 
     Args:
-        segmenter: It is applied at once.
+        model: The ensemble.
         image: Prepared for it.
-        constants: The image's `clinical_constants`.
-        storage: An empty file in which to keep the probabilities, if they are wanted.
+        segmentation: Its result, on the image's `reoriented_grid`.
 
     Attributes:
         legend: The structures, with the labels of the training masks.
@@ -105,29 +103,16 @@ class SegmentedImage(ImageResult):
     """
 
     def __init__(
-        self,
-        segmenter: Segmenter,
-        image: NewImage,
-        constants: Sequence[float],
-        storage: IO[bytes] | None,
+        self, model: SegmenterDescription, image: NewImage, segmentation: Segmentation
     ) -> None:
         self.image = image
-        self.legend = structure_legend(segmenter.model)
+        self.legend = structure_legend(model)
         self._has_labels = all(structure.values for structure in self.legend.structures)
-        weights = grid_weights(image.prepared_grid, image.reoriented_grid)
-        segmentation = segmenter.segment(
-            image.prepared,
-            constants,
-            weights=weights,
-            spacing_mm=image.orientation.apply_to_geometry(image.original.geometry).spacing_mm,
-            coverage=image.orientation.apply(image.original.coverage),
-            storage=storage,
-        )
         self._maps = segmentation.probabilities
         self._agreements = segmentation.agreements
         self._confidences = segmentation.confidences
         self._dropped_vox = segmentation.dropped_vox
-        self._model = segmenter.model
+        self._model = model
         self.removals = segmentation.removals
         self._num_specks = segmentation.num_specks
         self.objects = [

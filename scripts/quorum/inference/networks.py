@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from quorum.core.array_backend import ArrayBackend, DeviceArray
+from quorum.core.array_backend import NUMPY, ArrayBackend, DeviceArray
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
 
@@ -14,21 +14,21 @@ class Networks(ABC):
     """The networks of an ensemble's runs. Several threads may call `predict` at once.
 
     Attributes:
-        backend: The operations on their outputs.
+        backend: The operations on their device.
         batch_size: The most crops that they take at once.
         has_heat_maps: Whether `heat_map` can be called.
     """
 
-    backend = ArrayBackend()
+    backend: ArrayBackend = NUMPY
     batch_size = 1
     has_heat_maps = False
 
     @abstractmethod
-    def predict(self, crops: FloatArray) -> Iterator[DeviceArray]:
+    def predict(self, crops: DeviceArray) -> Iterator[DeviceArray]:
         """Yield each run's probabilities: (batch, class), or (batch, structure, z, y, x).
 
         Args:
-            crops: Of `NetworkImage.crop`, (batch, channel, z, y, x).
+            crops: Of `NetworkImage`, (batch, channel, z, y, x): an array, or on the device.
         """
 
     def predict_with_maps(self, crop: FloatArray) -> tuple[FloatArray, FloatArray]:

@@ -1,14 +1,15 @@
 """Keep an image's probabilities tile by tile, and put them together one structure at a time."""
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import IO, NamedTuple
 
 import numpy as np
 
+from quorum.core.array_backend import ArrayBackend
 from quorum.core.arrays import FloatArray
 from quorum.images.resampling import interpolate
-from quorum.images.sliding_windows import Box
+from quorum.images.tiles import Box, Tile
 
 NEGLIGIBLE_PROBABILITY = 1e-5
 """A structure whose probability stays below this in a whole tile gets 0 there."""
@@ -31,12 +32,13 @@ class ProbabilityMaps:
     def __iter__(self) -> Iterator[FloatArray]:
         return map(self.of, range(len(self._tiles)))
 
-    def add(self, box: Box, values: FloatArray, weights: list[FloatArray]) -> None:
-        """Store a `Tile`, whose values are (structure, z, y, x)."""
-        for tiles, probability in zip(self._tiles, values, strict=True):
-            if probability.max() >= NEGLIGIBLE_PROBABILITY:
-                tiles.append(_StoredTile(box, weights, probability.shape, self._storage.tell()))
-                self._storage.write(probability.astype(np.float32, copy=False).tobytes())
+    def add(self, tile: Tile, backend: ArrayBackend) -> None:
+        """Store a tile. A large one is split first, since most structures are 0 in each part."""
+        for box, values, weights in tile.split():
+            for tiles, probability in zip(self._tiles, backend.to_numpy(values), strict=True):
+                if probability.max() >= NEGLIGIBLE_PROBABILITY:
+                    tiles.append(_StoredTile(box, weights, probability.shape, self._storage.tell()))
+                    self._storage.write(probability.astype(np.float32, copy=False).tobytes())
 
     def of(self, structure: int) -> FloatArray:
         """Return one structure's probability: float32 (z, y, x)."""
@@ -52,6 +54,6 @@ class ProbabilityMaps:
 
 class _StoredTile(NamedTuple):
     box: Box
-    weights: list[FloatArray]
+    weights: Sequence[FloatArray]
     shape_vox: tuple[int, ...]
     offset: int

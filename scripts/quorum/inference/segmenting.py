@@ -1,33 +1,36 @@
-"""Segment a whole image with an ensemble, in memory that hardly grows with the structures."""
+"""Segment a whole image with an ensemble, in memory that hardly grows with the structures.
 
-import itertools
+Cropping, blending, interpolation and the argmax happen on the networks' device.
+"""
+
 import math
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import IO, NamedTuple
 
 import numpy as np
 
-from quorum.core.array_backend import ArrayBackend, DeviceArray
+from quorum.core.array_backend import DeviceArray
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.images.instances import PredictedObject
 from quorum.images.label_map import LabelMap, LabelMapBuilder
 from quorum.images.legend import LABELS_PER_CLASS
 from quorum.images.lesions import Spacing
 from quorum.images.mask import Mask
-from quorum.images.resampling import interpolator
-from quorum.images.sliding_windows import SlidingWindow, Tile, even_starts, stitch
+from quorum.images.sliding_windows import SlidingWindow, even_starts, stitch
+from quorum.images.tiles import Tile
 from quorum.inference.confidence import SoftDiceConfidence
 from quorum.inference.crops import NetworkImage
 from quorum.inference.description import SegmenterDescription
 from quorum.inference.lesions import TileLesionCollector
-from quorum.inference.networks import Networks, require_finite
+from quorum.inference.mask_rule import MaskRule
+from quorum.inference.networks import Networks
 from quorum.inference.objects import numbered
 from quorum.inference.postprocessing import Removal, keep_largest_components
 from quorum.inference.probabilities import ProbabilityMaps
+from quorum.inference.run_agreement import RunAgreement, RunMasks
 from quorum.inference.watershed import Foreground
-from quorum.metrics.overlap import dice_of_counts
 
 # The background's probability is 1 minus the others', so below this it is only a rounding error.
 _MIN_BACKGROUND = 1e-7
@@ -187,21 +190,18 @@ class Segmenter(NamedTuple):
     ) -> list[float]:
         """Add tiles of borders and cores to `foreground` and `maps`; return the confidences."""
         model, backend = self.model, self.networks.backend
-        rule = MaskRule.of(model)
-        confidence = rule.new_confidence(len(model.structures))
+        confidence = SoftDiceConfidence(len(model.structures), backend)
         for outputs in tiles:
             tile = outputs._replace(probabilities=_by_structure(outputs.probabilities, model))
-            confidence.add(tile, backend)
-            if masks := list(rule.apply(tile.probabilities, backend, tile.weights)):
-                to_target = interpolator(tile.weights)
-                cores_of_all_classes = outputs.probabilities[1::LABELS_PER_CLASS].sum(0)
-                core = to_target(backend.to_numpy(cores_of_all_classes))
-                for number, inside in masks:
-                    mask = Mask(coverage.shape, tile.box, inside & coverage[tile.box])
-                    probability = to_target(backend.to_numpy(tile.probabilities[number]))
-                    foreground.add(number, mask, probability, core)
+            for number, found in self._masks(tile, coverage.shape, confidence):
+                mask = _covered(found, coverage)
+                part = outputs.part(mask.box)
+                to_box = part.interpolator(backend)
+                probability = to_box(_by_structure(part.probabilities, model)[number])
+                any_core = to_box(part.probabilities[1::LABELS_PER_CLASS].sum(0))
+                foreground.add(number, mask, *map(backend.to_numpy, (probability, any_core)))
             if maps:
-                maps.add(tile.box, backend.to_numpy(tile.probabilities), tile.weights)
+                maps.add(tile, backend)
         return confidence.by_structure()
 
     def _assemble(
@@ -211,34 +211,44 @@ class Segmenter(NamedTuple):
         backend = self.networks.backend
         shape = coverage.shape
         num_structures = len(self.model.structures)
-        rule = MaskRule.of(self.model)
         builder = LabelMapBuilder(shape, num_structures)
         lesions = TileLesionCollector(self.model, shape)
         sizes_vox = [0] * num_structures
         maps = None if storage is None else ProbabilityMaps(shape, num_structures, storage)
-        confidence = rule.new_confidence(num_structures)
+        confidence = SoftDiceConfidence(num_structures, backend)
         for tile in tiles:
-            confidence.add(tile, backend)
-            for number, inside in rule.apply(tile.probabilities, backend, tile.weights):
+            for number, found in self._masks(tile, shape, confidence):
                 is_lesion = self.model.is_lesion(number)
-                mask = Mask(shape, tile.box, inside & coverage[tile.box] if is_lesion else inside)
+                mask = _covered(found, coverage) if is_lesion else found
                 sizes_vox[number] += mask.num_voxels
                 if not is_lesion:
                     builder.add(mask, number)
                 elif mask.num_voxels:
-                    values = _nearest(backend.to_numpy(tile.probabilities[number]), tile.weights)
-                    lesions.add(number, mask, values, self._runners_up(number, tile, rule))
+                    part = tile.part(mask.box)
+                    probability = part.nearest(number, backend)
+                    lesions.add(number, mask, probability, self._runners_up(number, part))
             if maps:
-                maps.add(tile.box, backend.to_numpy(tile.probabilities), tile.weights)
+                maps.add(tile, backend)
         return _Assembly(builder, lesions, sizes_vox, maps, confidence.by_structure())
 
-    def _runners_up(
-        self, structure: int, tile: Tile, rule: MaskRule
-    ) -> Iterator[tuple[int, BoolArray]]:
+    def _masks(
+        self, tile: Tile, shape: tuple[int, ...], confidence: SoftDiceConfidence
+    ) -> Iterator[tuple[int, Mask]]:
+        """Yield the number and the mask of each structure in a tile, and add to the confidence."""
+        backend, rule = self.networks.backend, MaskRule.of(self.model)
+        candidates = rule.candidates(tile.probabilities, backend)
+        own_masks = rule.masks_on_device(candidates, backend)
+        confidence.add(tile.probabilities, candidates, own_masks, tile.voxel_weights(backend))
+        for number, inside in rule.masks(tile, candidates, backend):
+            if inside.any():
+                yield number, Mask(shape, tile.box, inside).tightened()
+
+    def _runners_up(self, structure: int, tile: Tile) -> Iterator[tuple[int, BoolArray]]:
         """Yield the masks that could take a structure's voxels, if it weren't there.
 
         These are the other lesions', and those that the organs would have without any lesion.
         """
+        backend, rule = self.networks.backend, MaskRule.of(self.model)
         if not rule.is_exclusive:
             return
         numbers = np.arange(len(self.model.structures))
@@ -247,87 +257,17 @@ class Segmenter(NamedTuple):
         for is_wanted, may_compete in ((is_lesion & is_other, is_other), (~is_lesion, ~is_lesion)):
             if is_wanted.any():
                 others = self._with_only(may_compete, tile).probabilities
-                masks = rule.apply(others, self.networks.backend, tile.weights)
+                masks = rule.masks(tile, rule.candidates(others, backend), backend)
                 yield from ((number, mask) for number, mask in masks if is_wanted[number])
 
     def _with_only(self, is_kept: BoolArray, tile: Tile) -> Tile:
         """Return a tile's probabilities, given that only some structures (structure,) are there."""
         factors = is_kept.astype(np.float32).reshape(-1, 1, 1, 1)
-        kept = tile.probabilities * self.networks.backend.to_device_of(tile.probabilities, factors)
+        kept = tile.probabilities * self.networks.backend.from_numpy(factors)
         if self.model.thresholds is None:
             background = (1 - tile.probabilities.sum(0)).clip(min=_MIN_BACKGROUND)
             kept /= kept.sum(0) + background
         return tile._replace(probabilities=kept)
-
-
-class MaskRule(NamedTuple):
-    """How probabilities become masks."""
-
-    thresholds: FloatArray | None
-    """The lowest probability inside each mask, (structure,).
-
-    None after a softmax, where a structure has to beat the background, 1 minus the sum of all.
-    """
-    is_exclusive: bool
-    """Whether a voxel only goes to the most probable structure."""
-
-    @staticmethod
-    def of(model: SegmenterDescription, run: int | None = None) -> MaskRule:
-        """Return the rule of one run or, by default, of the ensemble, with the mean thresholds."""
-        if model.thresholds is None:
-            return MaskRule(None, is_exclusive=True)
-        by_run = np.array(model.thresholds)
-        thresholds = by_run.mean(axis=0) if run is None else by_run[run]
-        return MaskRule(thresholds, model.legend.has_disjoint_labels)
-
-    def new_confidence(self, num_structures: int) -> SoftDiceConfidence:
-        """Return what adds up the confidence in this rule's masks of one image."""
-        return SoftDiceConfidence(num_structures, self.thresholds, is_exclusive=self.is_exclusive)
-
-    def apply(
-        self, probabilities: DeviceArray, backend: ArrayBackend, weights: Sequence[FloatArray] = ()
-    ) -> Iterator[tuple[int, BoolArray]]:
-        """Yield the number and the mask (z, y, x) of each structure that may have a voxel.
-
-        Args:
-            probabilities: (structure, z, y, x).
-            backend: The operations on them.
-            weights: The `grid_weights` with which to interpolate them first, if any.
-
-        Raises:
-            InputError: If one is nan.
-        """
-        # Of many structures, few are candidates in any one tile. The others aren't interpolated.
-        highest = backend.highest(probabilities)
-        require_finite(highest)
-        to_beat: FloatArray | float = 0.0
-        if self.thresholds is None:
-            background = 1 - probabilities.sum(0)
-            # The most probable class has at least the mean probability of all classes.
-            lowest_winner = max(float(background.min()), 1 / (len(probabilities) + 1))
-            limits = np.full(len(probabilities), lowest_winner)
-        else:
-            limits = self.thresholds
-        candidates = np.flatnonzero(highest >= limits).tolist()
-        if not candidates:
-            return
-        to_target = interpolator(weights)
-        if self.thresholds is None:
-            to_beat = to_target(backend.to_numpy(background))
-
-        values = (to_target(backend.to_numpy(probabilities[k])) for k in candidates)
-        pairs = zip(candidates, values, strict=True)
-        if not self.is_exclusive:
-            yield from ((number, probability >= limits[number]) for number, probability in pairs)
-            return
-        winner = np.array(-1, np.int32)
-        for number, probability in pairs:
-            wins = probability > to_beat
-            if self.thresholds is not None:
-                wins &= probability >= limits[number]
-            to_beat = np.where(wins, probability, to_beat)
-            winner = np.where(wins, number, winner)
-        yield from ((number, winner == number) for number in candidates)
 
 
 class _Assembly(NamedTuple):
@@ -348,15 +288,14 @@ class _RunsOnImage:
         self, segmenter: Segmenter, image: NetworkImage, constants: Sequence[float]
     ) -> None:
         self._model, self._networks = segmenter
-        self._image = image
+        backend = self._networks.backend
+        self._image = image.on_device(backend)
         self._constants = constants
-        num_runs = self._model.num_runs
-        self._rules = [MaskRule.of(self._model, run) for run in range(num_runs)]
-        num_structures = len(self._model.structures)
-        self._confidences = [rule.new_confidence(num_structures) for rule in self._rules]
-        self._counted_starts: set[tuple[int, ...]] = set()
-        # The voxels that two runs share. The diagonal has each run's own.
-        self._shared = np.zeros((num_structures, num_runs, num_runs), np.int64)
+        is_ensemble = self._model.num_runs > 1
+        self._agreement = (
+            RunAgreement(self._model, image.coverage, backend) if is_ensemble else None
+        )
+        self._compared_starts: set[tuple[int, ...]] = set()
 
     def tiles(self, weights: Sequence[FloatArray]) -> Iterator[Tile]:
         """Yield the runs' mean probabilities, for the grid that some `grid_weights` lead to."""
@@ -371,24 +310,10 @@ class _RunsOnImage:
         )
 
     def agreements(self) -> list[float | None]:
-        """Return each structure's mean Dice of all pairs of runs.
-
-        Two empty masks agree fully, and a mask that its run is wholly unsure of counts as empty.
-        """
-        first, second = np.triu_indices(self._model.num_runs, k=1)
-        if not len(first):
-            return [None] * len(self._shared)
-        shared = self._shared.copy()
-        for run, confidences in enumerate(self._confidences):
-            for number, confidence in enumerate(confidences.by_structure()):
-                peak = confidences.peaks[number]
-                if self._model.is_unsure(
-                    number, peak if self._model.is_lesion(number) else confidence
-                ):
-                    shared[number, run, :] = shared[number, :, run] = 0
-        total = shared[:, first, first] + shared[:, second, second]
-        dice = dice_of_counts(shared[:, first, second], total, if_empty=1)
-        return [round(float(value), 3) for value in dice.mean(axis=1)]
+        """Return each structure's mean Dice of all pairs of runs; None for a single run."""
+        if self._agreement is None:
+            return [None] * len(self._model.structures)
+        return self._agreement.by_structure()
 
     def _predict(self, windows: Sequence[SlidingWindow]) -> Iterator[DeviceArray]:
         """Yield the runs' mean probability (structure, z, y, x) in each window."""
@@ -397,49 +322,30 @@ class _RunsOnImage:
             yield from self._predict_batch(windows[first : first + batch_size])
 
     def _predict_batch(self, windows: Sequence[SlidingWindow]) -> DeviceArray:
-        crop_vox = self._model.crop_vox
-        crops = [self._image.crop(window.start, crop_vox, self._constants) for window in windows]
-        by_run = self._networks.predict(np.stack(crops))
-        if self._model.num_runs == 1:
+        starts = [window.start for window in windows]
+        crops = self._image.crops(starts, self._model.crop_vox, self._constants)
+        by_run = self._networks.predict(crops)
+        if self._agreement is None:
             return next(by_run)
+
+        # A window is predicted again in a second pass, and at the edge of a band.
+        masks: dict[int, list[RunMasks]] = {
+            row: [] for row, start in enumerate(starts) if start not in self._compared_starts
+        }
+        self._compared_starts.update(starts)
         total: DeviceArray = 0
-        masks_by_run = []
         for run, probabilities in enumerate(by_run):
-            pairs = zip(windows, probabilities, strict=True)
-            masks_by_run.append([self._core_masks(*pair, run) for pair in pairs])
+            for row, of_window in masks.items():
+                window = windows[row]
+                core = _by_structure(probabilities[row, :, *window.own_core], self._model)
+                of_window.append(self._agreement.add_run(run, window.core, core))
             # This run's array takes the sum, so that no third one is needed.
             probabilities += total
             total = probabilities
-        for window, masks in zip(windows, zip(*masks_by_run, strict=True), strict=True):
-            self._count_shared(window, masks)
+        for of_window in masks.values():
+            self._agreement.compare(of_window)
         total /= self._model.num_runs
         return total
-
-    def _core_masks(
-        self, window: SlidingWindow, probabilities: DeviceArray, run: int
-    ) -> dict[int, BoolArray]:
-        """Return one run's masks in a window's core, and add that core to its confidence."""
-        sides = zip(window.core, window.start, strict=True)
-        in_window = [slice(side.start - start, side.stop - start) for side, start in sides]
-        core = _by_structure(probabilities[:, *in_window], self._model)
-        backend = self._networks.backend
-        if any(self._model.min_confidences.values()) and window.start not in self._counted_starts:
-            weights: list[FloatArray] = [np.eye(side) for side in core.shape[1:]]
-            self._confidences[run].add(Tile(window.core, core, weights), backend)
-        return dict(self._rules[run].apply(core, backend))
-
-    def _count_shared(
-        self, window: SlidingWindow, masks: Sequence[Mapping[int, BoolArray]]
-    ) -> None:
-        """Count the voxels that the runs' masks share in a window's core, unless that is done."""
-        if window.start in self._counted_starts:
-            return
-        self._counted_starts.add(window.start)
-        is_covered = self._image.coverage[window.core]
-        for first, second in itertools.combinations_with_replacement(range(len(masks)), 2):
-            for number in masks[first].keys() & masks[second].keys():
-                is_shared = masks[first][number] & masks[second][number] & is_covered
-                self._shared[number, first, second] += np.count_nonzero(is_shared)
 
 
 def _by_structure(outputs: DeviceArray, model: SegmenterDescription) -> DeviceArray:
@@ -449,12 +355,8 @@ def _by_structure(outputs: DeviceArray, model: SegmenterDescription) -> DeviceAr
     return outputs[0::LABELS_PER_CLASS] + outputs[1::LABELS_PER_CLASS]
 
 
-def _nearest(probability: FloatArray, weights: Sequence[FloatArray]) -> FloatArray:
-    """Return a tile's probability on the target grid. Interpolating would lower narrow peaks."""
-    for axis, matrix in enumerate(weights):
-        # Rounded, so that the last digits of a header don't decide between two equally near voxels.
-        probability = probability.take(matrix.round(3).argmax(axis=1), axis)
-    return probability
+def _covered(mask: Mask, coverage: BoolArray) -> Mask:
+    return replace(mask, inside=mask.inside & coverage[mask.box])
 
 
 def _dropped_if_in(removed: Mask, structure: str, lesion: PredictedObject) -> PredictedObject:

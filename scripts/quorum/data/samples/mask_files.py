@@ -18,7 +18,6 @@ from quorum.cases.matching import MaskKey, structures_line
 from quorum.cases.reading import read_masks
 from quorum.cases.settings import FolderSettings, OpenQuestionError
 from quorum.cases.writing import MaskWriter, NewMask
-from quorum.core.array_backend import ArrayBackend
 from quorum.core.arrays import Array, BoolArray, FloatArray, paste
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_file, temporary_next_to
@@ -33,7 +32,7 @@ from quorum.images.mask import Mask
 from quorum.images.orientation import Orientation, orientation_to
 from quorum.images.resampling import grid_weights, resample_mask
 from quorum.images.suffixes import RASTER_SUFFIXES
-from quorum.inference.segmenting import MaskRule
+from quorum.inference.mask_rule import MaskRule
 from quorum.names.files import image_stem, image_suffix
 
 # ASSUME: a resampled mask ends within one and a half of the coarser voxels from its image's border,
@@ -75,9 +74,7 @@ def write_probabilities_as_mask(
     probabilities, geometry = _over_extent(orientation.apply(probabilities), geometry, stored)
     weights = grid_weights(geometry, samples.prediction_grid(index))
     native = samples.native_geometry(index)
-    masks = [Mask.merge(native.shape, ())] * len(probabilities)
-    for number, inside in rule.apply(probabilities, ArrayBackend(), weights):
-        masks[number] = Mask.of(inside)
+    masks = rule.label_map(probabilities, weights).masks()
     # NIfTI has no uneven slices. With the same size and ends, each is read back in its place.
     steps_mm = [
         float(np.diff(axis.centers_mm).mean()) if len(axis) > 1 else axis.spacing_mm

@@ -26,7 +26,7 @@ from quorum.data.splits.leaks import read_run_splits
 from quorum.data.splits.split import TEST_PART, fold_name, run_samples, samples_of
 from quorum.images.geometry import Geometry
 from quorum.images.nifti_forms import RAS_TO_LPS
-from quorum.inference.segmenting import MaskRule
+from quorum.inference.mask_rule import MaskRule
 from quorum.migrations.results_folders import predates_consensus_files
 
 Item: TypeAlias = dict[str, Any]

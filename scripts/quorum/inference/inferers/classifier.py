@@ -47,4 +47,4 @@ class ClassifierInferer(WholeImageInferer[ClassifierDescription]):
 
     def apply(self, image: NewImage, storage: IO[bytes] | None) -> ClassifiedImage:
         """Classify an image."""
-        return ClassifiedImage(self.ensemble, image, self.constants(image.case))
+        return self.ensemble.classify(image, self.constants(image.case))

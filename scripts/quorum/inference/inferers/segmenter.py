@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from typing import IO, Self
 
+from quorum.images.resampling import grid_weights
 from quorum.inference.description import SegmenterDescription
 from quorum.inference.image_result import Outputs
 from quorum.inference.inferers import INFERERS, Options, WholeImageInferer
@@ -36,6 +37,12 @@ class SegmenterInferer(WholeImageInferer[SegmenterDescription]):
 
     def apply(self, image: NewImage, storage: IO[bytes] | None) -> SegmentedImage:
         """Segment an image."""
-        segmenter = Segmenter(self.model, self.networks)
-        image_type = segmented_image_type(self.model)
-        return image_type(segmenter, image, self.constants(image.case), storage)
+        segmentation = Segmenter(self.model, self.networks).segment(
+            image.prepared,
+            self.constants(image.case),
+            weights=grid_weights(image.prepared_grid, image.reoriented_grid),
+            spacing_mm=image.orientation.apply_to_geometry(image.original.geometry).spacing_mm,
+            coverage=image.orientation.apply(image.original.coverage),
+            storage=storage,
+        )
+        return segmented_image_type(self.model)(self.model, image, segmentation)

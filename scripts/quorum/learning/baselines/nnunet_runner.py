@@ -20,7 +20,7 @@ from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
 from quorum.core.paths import PACKAGE
 from quorum.images.geometry import Geometry
-from quorum.inference.segmenting import MaskRule
+from quorum.inference.mask_rule import MaskRule
 from quorum.learning.baselines.nnunet_data import DATASET_ID, DATASET_NAME
 from quorum.learning.baselines.nnunet_inputs import ImageWithGeometry
 from quorum.learning.training.gpu_locks import claim_gpu, visible_gpu_ids

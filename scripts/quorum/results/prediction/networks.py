@@ -7,14 +7,15 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from quorum.core.array_backend import ArrayBackend
+from quorum.core.array_backend import DeviceArray
 from quorum.core.arrays import FloatArray
 from quorum.inference.description import ModelDescription
 from quorum.inference.networks import Networks
 from quorum.learning.training.devices import choose_device
 from quorum.learning.training.model_files import TrainedModel
-from quorum.learning.training.precision import choose_speed
+from quorum.learning.training.precision import choose_speed, has_fast_bf16
 from quorum.results.prediction.graphs import RunGraph
+from quorum.results.prediction.torch_backend import TorchBackend
 
 
 def load_networks[ModelT: ModelDescription](
@@ -27,53 +28,25 @@ def load_networks[ModelT: ModelDescription](
     )
 
 
-class TorchBackend(ArrayBackend):
-    """torch's operations, on the tensors' own device."""
-
-    def zeros_like(self, values: Tensor, shape_vox: Sequence[int]) -> Tensor:
-        """Return zeros (channel, *shape_vox) whose channels are laid out as those of the values."""
-        # Adding arrays of different layouts takes several times as long.
-        if values.stride(0) == 1:
-            return values.new_zeros((*shape_vox, len(values))).movedim(-1, 0)
-        return values.new_zeros((len(values), *shape_vox))
-
-    def add_weighted(self, total: Tensor, values: Tensor, weights: FloatArray) -> None:
-        """Add values, times the weights (z, y, x) of their voxels, to a total in place."""
-        total.addcmul_(values, self.to_device_of(values, weights))
-
-    def highest(self, values: Tensor) -> FloatArray:
-        """Return each channel's highest value: (channel,)."""
-        return self.to_numpy(values.amax(1).amax(1).amax(1))
-
-    def highest_by_voxel(self, values: Tensor) -> Tensor:
-        """Return each voxel's highest value: (z, y, x)."""
-        return values.amax(0)
-
-    def to_device_of(self, values: Tensor, array: FloatArray) -> Tensor:
-        """Return an array as a tensor on the device of some values."""
-        return torch.from_numpy(array).to(values.device)
-
-    def to_numpy(self, values: Tensor) -> FloatArray:
-        """Return a tensor as an array."""
-        return values.numpy(force=True)
-
-
 class TorchNetworks(Networks):
-    """Graphs on this machine's device. They run in fp32, or results would depend on the machine."""
+    """Graphs on this machine's device, in their `gpu_precision` or, on the CPU, in fp32."""
 
-    backend = TorchBackend()
     has_heat_maps = True
 
     def __init__(self, graphs: Sequence[RunGraph[Any]]) -> None:
-        self.batch_size = min(graph.batch_size for graph in graphs)
         self._graphs = graphs
         self._device = choose_device()
-        config = graphs[0].run.settings.speed.replace(precision="fp32")
+        self.backend = TorchBackend(self._device)
+        self.batch_size = min(graph.batch_size_in(self.backend.gpu_bytes) for graph in graphs)
+        precision = graphs[0].gpu_precision if self._device.type == "cuda" else "fp32"
+        if precision == "bf16" and not has_fast_bf16(self._device.type):
+            precision = "fp32"
+        config = graphs[0].run.settings.speed.replace(precision=precision)
         self._speed = choose_speed(config, self._device.type)
 
-    def predict(self, crops: FloatArray) -> Iterator[Tensor]:
-        """Yield each run's probabilities. The crops are copied to the device once."""
-        inputs = torch.from_numpy(crops).to(self._device)
+    def predict(self, crops: DeviceArray) -> Iterator[Tensor]:
+        """Yield each run's probabilities. An array is copied to the device once."""
+        inputs = crops if isinstance(crops, Tensor) else self.backend.from_numpy(crops)
         for graph in self._graphs:
             yield torch.no_grad()(self._speed.predictor(graph))(inputs)
 

@@ -6,13 +6,10 @@ from typing import NamedTuple
 import numpy as np
 
 from quorum.config.evaluation import PredictionConfig
-from quorum.core.array_backend import ArrayBackend
 from quorum.core.arrays import FloatArray, IntArray, paste
 from quorum.core.errors import InputError
 from quorum.data.samples.clicks import click_points, crop_starts
 from quorum.images.geometry import Geometry
-from quorum.images.label_map import LabelMapBuilder
-from quorum.images.mask import Mask
 from quorum.images.resampling import grid_weights, resample_all
 from quorum.learning.baselines.nnunet_inputs import (
     ImageWithGeometry,
@@ -110,11 +107,9 @@ class WholeImagePredictions:
         grid = samples.prediction_grid(index)
         start = samples.coverage_box[index, :3]
         probabilities = paste(in_box, [0, *start], [len(in_box), *stored.shape]).astype(np.float32)
-        builder = LabelMapBuilder(grid.shape, len(probabilities))
-        for number, mask in rule.apply(probabilities, ArrayBackend(), grid_weights(stored, grid)):
-            builder.add(Mask.of(mask), number)
+        masks = rule.label_map(probabilities, grid_weights(stored, grid))
         on_grid = (resample_all(each, stored, grid).clip(0, 1) for each in probabilities)
-        writer.put_image(row, builder.build(), on_grid if self._keeps_probabilities else None)
+        writer.put_image(row, masks, on_grid if self._keeps_probabilities else None)
 
 
 class _Crop(NamedTuple):

@@ -9,6 +9,7 @@ import numpy as np
 import torch
 
 from quorum.config.evaluation import PredictionConfig
+from quorum.core.array_backend import DeviceArray
 from quorum.core.arrays import BoolArray, FloatArray, IntArray, paste
 from quorum.core.logs import LOG
 from quorum.data.samples.clicks import click_points, crop_starts, nodule_generator
@@ -20,6 +21,7 @@ from quorum.inference.description import (
     ModelDescription,
     clinical_constants,
 )
+from quorum.inference.mask_rule import MaskRule
 from quorum.inference.point_postprocessing import (
     NONE,
     PointRule,
@@ -27,7 +29,7 @@ from quorum.inference.point_postprocessing import (
 )
 from quorum.inference.point_segmenting import PointSegmenter, combine_runs
 from quorum.inference.postprocessing import SizeUnit
-from quorum.inference.segmenting import MaskRule, Segmentation, Segmenter
+from quorum.inference.segmenting import Segmentation, Segmenter
 from quorum.learning.baselines.rules import apply_baseline, load_case
 from quorum.learning.networks import SamplesMasks
 from quorum.learning.training.added_inputs import add_clinical, crop_positions
@@ -221,13 +223,17 @@ class _CoverageImage(NetworkImage):
 
     window: tuple[float, float]
 
-    def crop(
-        self, start: Sequence[int], crop_vox: Sequence[int], constants: Sequence[float] = ()
-    ) -> FloatArray:
-        crop = super().crop(start, crop_vox, constants)
-        lowest, highest = self.window
-        crop[0] = np.where(paste(self.coverage, np.negative(start), crop_vox), highest, lowest)
-        return crop
+    def crops(
+        self,
+        starts: Sequence[Sequence[int]],
+        crop_vox: Sequence[int],
+        constants: Sequence[float] = (),
+    ) -> DeviceArray:
+        crops = super().crops(starts, crop_vox, constants)
+        lowest, highest = np.array(self.window, np.float32)
+        has_data = [paste(self.coverage, np.negative(start), crop_vox) for start in starts]
+        crops[:, 0] = self.backend.from_numpy(np.where(has_data, highest, lowest))
+        return crops
 
 
 def _read_image(samples: SampleSet, index: int, model: TrainedModel) -> NetworkImage:

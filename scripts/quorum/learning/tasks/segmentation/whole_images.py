@@ -173,9 +173,11 @@ def mean_dice(dice: Tensor) -> float:
     return float(dice.contiguous().nanmean(0).nanmean().nan_to_num())
 
 
-def crops_per_batch(crop_vox: Sequence[int], num_structures: int) -> int:
+def crops_per_batch(
+    crop_vox: Sequence[int], num_structures: int, max_values: int = _BATCH_VALUES
+) -> int:
     """Return how many crops to predict at once, so that memory doesn't depend on their size."""
-    return max(_BATCH_VALUES // (math.prod(crop_vox) * max(num_structures, _MIN_CHANNELS)), 1)
+    return max(max_values // (math.prod(crop_vox) * max(num_structures, _MIN_CHANNELS)), 1)
 
 
 def structure_probabilities(logits: Tensor, run: RunSpec) -> Tensor:
@@ -234,8 +236,7 @@ def _sample_dice(
         # Borders and cores are compared separately, so that merging two objects lowers the score.
         consensus = torch.eye(len(consensus), run.num_labels + 1, dtype=torch.bool)[:, 1:]
 
-    num_shared = torch.zeros(consensus.shape[1], len(thresholds))
-    num_total = torch.zeros_like(num_shared)
+    by_batch = []
     batch_size = crops_per_batch(crop_vox, run.num_labels)
     for first in range(0, len(starts), batch_size):
         batch_starts = starts[first : first + batch_size]
@@ -244,14 +245,18 @@ def _sample_dice(
         is_valid = crops.is_valid[:, None]
         tables = consensus.expand(len(batch_starts), -1, -1)
         reference = LabelCrops.of_consensus(crops.masks, tables).readers & is_valid
-        num_total += _count_by_structure(reference)[:, None]
+        num_reference = _count_by_structure(reference)
         with torch.inference_mode():
             probability = structure_probabilities(predict(crops.inputs), run)
-        for column, threshold in enumerate(thresholds):
+        by_threshold = []
+        for threshold in thresholds:
             predicted = _predicted_masks(probability, threshold, run) & is_valid
-            num_total[:, column] += _count_by_structure(predicted)
-            num_shared[:, column] += _count_by_structure(predicted & reference)
-    counts = torch.stack([num_shared, num_total]).unflatten(1, (num_structures, -1)).sum(2)
+            num_shared = _count_by_structure(predicted & reference)
+            num_total = _count_by_structure(predicted) + num_reference
+            by_threshold.append(torch.stack([num_shared, num_total]))
+        by_batch.append(torch.stack(by_threshold, -1))
+    # Only this copy waits for a GPU.
+    counts = torch.stack(by_batch).cpu().sum(0).unflatten(1, (num_structures, -1)).sum(2)
     dice = dice_of_counts(*counts.numpy(), if_empty=torch.nan)
     return torch.where(drawn_by[:, None] != 0, torch.from_numpy(dice).float(), torch.nan)
 
@@ -267,4 +272,4 @@ def _predicted_masks(probability: Tensor, threshold: float, run: RunSpec) -> Ten
 def _count_by_structure(masks: Tensor) -> Tensor:
     """Return the voxels (structure,) in all of the masks (batch, structure, z, y, x)."""
     # Adding up Booleans as int64, torch's default, takes ten times as long.
-    return masks.sum((0, 2, 3, 4), dtype=torch.int32).cpu()
+    return masks.sum((0, 2, 3, 4), dtype=torch.int32)

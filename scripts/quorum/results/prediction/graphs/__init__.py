@@ -5,7 +5,7 @@ Prediction with torch calls them, and the export to ONNX traces them.
 
 from collections.abc import Sequence
 from itertools import cycle
-from typing import Any
+from typing import Any, ClassVar, Literal
 
 import torch
 from torch import Tensor, nn
@@ -32,6 +32,8 @@ class RunGraph[ModelT: ModelDescription](nn.Module):
 
     batch_size = 1
     """The most crops that it takes at once."""
+    gpu_precision: ClassVar[Literal["fp32", "bf16", "fp16"]] = "fp32"
+    """That of its layers on NVIDIA's GPUs. In 16 bits, rounding can change an image's class."""
 
     def __init__(
         self, model: TrainedModel, ensemble: ModelDescription, device: torch.device = CPU
@@ -45,6 +47,10 @@ class RunGraph[ModelT: ModelDescription](nn.Module):
     def describe(models: Sequence[TrainedModel]) -> ModelT:
         """Return all that the inferer needs to know of some runs of one experiment."""
         raise NotImplementedError
+
+    def batch_size_in(self, gpu_bytes: int) -> int:
+        """Return the most crops that it takes at once in this memory of a GPU; 0 is the CPU."""
+        return self.batch_size
 
     def class_maps(self, crops: Tensor) -> Tensor | None:
         """Return the heat maps (batch, output, z, y, x), unless they need gradients."""

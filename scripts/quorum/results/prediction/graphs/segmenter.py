@@ -13,12 +13,18 @@ from quorum.results.prediction.describing import (
 )
 from quorum.results.prediction.graphs import GRAPHS, RunGraph
 
+# A batch's largest layer, its copies and the skip connections, in float32.
+_BYTES_PER_BATCH_VALUE = 32
+# ASSUME: four crops of 128^3 voxels keep any GPU busy (choice).
+_MAX_GPU_BATCH_VALUES = 1 << 28
+
 
 @GRAPHS.register
 class SegmenterGraph(RunGraph[SegmenterDescription]):
     """A run that segments whole images, on a device."""
 
     describe = staticmethod(describe_segmenter)
+    gpu_precision = "fp32"
 
     def __init__(
         self, model: TrainedModel, ensemble: ModelDescription, device: torch.device = CPU
@@ -29,6 +35,13 @@ class SegmenterGraph(RunGraph[SegmenterDescription]):
         axes = model.settings.flip_axes if is_flipped else ()
         self._flip_dims = ["zyx".index(axis) - 3 for axis in axes]
         self.batch_size = crops_per_batch(model.settings.crop_vox, model.run.num_labels)
+
+    def batch_size_in(self, gpu_bytes: int) -> int:
+        """Return as many crops as fit into this memory of a GPU; 0 is the CPU."""
+        if not gpu_bytes:
+            return self.batch_size
+        max_values = min(gpu_bytes // _BYTES_PER_BATCH_VALUE, _MAX_GPU_BATCH_VALUES)
+        return crops_per_batch(self.run.settings.crop_vox, self.run.num_labels, max_values)
 
     def forward(self, crops: Tensor) -> Tensor:
         """Return the `structure_probabilities` (batch, label, z, y, x).

@@ -148,7 +148,7 @@ class _NoduleClassifier(NamedTuple):
         constants = clinical_constants(clinical, model)
         if self.takes_position:
             constants = [*position_in_scan(cube.geometry, scan.geometry)[0], *constants]
-        return ClassifiedImage(self.ensemble, prepare_image(case, cube, scan, model), constants)
+        return self.ensemble.classify(prepare_image(case, cube, scan, model), constants)
 
 
 @dataclass(frozen=True)
