@@ -1,5 +1,6 @@
 """`quorum register` writes files that other programs can use."""
 
+import json
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -8,6 +9,7 @@ from quorum.core.command_line import call_with_flags
 import numpy as np
 import pytest
 import SimpleITK as sitk
+import tifffile
 from dicom_factory import write_series
 from failing_disk import limited_file_size
 from heads import FLAT_GRID, GRID, bend, head, motion, tissues
@@ -15,10 +17,13 @@ from image_folders import make_seg
 from PIL import Image
 from plain_dice import dice
 
+from quorum.cases.case import MaskSource
+from quorum.cases.label_files import read_labels, write_labels
+from quorum.cases.outlines import NamedLabel
 from quorum.cli.register import register_images
 from quorum.core.errors import DiskError, InputError
 from quorum.images.geometry import Geometry
-from quorum.images.image_files import write_volume
+from quorum.images.image_files import read_image, write_volume
 from quorum.results.new_images import predictors
 
 TRUE = sitk.CompositeTransform([motion(), bend()])
@@ -139,3 +144,77 @@ def test_a_models_masks_guide_the_deformation(pair, tmp_path, monkeypatch, caplo
         scores.append(dice(labels == 2, tissues(GRID, TRUE).values == 2))
     assert scores[1] > scores[0] + 0.01
     assert "finds lesion in only one image" in caplog.text
+
+
+def write_section(path: Path, values: np.ndarray, pixel_um: float | None) -> Path:
+    pixels = np.uint8(values / values.max() * 255)
+    if pixel_um is None:
+        tifffile.imwrite(path, pixels)
+    else:
+        fields = {"unit": "um", "axes": "ZYX"}
+        resolution = (1 / pixel_um, 1 / pixel_um)
+        tifffile.imwrite(path, pixels, imagej=True, resolution=resolution, metadata=fields)
+    return path
+
+
+@pytest.mark.parametrize(("fixed_um", "moving_um"), [(0.5, 0.5), (0.5, None), (None, 0.5)])
+def test_the_outputs_have_the_fixed_images_pixel_size(tmp_path, fixed_um, moving_um):
+    section = head("T1", FLAT_GRID).values.clip(0)
+    is_grey = tissues(FLAT_GRID).values == 2
+    fixed = write_section(tmp_path / "fixed.tif", section, fixed_um)
+    moving = write_section(tmp_path / "moving.tif", np.roll(section, 4, axis=2), moving_um)
+    masks = (tmp_path / "a.png", write_section(tmp_path / "b.tif", np.roll(is_grey, 4, 2), None))
+    Image.open(masks[1]).save(masks[0])
+    out = tmp_path / "out"
+    register_images(fixed, moving, masks=masks, out_folder=out, method="rigid")
+    pixel_mm = fixed_um and fixed_um / 1000
+    for name in ("warped.tif" if fixed_um else "warped.png", "masks/a.png", "masks/b.tif"):
+        values, geometry = read_image(out / name)
+        assert geometry.known_spacing_mm == pytest.approx((None, pixel_mm, pixel_mm))
+    assert dice(values[0] > 0, is_grey) > 0.98
+
+
+def test_stacks_need_their_slice_distance(tmp_path):
+    volume = head("T1").values.clip(0)
+    fixed = write_section(tmp_path / "fixed.tif", volume, 0.02)
+    moving = write_section(tmp_path / "moving.tif", np.roll(volume, 3, axis=2), 0.02)
+    out = tmp_path / "out"
+    with pytest.raises(InputError, match=r"spacing_mm: \[Z, 0.00002, 0.00002\]"):
+        register_images(fixed, moving, out_folder=out, method="rigid")
+    (tmp_path / "quorum.yaml").write_text("spacing_mm: [0.00004, 0.00002, 0.00002]")
+    register_images(fixed, moving, out_folder=out, method="rigid")
+    values, geometry = read_image(out / "warped.tif")
+    assert geometry.spacing_mm == pytest.approx((4e-5, 2e-5, 2e-5))
+    assert np.corrcoef(values.ravel(), volume.ravel())[0, 1] > 0.98
+
+
+@pytest.mark.parametrize("name", ["a.seg.nrrd", "a.nii.gz"])
+def test_a_warped_mask_keeps_its_segments_names(pair, tmp_path, name):
+    segments = (NamedLabel("fluid", 0, 1), NamedLabel("grey matter", 0, 2))
+    _, geometry = read_image(pair[1])
+    labels = tissues().values
+    write_labels(tmp_path / name, labels * (labels < 3), geometry, segments)
+    out = tmp_path / "out"
+    register_images(*pair[:2], masks=(tmp_path / name,), out_folder=out, method="rigid")
+    assert read_labels(MaskSource(str(out / "masks" / name))).segments == segments
+
+
+def test_named_outlines_become_a_file_each(tmp_path):
+    section = head("T1", FLAT_GRID).values.clip(0)
+    image = write_section(tmp_path / "image.tif", section, None)
+    shapes = [
+        {"label": name, "points": [[x, 10], [x + 8, 20]], "shape_type": "rectangle"}
+        for name, x in (("left", 10), ("right", 30))
+    ]
+    _, height, width = section.shape
+    content = {
+        "shapes": shapes,
+        "imagePath": "image.tif",
+        "imageHeight": height,
+        "imageWidth": width,
+    }
+    (tmp_path / "a.json").write_text(json.dumps(content))
+    out = tmp_path / "out"
+    register_images(image, image, masks=(tmp_path / "a.json",), out_folder=out, method="rigid")
+    left, right = (read(out / f"masks/a/{name}.png") for name in ("left", "right"))
+    assert (left[15, 14], left[15, 34], right[15, 14], right[15, 34]) == (1, 0, 0, 1)

@@ -125,7 +125,7 @@ class FolderCase:
     channel_names: tuple[str, ...] = ()
     """What its own files call its channels, such as `t1`, or DICOM's modality."""
     spacing_mm: tuple[float, float, float] | None = None
-    """The spacing (z, y, x) to use if its files have none."""
+    """The spacing (z, y, x) to use along the axes for which its files have none."""
     category: str | None = None
     """The image's class."""
     published_part: str | None = None

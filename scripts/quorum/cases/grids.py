@@ -1,7 +1,6 @@
 """Put a case's files on one grid: masks by their world coordinates, channels by interpolation."""
 
 import itertools
-import os
 from collections.abc import Mapping
 from typing import Literal, NamedTuple, TypeAlias
 
@@ -18,7 +17,7 @@ from quorum.images.limits import MAX_VALUES
 from quorum.images.nifti_forms import are_alike
 from quorum.images.resampling import average_to_voxel_size
 from quorum.images.scans import Scan
-from quorum.images.suffixes import IMAGE_SUFFIXES, RASTER_SUFFIXES
+from quorum.images.suffixes import NRRD_SUFFIXES, RASTER_SUFFIXES
 from quorum.images.usable_files import require_same_grid
 from quorum.images.whole_series import acquired_geometry, axial_array, axial_geometry, series_slices
 
@@ -51,26 +50,19 @@ class CaseGrid(NamedTuple):
         stored: The geometry of that file.
         geometry: The same or, if the file is a cropped mask, continued to hold the other masks.
         scan: The series, if it is one. Both geometries are then those of its `series_slices`.
+        in_file: If the user has stated a spacing for the file, its geometry without that.
     """
 
     path: str
     stored: Geometry
     geometry: Geometry
     scan: Scan | None = None
+    in_file: Geometry | None = None
 
     @property
     def as_acquired(self) -> Geometry:
         """The geometry to plan by. Unlike `geometry`, it never divides a series' steps."""
         return acquired_geometry(self.scan) if self.scan else self.geometry
-
-
-def has_spacing(path: str, geometry: Geometry) -> bool:
-    """Return whether a file says how large its pixels are. In a 2D image, 1 stands for unknown."""
-    if set(geometry.spacing_mm) != {1.0}:
-        return True
-    # A series has a UID in place of a path.
-    is_loop = not path.lower().endswith(IMAGE_SUFFIXES) and os.path.isfile(path)
-    return not (_has_no_position(path) or geometry.shape[0] == 1 or is_loop)
 
 
 def to_canonical(array: Array, geometry: Geometry) -> Array:
@@ -175,7 +167,7 @@ def channels_on_grid(
     try:
         require_same_grid(path, geometry, f"its image {grid_path}", grid)
     except Dropped:
-        if not has_spacing(path, geometry):
+        if not geometry.has_spacing:
             raise
         channels, shares = zip(
             *(_interpolate(channel, geometry, grid) for channel in values), strict=True
@@ -246,7 +238,18 @@ def _is_stored_alike(path: str, geometry: Geometry, grid: CaseGrid) -> bool:
         return False
     if _has_no_position(path) or _has_no_position(grid.path):
         return True
-    return _are_identical(geometry, grid.stored)
+    if grid.in_file and _are_identical(geometry, grid.in_file):
+        return True
+    return _are_identical(geometry, grid.stored) or _differ_in_unit(path, geometry, grid)
+
+
+def _differ_in_unit(path: str, geometry: Geometry, grid: CaseGrid) -> bool:
+    """Return whether two headers have the same numbers. ITK copies these without an NRRD's unit."""
+    if not any(each.lower().endswith(NRRD_SUFFIXES) for each in (path, grid.path)):
+        return False
+    factors = 10 ** np.rint(np.log10(np.divide(geometry.spacing_mm, grid.stored.spacing_mm)))
+    rescaled = grid.stored.affine * np.append(factors[::-1], factors[-1])
+    return bool(np.abs(np.log10(factors)).max() >= 3) and are_alike(geometry.affine, rescaled)
 
 
 def _are_identical(geometry: Geometry, other: Geometry) -> bool:

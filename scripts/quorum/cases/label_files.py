@@ -8,7 +8,6 @@ from pathlib import Path
 
 import numpy as np
 import scipy  # Loads its parts on first use.
-from PIL import Image
 
 from quorum.cases.case import MaskSource
 from quorum.cases.instance_files import read_instance_classes
@@ -19,8 +18,9 @@ from quorum.core.arrays import Array, distinct_values
 from quorum.core.errors import Dropped
 from quorum.images import tiff_files
 from quorum.images.geometry import Geometry
-from quorum.images.image_files import write_raster_image, write_volume
+from quorum.images.image_files import write_raster, write_volume
 from quorum.images.legend import FIRST_COLOUR, label_name
+from quorum.images.lengths import UNKNOWN_STEPS
 from quorum.images.suffixes import LOSSY_SUFFIXES, NRRD_SUFFIXES, RASTER_SUFFIXES
 from quorum.images.usable_files import read_usable_image
 from quorum.images.volume_files import is_nifti, read_fields, read_nifti_extensions
@@ -99,7 +99,7 @@ def read_labels(
     path = source.path
     if has_outlines(path):
         layers, segments = read_outlines(path, shape, is_numbered=source.is_numbered)
-        geometry = Geometry.regular((1, *layers.shape[1:]), (1, 1, 1))
+        geometry = Geometry.regular((1, *layers.shape[1:]), UNKNOWN_STEPS)
         return LabelFile(layers[:, None], geometry, segments, ignored=(IGNORED,))
     values, geometry, indices, alpha = read_mask_pixels(path)
     values = _round_if_whole(values)
@@ -138,8 +138,13 @@ def channel_segment(index: int, label: int) -> NamedLabel:
     return NamedLabel(f"channel {index}", index, label)
 
 
-def write_labels(path: Path, labels: Array, geometry: Geometry) -> None:
-    """Write a label map (z, y, x) in the format of the path's suffix, with its colours if any."""
+def write_labels(
+    path: Path, labels: Array, geometry: Geometry, segments: Sequence[NamedLabel] = ()
+) -> None:
+    """Write a label map (z, y, x) in the format of the path's suffix, with its colours if any.
+
+    NRRD and NIfTI files keep the names of its `segments`, as 3D Slicer and TotalSegmentator do.
+    """
     is_raster = path.name.lower().endswith(RASTER_SUFFIXES)
     if is_raster and int(labels.max()) >= FIRST_COLOUR:
         red_green_blue = labels[..., None] >> np.array([16, 8, 0]) & WHITE
@@ -148,9 +153,10 @@ def write_labels(path: Path, labels: Array, geometry: Geometry) -> None:
     if labels.min() >= 0:
         labels = labels.astype(np.min_scalar_type(int(labels.max())))
     if not is_raster:
-        write_volume(path, labels, geometry, OWN_NOTE)
+        fields = _slicer_fields(segments, labels.shape)
+        write_volume(path, labels, geometry, OWN_NOTE, fields, _label_table_xml(segments))
         return
-    write_raster_image(path, *map(Image.fromarray, labels))
+    write_raster(path, labels, geometry)
 
 
 def looks_like_mask(path: Path) -> bool:
@@ -193,6 +199,28 @@ def _slicer_segments(path: Path, num_layers: int) -> tuple[NamedLabel, ...]:
             )
         segments.append(NamedLabel(name, int(layer), int(value)))
     return tuple(segments)
+
+
+def _slicer_fields(segments: Sequence[NamedLabel], shape: Sequence[int]) -> dict[str, str]:
+    fields = {}
+    for index, segment in enumerate(segments):
+        fields |= {
+            f"Segment{index}_ID": f"Segment_{index + 1}",
+            f"Segment{index}_Name": segment.name,
+            f"Segment{index}_LabelValue": str(segment.value),
+            f"Segment{index}_Layer": "0",
+            f"Segment{index}_Extent": " ".join(f"0 {length - 1}" for length in reversed(shape)),
+        }
+    return fields
+
+
+def _label_table_xml(segments: Sequence[NamedLabel]) -> str:
+    if not segments:
+        return ""
+    entries = (f'<Label Key="{each.value}"><![CDATA[{each.name}]]></Label>' for each in segments)
+    table = f"<LabelTable>{''.join(entries)}</LabelTable>"
+    volume = f'<VolumeInformation Index="0">{table}</VolumeInformation>'
+    return f"<CaretExtension>{volume}</CaretExtension>"
 
 
 def _label_table(path: Path) -> tuple[NamedLabel, ...]:
@@ -346,4 +374,4 @@ def _is_flat(values: Array) -> Array:
 
 
 def _is_lossy(path: str) -> bool:
-    return path.lower().endswith(LOSSY_SUFFIXES)
+    return path.lower().endswith(LOSSY_SUFFIXES) or tiff_files.has_jpeg(Path(path))

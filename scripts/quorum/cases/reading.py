@@ -21,7 +21,6 @@ from quorum.cases.grids import (
     CaseGrid,
     channels_on_grid,
     enclosing_grid,
-    has_spacing,
     labels_on_grid,
     resample_labels,
 )
@@ -192,10 +191,10 @@ def read_grid(case: FolderCase, scans: Sequence[Scan], known: Headers = _NO_HEAD
         headers = dict(read_mask_headers(case, known))
         path = next(iter(headers), case.masks[0].path)
         geometry = headers.get(path) or _read_mask_header(path)
-        if has_spacing(path, geometry):
+        if geometry.has_spacing:
             return enclosing_grid(path, headers)
-    geometry = _with_spacing(geometry, path, case)
-    return CaseGrid(path, geometry, geometry)
+    stated = geometry.with_stated_spacing(case.spacing_mm)
+    return CaseGrid(path, stated, stated, in_file=None if stated is geometry else geometry)
 
 
 def read_mask_headers(
@@ -337,7 +336,7 @@ def read_channels(case: FolderCase, root: Path, scans: Sequence[Scan] = ()) -> C
         return CaseImage(_in_colour_if_expected(values, case.legend), coverage, grid)
     if len(files) == 1:
         values = in_order_of(case.legend.channels, values, Path(grid_path))
-    return to_case_image(values, _with_spacing(grid, grid_path, case), case.legend)
+    return to_case_image(values, grid.with_stated_spacing(case.spacing_mm), case.legend)
 
 
 def to_case_image(values: Array, geometry: Geometry, legend: Legend) -> CaseImage:
@@ -584,12 +583,6 @@ def split_labels(labels: Array, background: Collection[int]) -> dict[int, Mask]:
     return {
         value: Mask(labels.shape, boxes[value], labels[boxes[value]] == value) for value in values
     }
-
-
-def _with_spacing(geometry: Geometry, path: str, case: FolderCase) -> Geometry:
-    if case.spacing_mm is None or has_spacing(path, geometry):
-        return geometry
-    return Geometry.regular(geometry.shape, case.spacing_mm).with_nifti(geometry.nifti)
 
 
 def _file_format(source: MaskSource) -> str:

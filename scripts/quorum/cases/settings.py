@@ -224,7 +224,10 @@ class FolderSettings(_FolderSettingsBase):
     positive_class: Annotated[str, Field(coerce_numbers_to_str=True)] | None = None
     """Which of two classes sensitivity is measured on; by default a guess from their names."""
     spacing_mm: tuple[PositiveFloat, PositiveFloat, PositiveFloat] | None = None
-    """The spacing along z, y and x of images whose files have none, such as PNGs [mm]."""
+    """The spacing along z, y and x of images whose files have none, such as PNGs [mm].
+
+    If a file has only some, as a stack without a slice distance does, this gives the others.
+    """
     encoding: Annotated[str, AfterValidator(_check_encoding)] | None = None
     """The encoding of CSV files that aren't in UTF-8, such as `cp1252` or `gbk`."""
     join_by: dict[str, str | None] | None = None

@@ -8,6 +8,7 @@ import numpy as np
 from pydicom.dataset import Dataset
 
 from quorum.cases.label_files import write_labels
+from quorum.cases.outlines import NamedLabel
 from quorum.cases.soft_masks import WHITE
 from quorum.core.advice import install_package
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, paste
@@ -160,15 +161,8 @@ class MaskWriter:
 
     def _write_slicer_segment(self, path: Path, new: NewMask) -> None:
         mask = paste(new.mask, new.start, self._geometry.shape)
-        fields = {
-            "ID": "Segment_1",
-            "Name": new.structure.name,
-            "LabelValue": "1",
-            "Layer": "0",
-            "Extent": " ".join(f"0 {length - 1}" for length in reversed(mask.shape)),
-        }
-        fields = {f"Segment0_{key}": value for key, value in fields.items()}
-        write_volume(path, mask, self._geometry, fields=fields)
+        segment = NamedLabel(new.structure.name, layer=0, value=1)
+        write_labels(path, mask.astype(np.uint8), self._geometry, [segment])
 
     def _write_dicom(
         self, path: Path, masks: Iterable[NewMask], method: str, *, is_soft: bool = False

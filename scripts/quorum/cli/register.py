@@ -6,7 +6,6 @@ from pathlib import Path
 import numpy as np
 import tyro
 
-from quorum.cases.grids import has_spacing
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.output_folders import check_output_folder, fill_folder
@@ -19,6 +18,7 @@ from quorum.images.alignment.volumes import Volume, warp
 from quorum.registration.inputs import InputImage, read_input, read_mask_files
 from quorum.registration.outputs import write_masks, write_transform, write_warped
 from quorum.registration.page import PAGE_KIND, describe, registration_page
+from quorum.registration.units import in_unit_of
 
 
 @command
@@ -64,7 +64,9 @@ def register_images(
         check_output_folder(out_folder, kind=PAGE_KIND, source=source)
     fixed_image, moving_image = read_input(fixed), read_input(moving)
     moving_masks = read_mask_files(masks, moving_image)
-    guide, warnings = _segment(models, fixed_image, moving_image) if models else (None, [])
+    moving_image, warnings = in_unit_of(fixed_image, moving_image)
+    guide, guide_warnings = _segment(models, fixed_image, moving_image) if models else (None, [])
+    warnings += guide_warnings
 
     volumes = fixed_image.as_volume(), moving_image.as_volume()
     registration = register(*volumes, method, guide=guide, trusts_positions=not ignore_positions)
@@ -77,7 +79,7 @@ def register_images(
         for mask in moving_masks
     ]
 
-    summary = describe(registration, grid, has_spacing=has_spacing(str(fixed), grid))
+    summary = describe(registration, grid, has_spacing=grid.has_spacing)
     with fill_folder(out_folder, kind=PAGE_KIND) as folder:
         write_warped(folder, warped, fixed_image)
         write_masks(folder, warped_masks, fixed_image)

@@ -25,6 +25,7 @@ from quorum.folders.files.formats import annotations
 from quorum.folders.issues import checks
 from quorum.folders.masks import channels
 from quorum.folders.masks.mask_facts import conflict_warnings, refuse_doubtful_headers
+from quorum.folders.voxels.spacing import require_all_axes
 from quorum.folders.voxels.survey import (
     ImageSurveyor,
     mask_values,
@@ -113,6 +114,8 @@ def _describe(query: FolderQuery, images: ImageSurveyor, threads: int) -> Folder
         annotations.refuse_foreign_format(query)
     seeks_skipped_slices = not query.settings.empty_slices
     draft.decide(threads, seeks_skipped_slices=seeks_skipped_slices)
+    # No line can be offered for this, so it mustn't stop the trials of other questions' answers.
+    require_all_axes({case.name: draft.surveys[case.name] for case in draft.cases})
     draft.decide_lesions()
     table = draft.table
     if not query.settings.trusts_sform:

@@ -30,6 +30,7 @@ from quorum.folders.masks import boxes, channels, numbered_lesions, readers, seg
 from quorum.folders.masks.binary_instances import mark_binary_masks
 from quorum.folders.masks.lesion_structures import find_lesion_structures
 from quorum.folders.parsers.declarations import Declaration, read_declaration
+from quorum.folders.voxels import spacing
 from quorum.folders.voxels.survey import (
     CaseSurvey,
     ImageSurveyor,
@@ -284,17 +285,8 @@ class FolderDraft:
 
     def decide_spacing(self) -> None:
         """Find whether lengths are in mm, and exclude the cases that seem to have another unit."""
-        unknown = [case.name for case in self.cases if not self.surveys[case.name].has_spacing]
-        if 0 < len(unknown) < len(self.cases):
-            known = next(survey for survey in self.surveys.values() if survey.has_spacing)
-            example = "" if self.has_dicom else f", such as {unknown[0]}"
-            raise OpenQuestionError(
-                f"{len(unknown)} of {len(self.cases)} images have no spacing (voxel size) in "
-                f"their files{example}",
-                "a voxel size for all images or for none, so please state the missing one in mm "
-                "along z, y and x (the suggested line copies it from another image)",
-                f"spacing_mm: [{', '.join(f'{step:g}' for step in known.spacing_mm)}]",
-            )
+        surveys = {case.name: self.surveys[case.name] for case in self.cases}
+        spacing.require_one_unit(surveys, is_private=self.has_dicom)
         finest_mm = {case.name: min(self.surveys[case.name].spacing_mm) for case in self.cases}
         usual_mm = statistics.median_high(finest_mm.values() or [1])
 
@@ -310,8 +302,9 @@ class FolderDraft:
             return case
 
         self._refine(require_usual_unit)
-        self.legend = replace(self.legend, has_spacing=not unknown)
-        self.origins["spacing"] = _SETTINGS if self.settings.spacing_mm else "the files' headers"
+        has_spacing = all(survey.has_spacing for survey in surveys.values())
+        self.legend = replace(self.legend, has_spacing=has_spacing)
+        self.origins["spacing"] = spacing.spacing_origin(surveys)
 
     def decide_planes(self) -> None:
         """Find the planes in which the images were acquired."""

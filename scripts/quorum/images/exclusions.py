@@ -4,6 +4,7 @@ import pandas as pd
 
 from quorum.core.errors import InputError
 from quorum.core.walking import ACCESS_ADVICE
+from quorum.images.limits import MAKE_SMALLER, TOO_LARGE
 
 _SAME_GRID = (
     "save each mask on the grid of its image, with the same size, voxel spacing, origin and "
@@ -48,6 +49,7 @@ REMEDY_BY_REASON = {
     "series excluded": (
         "use complete series, or relax the limits under `check_images` in your config file"
     ),
+    TOO_LARGE: MAKE_SMALLER,
     "skipped slices": "label each object on all of its slices",
     "time series": "save each time point as an image and a mask of its own",
     "unclear mask": (

@@ -17,6 +17,7 @@ from numpy.typing import ArrayLike, NDArray
 
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray
 from quorum.core.errors import InputError
+from quorum.images.lengths import Steps
 
 if TYPE_CHECKING:
     from quorum.images.nifti_forms import NiftiForms
@@ -55,20 +56,26 @@ class GridAxis:
         lower_mm: (n,), where each voxel starts.
         upper_mm: (n,), where each voxel ends. The next one starts there, unless a gap follows.
         spacing_mm: The median distance between centres; for a single voxel, its extent.
+        is_known: False if nothing states the spacing. Its lengths then count voxels, and not mm.
     """
 
     centers_mm: FloatArray
     lower_mm: FloatArray
     upper_mm: FloatArray
     spacing_mm: float
+    is_known: bool = True
 
     @classmethod
-    def regular(cls, length: int, spacing_mm: float, *, first_mm: float = 0.0) -> GridAxis:
+    def regular(cls, length: int, spacing_mm: float | None, *, first_mm: float = 0.0) -> GridAxis:
         """Return `length` equally spaced voxels, the first one centred on `first_mm`.
+
+        If the spacing is None, they are 1 apart, and the axis isn't `is_known`.
 
         Raises:
             InputError: If the spacing isn't positive.
         """
+        if spacing_mm is None:
+            return replace(cls.regular(length, 1.0, first_mm=first_mm), is_known=False)
         if not spacing_mm > 0:
             raise InputError(
                 f"an image's voxel spacing is {spacing_mm} mm, which is impossible",
@@ -114,6 +121,11 @@ class GridAxis:
         return cls(centers, lower, upper, float(spacing_mm))
 
     @property
+    def known_spacing_mm(self) -> float | None:
+        """The spacing, if it `is_known`."""
+        return self.spacing_mm if self.is_known else None
+
+    @property
     def is_even(self) -> bool:
         """Whether the voxels are evenly spaced, but for rounded positions."""
         return _are_even(self.centers_mm)
@@ -141,9 +153,8 @@ class GridAxis:
     def part(self, start: int, stop: int) -> GridAxis:
         """Return the voxels start <= index < stop, at the same positions."""
         kept = slice(start, stop)
-        return GridAxis(
-            self.centers_mm[kept], self.lower_mm[kept], self.upper_mm[kept], self.spacing_mm
-        )
+        centers, lower, upper = self.centers_mm[kept], self.lower_mm[kept], self.upper_mm[kept]
+        return GridAxis(centers, lower, upper, self.spacing_mm, self.is_known)
 
     def continued(self, first: int, length: int) -> GridAxis:
         """Return a regular axis of `length` voxels that starts at this axis' index `first`.
@@ -151,7 +162,7 @@ class GridAxis:
         It has the same spacing, and may reach beyond either end: `first` can be negative.
         """
         first_mm = self.centers_mm[0] + first * self.spacing_mm
-        return GridAxis.regular(int(length), self.spacing_mm, first_mm=float(first_mm))
+        return GridAxis.regular(int(length), self.known_spacing_mm, first_mm=float(first_mm))
 
     def flipped(self) -> GridAxis:
         """Return the voxels in reverse order, measured backwards from the last one's centre."""
@@ -161,6 +172,7 @@ class GridAxis:
             lower_mm=last_mm - self.upper_mm[::-1],
             upper_mm=last_mm - self.lower_mm[::-1],
             spacing_mm=self.spacing_mm,
+            is_known=self.is_known,
         )
 
     def index_range(self, low_mm: float, high_mm: float) -> Range:
@@ -224,7 +236,7 @@ class Geometry:
     def regular(
         cls,
         shape: Iterable[int],
-        spacing_mm: Iterable[float],
+        spacing_mm: Iterable[float | None],
         origin_lps_mm: ArrayLike = (0, 0, 0),
         direction: FloatArray | None = None,
     ) -> Geometry:
@@ -232,7 +244,7 @@ class Geometry:
 
         Args:
             shape: The number of voxels along z, y and x.
-            spacing_mm: Their distance along z, y and x.
+            spacing_mm: Their distance along z, y and x; None where it is unknown.
             origin_lps_mm: The centre (x, y, z) of the first voxel.
             direction: The matrix (3, 3) of `Geometry.direction`. By default, the axes of LPS.
         """
@@ -258,6 +270,22 @@ class Geometry:
     def spacing_mm(self) -> tuple[float, float, float]:
         """The median spacing along z, y and x."""
         return _triple(axis.spacing_mm for axis in self.axes)
+
+    @property
+    def known_spacing_mm(self) -> Steps:
+        """The same, with None along the axes for which nothing states it."""
+        return _triple(axis.known_spacing_mm for axis in self.axes)
+
+    @property
+    def has_spacing(self) -> bool:
+        """Whether all of its lengths are known. A single slice needs no thickness."""
+        z, y, x = self.axes
+        return y.is_known and x.is_known and (z.is_known or len(z) == 1)
+
+    @property
+    def has_partial_spacing(self) -> bool:
+        """Whether its lengths are in mm along some axes, and in voxels along others."""
+        return any(self.known_spacing_mm) and not self.has_spacing
 
     @property
     def center_lps_mm(self) -> FloatArray:
@@ -290,6 +318,14 @@ class Geometry:
         copy = replace(self)
         object.__setattr__(copy, "nifti", forms)
         return copy
+
+    def with_stated_spacing(self, spacing_mm: Iterable[float] | None) -> Geometry:
+        """Return it with a user's spacing (z, y, x) along the axes whose own is unknown."""
+        if spacing_mm is None or self.has_spacing:
+            return self
+        pairs = zip(self.known_spacing_mm, spacing_mm, strict=True)
+        steps_mm = [own or stated for own, stated in pairs]
+        return Geometry.regular(self.shape, steps_mm).with_nifti(self.nifti)
 
     def vector(self, axis: int) -> FloatArray:
         """Return the unit vector of array axis 0 (z), 1 (y) or 2 (x), in LPS."""

@@ -8,7 +8,9 @@ any name by `dicom.images_2d`. For DICOM series, see `scans`.
 import contextlib
 import errno
 import io
+import re
 import struct
+import warnings
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, BinaryIO
@@ -18,15 +20,24 @@ from isal.igzip import IGzipFile
 from PIL import ExifTags, Image, ImageFile, ImageMode, ImageOps, PngImagePlugin
 
 from quorum.core.arrays import Array, strips
-from quorum.core.errors import reading
+from quorum.core.errors import InputError
 from quorum.images import tiff_files, volume_files
 from quorum.images.dicom.images_2d import read_header_2d, read_image_2d
 from quorum.images.geometry import Geometry
 from quorum.images.itk import import_itk
-from quorum.images.limits import FETCH_AGAIN, BadFile, check_size
+from quorum.images.lengths import UNKNOWN_STEPS, Steps, length_mm
+from quorum.images.limits import (
+    FETCH_AGAIN,
+    MAKE_SMALLER,
+    MAX_VALUES,
+    TOO_LARGE,
+    BadFile,
+    check_size,
+    too_large,
+)
 from quorum.images.nifti_forms import FORM_FIELDS, RAS_TO_LPS
 from quorum.images.parse_errors import unreadable
-from quorum.images.suffixes import IMAGE_SUFFIXES, RASTER_SUFFIXES, VOLUME_SUFFIXES
+from quorum.images.suffixes import IMAGE_SUFFIXES, RASTER_SUFFIXES, TIFF_SUFFIXES, VOLUME_SUFFIXES
 from quorum.images.volume_files import ImageHeader
 
 if TYPE_CHECKING:
@@ -41,11 +52,18 @@ _ORIENTATION = ExifTags.Base.Orientation
 _SIDEWAYS = (5, 6, 7, 8)
 # The chunks that can hold an orientation: as EXIF, or as XMP in a text.
 _PNG_METADATA = (b"eXIf", b"tEXt", b"zTXt", b"iTXt")
+# The key of a text with the size along y and x. PNG's own chunks for it can't be trusted: most
+# programs write a screen's resolution into pHYs, and ITK writes mm into sCAL, but calls them m.
+_PNG_PIXEL_SIZE = "Pixel size in mm (height, width)"
 _PNG_SIGNATURE_BYTES = 8
 _PNG_CHECKSUM_BYTES = 4
 # The field `descrip` of a NIfTI header.
 _MAX_NOTE_LENGTH = 79
 _GZIP_LEVEL = 2
+
+# Pillow warns above its limit, and refuses twice as many pixels. That is to be `MAX_VALUES`.
+Image.MAX_IMAGE_PIXELS = MAX_VALUES // 2
+warnings.filterwarnings("ignore", category=Image.DecompressionBombWarning)
 
 
 def read_image(path: str | Path) -> tuple[Array, Geometry]:
@@ -53,20 +71,21 @@ def read_image(path: str | Path) -> tuple[Array, Geometry]:
 
     Values keep their type. Palettes become colours, transparency is dropped, pages of a TIFF file
     become slices, and the fourth axis of a NIfTI file becomes channels. Raster images are rotated
-    as their EXIF tag says, and have a spacing of 1 unless a TIFF has one. The geometry is in LPS.
+    as their EXIF tag says. The geometry is in LPS, and says whether the spacing is known.
 
     Raises:
         InputError: If the file is unusable or too large.
     """
     path = Path(path)
-    with reading(f"the image {path}", _EXPECTED, FETCH_AGAIN, BadFile):
+    with _reading(path):
         if path.name.lower().endswith(VOLUME_SUFFIXES):
             return volume_files.read_voxels(path)
         if tiff_files.is_array(path):
             return tiff_files.read_array(path)
         if path.name.lower().endswith(RASTER_SUFFIXES):
             with _open_raster_image(path) as (image, geometry):
-                pages = [_read_page(image, page) for page in range(geometry.shape[0])]
+                numbers = tiff_files.page_numbers(path) if geometry.shape[0] > 1 else [0]
+                pages = [_read_page(image, number) for number in numbers]
                 return np.stack(pages, axis=1) if pages[1:] else pages[0][:, None], geometry
         return read_image_2d(path)
 
@@ -74,7 +93,7 @@ def read_image(path: str | Path) -> tuple[Array, Geometry]:
 def read_header(path: str | Path) -> ImageHeader:
     """Return what `read_image` would find in a file, without reading its values."""
     path = Path(path)
-    with reading(f"the image {path}", _EXPECTED, FETCH_AGAIN, BadFile):
+    with _reading(path):
         if path.name.lower().endswith(VOLUME_SUFFIXES):
             return volume_files.read_any_header(path)
         if tiff_files.is_array(path):
@@ -93,6 +112,7 @@ def write_volume(
     geometry: Geometry,
     note: str = "",
     fields: Mapping[str, str] | None = None,
+    extension: str = "",
 ) -> None:
     """Write an array (z, y, x) in the format of the path's suffix.
 
@@ -103,26 +123,54 @@ def write_volume(
             so that every program shows the two files at the same place.
         note: A description, of which 79 characters are kept.
         fields: Further fields of an NRRD or MetaImage header.
+        extension: A text to put behind a NIfTI header.
 
     Raises:
         OSError: If the file can't be written completely.
     """
     note = note[:_MAX_NOTE_LENGTH]
     if volume_files.is_nifti(Path(path)):
-        _write_nifti(Path(path), array, geometry, note)
+        _write_nifti(Path(path), array, geometry, note, extension)
     else:
         _write_with_itk(Path(path), array, geometry, {"ITK_FileNotes": note, **(fields or {})})
 
 
-def write_raster_image(path: Path, image: Image.Image, *more_pages: Image.Image) -> None:
-    """Write a 2D image, or the pages of a TIFF file, in the format of the path's suffix.
+def write_raster(path: Path, pages: Array, geometry: Geometry, note: str = "") -> None:
+    """Write pixels in the format of the path's suffix. TIFF and PNG keep a known spacing.
+
+    Args:
+        path: The file.
+        pages: (z, y, x) or (z, y, x, RGB). Only a TIFF holds more than one.
+        geometry: Their grid.
+        note: A description.
+
+    Raises:
+        OSError: If the file can't be written completely.
+    """
+    if not path.name.lower().endswith(TIFF_SUFFIXES):
+        (page,) = pages
+        write_raster_image(path, Image.fromarray(page), geometry, note)
+        return
+    content = io.BytesIO()
+    tiff_files.write_pages(content, pages, geometry, note)
+    path.write_bytes(content.getvalue())
+
+
+def write_raster_image(
+    path: Path, image: Image.Image, geometry: Geometry | None = None, note: str = ""
+) -> None:
+    """Write a 2D image of Pillow in the format of the path's suffix, as `write_raster` does.
 
     Raises:
         OSError: If the file can't be written completely. Pillow by itself may not notice.
     """
+    texts = PngImagePlugin.PngInfo()
+    if note:
+        texts.add_text("Description", note)
+    if geometry and geometry.has_spacing:
+        texts.add_text(_PNG_PIXEL_SIZE, " ".join(map(str, geometry.spacing_mm[1:])))
     content = io.BytesIO()
-    image_format = Image.registered_extensions()[path.suffix.lower()]
-    image.save(content, image_format, save_all=bool(more_pages), append_images=more_pages)
+    image.save(content, Image.registered_extensions()[path.suffix.lower()], pnginfo=texts)
     path.write_bytes(content.getvalue())
 
 
@@ -135,7 +183,7 @@ def as_itk(array: Array, geometry: Geometry) -> SimpleITK.Image:
     return image
 
 
-def _write_nifti(path: Path, array: Array, geometry: Geometry, note: str) -> None:
+def _write_nifti(path: Path, array: Array, geometry: Geometry, note: str, extension: str) -> None:
     """Write with nibabel. ITK ignores a full disk, and can't keep two different forms."""
     import nibabel
 
@@ -143,6 +191,8 @@ def _write_nifti(path: Path, array: Array, geometry: Geometry, note: str) -> Non
     image = nibabel.Nifti1Image(values.T, affine=None, dtype=values.dtype)
     header = image.header
     header["descrip"] = note.encode(errors="replace")
+    if extension:
+        header.extensions.append(nibabel.nifti1.Nifti1Extension("ignore", extension.encode()))
     if geometry.nifti:
         for name in FORM_FIELDS:
             header[name] = geometry.nifti.header[name]
@@ -186,30 +236,64 @@ def _write_with_itk(
 
 
 @contextlib.contextmanager
+def _reading(path: Path) -> Iterator[None]:
+    """Turn a `BadFile` into an `InputError` with the remedy for its reason."""
+    try:
+        yield
+    except BadFile as error:
+        what = f"the image {path} can't be read ({error})"
+        if error.reason == TOO_LARGE:
+            raise InputError(what, "a smaller image", MAKE_SMALLER) from error
+        raise InputError(what, _EXPECTED, FETCH_AGAIN) from error
+
+
+@contextlib.contextmanager
+def _within_pillows_limit() -> Iterator[None]:
+    try:
+        yield
+    except Image.DecompressionBombError as error:
+        # Only its message has the size.
+        num_pixels = int(re.findall(r"\d+", str(error))[0])
+        raise too_large(f"{num_pixels:,} pixels") from error
+
+
+@contextlib.contextmanager
 def _open_raster_image(path: Path) -> Iterator[tuple[ImageFile.ImageFile, Geometry]]:
     """Open a raster image of an acceptable size, and yield it with its geometry (pages, y, x)."""
     with (
-        unreadable(Image.DecompressionBombError),
+        unreadable(),
+        _within_pillows_limit(),
         # Given a path, Pillow maps the file into memory, which scrambles a rotated TIFF.
         open(path, "rb") as stream,
         Image.open(stream, formats=_RASTER_FORMATS) as image,
     ):
         if image.format in ("GIF", "PNG") and getattr(image, "is_animated", False):
             raise BadFile("several time points", "it is an animation; split it into its frames")
+        is_tiff = image.format == "TIFF"
         # A JPEG's further frames are previews.
-        num_pages = getattr(image, "n_frames", 1) if image.format == "TIFF" else 1
+        num_pages = len(tiff_files.page_numbers(path)) if is_tiff else 1
         shape = (num_pages, image.height, image.width)
-        check_size((*shape, len(image.getbands())))
+        check_size((*shape[::-1], len(image.getbands())))
         # Pillow would read 16-bit colour as 8 bits. Only its decoder's mode shows the true depth.
         if image.mode == "RGB" and ";16" in str(image.tile[0].args):
             raise BadFile(
                 "16-bit colour",
                 "only 8 bits per channel can be read from this format; save it as TIFF",
             )
-        # Pillow rotates a TIFF by itself.
-        if image.format != "TIFF" and _orientation(image, stream) in _SIDEWAYS:
-            shape = (num_pages, image.width, image.height)
-        yield image, Geometry.regular(shape, (1, 1, 1))
+        z_mm, y_mm, x_mm = tiff_files.read_spacing(path) if is_tiff else _png_spacing(image)
+        if _orientation(image, stream) in _SIDEWAYS:
+            y_mm, x_mm = x_mm, y_mm
+            # Pillow rotates a TIFF by itself.
+            shape = shape if is_tiff else (num_pages, image.width, image.height)
+        yield image, Geometry.regular(shape, (z_mm, y_mm, x_mm))
+
+
+def _png_spacing(image: ImageFile.ImageFile) -> Steps:
+    """Return the pixel size that `write_raster_image` noted in a file, if it did."""
+    if _PNG_PIXEL_SIZE not in image.info:
+        return UNKNOWN_STEPS
+    y_mm, x_mm = (length_mm(float(text), "mm") for text in image.info[_PNG_PIXEL_SIZE].split())
+    return (None, y_mm, x_mm)
 
 
 def _orientation(image: ImageFile.ImageFile, stream: BinaryIO) -> int | None:

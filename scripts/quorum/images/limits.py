@@ -11,6 +11,11 @@ FETCH_AGAIN = "download or export that file again"
 
 # Four channels of 1,000 slices of 512 x 512.
 MAX_VALUES = 1 << 30
+TOO_LARGE = "size beyond bounds"
+"""The reason of a file with more than `MAX_VALUES`."""
+MAKE_SMALLER = (
+    "cut the image and its masks into regions or tiles, or export them at a lower resolution"
+)
 _MAX_DETAIL_LENGTH = 300
 
 # PS3.5 section 9.1: components of digits without leading zeros, joined by dots, 64 characters.
@@ -65,9 +70,18 @@ def checked_file_name(text: str, origin: str) -> str:
 
 def check_size(lengths: Sequence[int]) -> None:
     """Raise BadFile if axes of these lengths have more values than we read into memory."""
-    if not 0 < math.prod(lengths) <= MAX_VALUES:
-        claimed = " x ".join(str(length) for length in lengths)
-        raise BadFile(
-            "size beyond bounds",
-            f"its header claims {claimed} values, but Quorum reads at most {MAX_VALUES}",
-        )
+    if 0 < math.prod(lengths) <= MAX_VALUES:
+        return
+    size = " x ".join(f"{length:,}" for length in lengths if length != 1)
+    if min(lengths) <= 0:
+        raise BadFile("no pixels", f"its header gives it {size} values")
+    raise too_large(f"{size} values")
+
+
+def too_large(size: str) -> BadFile:
+    """Return the fault of an image with more than `MAX_VALUES`, given its size in words."""
+    detail = (
+        f"it is too large: it has {size}, and Quorum reads at most {MAX_VALUES:,} values in all "
+        "channels together"
+    )
+    return BadFile(TOO_LARGE, detail)

@@ -25,7 +25,9 @@ from quorum.core.files import scratch_file
 from quorum.core.logs import LOG
 from quorum.images.dicom.pixels import local_path
 from quorum.images.geometry import Box, Geometry
+from quorum.images.header_units import in_stated_units
 from quorum.images.itk import import_itk
+from quorum.images.lengths import unless_placeholder
 from quorum.images.limits import FETCH_AGAIN, BadFile, check_size
 from quorum.images.nifti_forms import SHEARED, NiftiForms, direction_of
 from quorum.images.padding import PADDING_BELOW_HU
@@ -93,7 +95,7 @@ def nifti_geometry(header: Nifti1Header, shape: Sequence[int]) -> Geometry:
     """Return the geometry that a NIfTI header gives an array (z, y, x); raises BadFile."""
     forms = NiftiForms.of(header).without_shear()
     affine = forms.affine
-    spacing_mm = forms.spacing_mm[::-1].tolist()
+    spacing_mm = _known_spacing(shape, forms.spacing_mm[::-1].tolist())
     geometry = Geometry.regular(shape, spacing_mm, affine[:, 3], direction_of(affine))
     return geometry.with_nifti(forms)
 
@@ -297,6 +299,8 @@ def _describe(reader: sitk.ImageFileReader, path: Path) -> ImageHeader:
     num_channels, geometry = describe_itk(reader, reader.GetNumberOfComponents())
     if is_nifti(path):
         geometry = nifti_geometry(read_nifti_header(path), geometry.shape)
+    else:
+        geometry = in_stated_units(geometry, _read_text_header(path))
     return ImageHeader(num_channels, geometry)
 
 
@@ -318,8 +322,14 @@ def describe_itk(image: sitk.Image | sitk.ImageFileReader, num_components: int) 
     direction = np.eye(3)
     stored_direction = np.reshape(image.GetDirection(), (num_axes, num_axes))
     direction[:num_axes, :num_axes] = stored_direction[:3, :3]
-    geometry = Geometry.regular(size_xyz[::-1], spacing_xyz_mm[::-1], origin_lps_mm, direction)
+    spacing_mm = _known_spacing(size_xyz[::-1], spacing_xyz_mm[::-1])
+    geometry = Geometry.regular(size_xyz[::-1], spacing_mm, origin_lps_mm, direction)
     return ImageHeader(num_channels, geometry)
+
+
+def _known_spacing(shape: Sequence[int], spacing_mm: Sequence[float]) -> Sequence[float | None]:
+    """Voxels of 1 mm are common in a volume. In a 2D image, they stand for an unknown size."""
+    return unless_placeholder(spacing_mm) if shape[0] == 1 else spacing_mm
 
 
 def detached_data_files(path: Path) -> list[Path]:

@@ -16,7 +16,7 @@ from PIL import Image
 from quorum.core.arrays import FloatArray, IntArray, paste
 from quorum.core.files import safe_file_name
 from quorum.images.burned_in_text import cover_text
-from quorum.images.image_files import write_raster_image, write_volume
+from quorum.images.image_files import write_raster, write_raster_image, write_volume
 from quorum.images.mask import Mask
 from quorum.inference.description import ClassifierDescription
 from quorum.inference.preparation import NewImage
@@ -107,9 +107,7 @@ def write_heat_map(
     if image.suffix != ".png":
         write_volume(folder / f"{name}.nii.gz", heat, image.original.geometry, "heat map")
         return
-    numbers = Image.fromarray(heat[0].astype(np.float32))
-    numbers.info["compression"] = "tiff_adobe_deflate"
-    write_raster_image(folder / f"{name}.tif", numbers)
+    write_raster(folder / f"{name}.tif", heat.astype(np.float32), image.original.geometry)
     levels = display_levels(cover_text(np.nan_to_num(image.original.values)))[0]
     picture = Image.fromarray(overlay(levels, heat[0] / top))
     draw_color_scale(picture, top)

@@ -9,6 +9,7 @@ import SimpleITK as sitk
 from quorum.core.arrays import Array
 from quorum.core.errors import InputError, reading
 from quorum.images.geometry import Geometry
+from quorum.images.lengths import UNKNOWN_STEPS
 from quorum.images.limits import BadFile
 from quorum.images.nifti_forms import FORM_FIELDS, are_alike
 from quorum.images.volume_files import describe_itk, nifti_geometry, warn_of_conflict
@@ -120,7 +121,7 @@ def from_array(
     Raises:
         InputError: If its shape fits neither the spacing nor the channels, or fits in two ways.
     """
-    steps_mm = (1.0, 1.0, 1.0)
+    steps_mm = UNKNOWN_STEPS
     if spacing_mm is not None:
         steps_mm = spacing_zyx_mm(spacing_mm)
         num_axes = len(spacing_mm)

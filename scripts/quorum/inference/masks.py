@@ -204,7 +204,8 @@ class SegmentedImage(ImageResult):
         labels = [structure.label for structure in self.legend.structures]
         is_dark = min(labels) < WHITE / 2 and max(labels) <= WHITE
         if image.suffix == ".png" and self._has_labels and is_dark:
-            _add_palette(folder / "masks" / f"{safe_file_name(name)}.png", labels)
+            path = folder / "masks" / f"{safe_file_name(name)}.png"
+            _add_palette(path, labels, image.original.geometry)
         if self.legend.lesions:
             self._write_instances(folder / "instances", name)
 
@@ -516,7 +517,7 @@ def structure_legend(model: SegmenterDescription) -> Legend:
     return replace(legend, structures=tuple(numbered), background=(0,))
 
 
-def _add_palette(path: Path, labels: Sequence[int]) -> None:
+def _add_palette(path: Path, labels: Sequence[int], geometry: Geometry) -> None:
     """Give a PNG's labels their structures' colours. Its pixels keep their values."""
     palette = np.zeros((WHITE + 1, 3), np.uint8)
     for number, label in enumerate(labels):
@@ -524,4 +525,4 @@ def _add_palette(path: Path, labels: Sequence[int]) -> None:
     with Image.open(path) as stored:
         png = stored.copy()
     png.putpalette(palette.tobytes())
-    write_raster_image(path, png)
+    write_raster_image(path, png, geometry)

@@ -11,7 +11,6 @@ import numpy as np
 
 from quorum.cases.case import FolderCase
 from quorum.cases.channel_values import ChannelValues, require_same_unit
-from quorum.cases.grids import has_spacing
 from quorum.cases.reading import CaseImage, grid_scan, open_scans, read_channels, repairs_of
 from quorum.cases.settings import SETTINGS_FILE
 from quorum.core.arrays import FloatArray
@@ -21,6 +20,7 @@ from quorum.images.geometry import Geometry
 from quorum.images.identical_channels import identical_channel_warnings
 from quorum.images.intensities import to_network_scale
 from quorum.images.legend import EIGHT_BIT, RELATIVE, Channel, Legend
+from quorum.images.lengths import spacing_line
 from quorum.images.limits import MAX_VALUES
 from quorum.images.orientation import Orientation, find_orientation
 from quorum.images.resampling import resample_all
@@ -80,7 +80,7 @@ class NewImage:
     @property
     def has_spacing(self) -> bool:
         """Whether the size of its pixels is known."""
-        return _is_spacing_known(self.case, self.original.geometry)
+        return self.original.geometry.has_spacing
 
     def to_original_grid(self, values: FloatArray) -> FloatArray:
         """Return values (.., z, y, x) of the prepared grid on the original; 0 without coverage."""
@@ -153,7 +153,7 @@ def check_image(
     for channel, values, modality in zip_longest(case.legend.channels, original.values, modalities):
         require_same_unit(channel, ChannelValues.of(values), modality)
     _, geometry = _as_trained(original.geometry, model)
-    _require_similar_spacing(case, original.geometry, geometry, model)
+    _require_similar_spacing(original.geometry, geometry, model)
     if 1 in geometry.shape and 1 not in model.crop_vox:
         raise Dropped(
             "single slice", "the image is a single slice, but the model was trained on volumes"
@@ -197,10 +197,6 @@ def prepare_image(
     )
 
 
-def _is_spacing_known(case: FolderCase, geometry: Geometry) -> bool:
-    return bool(case.spacing_mm) or has_spacing(case.images[0], geometry)
-
-
 def _plain_channels(model: ModelDescription, other_unit: str) -> tuple[Channel, ...]:
     """Return the channels of a model whose data set only says whether it is CT."""
     return (Channel("image", model.image_unit or other_unit),) * model.num_channels
@@ -220,17 +216,18 @@ def _as_trained(stored: Geometry, model: ModelDescription) -> tuple[Orientation,
 
 
 def _require_similar_spacing(
-    case: FolderCase, stored: Geometry, reoriented: Geometry, model: ModelDescription
+    stored: Geometry, reoriented: Geometry, model: ModelDescription
 ) -> None:
     if model.legend.has_spacing is False:
         return
     trained = f"the model was trained on voxels of {model.spacing_zyx_mm} mm"
-    if model.legend.has_spacing and not _is_spacing_known(case, stored):
+    if stored.has_partial_spacing or (model.legend.has_spacing and not stored.has_spacing):
+        lacking = "slice distance" if all(stored.known_spacing_mm[1:]) else "voxel size"
         remedy = (
-            "add the line `spacing_mm: [z, y, x]`, with the voxel size in mm, to a file "
-            f"{SETTINGS_FILE} in the images' folder"
+            f"add the line `{spacing_line(stored.known_spacing_mm)}`, with the {lacking} in mm, to "
+            f"a file {SETTINGS_FILE} in the images' folder"
         )
-        raise Dropped("no spacing", f"the image's file has no voxel size, but {trained}; {remedy}")
+        raise Dropped("no spacing", f"the image's file has no {lacking}, but {trained}; {remedy}")
     ratios = np.divide(reoriented.spacing_mm, model.spacing_zyx_mm)[np.greater(reoriented.shape, 1)]
     is_far_off = (np.maximum(ratios, 1 / ratios) > _MAX_SPACING_RATIO).any()
     if is_far_off or _is_in_other_unit(reoriented, model):

@@ -14,7 +14,11 @@ from quorum.core.user_regex import UserRegex
 from quorum.core.walking import can_list, is_hidden
 from quorum.images.suffixes import IMAGE_SUFFIXES
 
-UNSUPPORTED_SUFFIXES = (".avif", ".h5", ".hdr", ".heic", ".jp2", ".mgz", ".npy", ".npz", ".webp")
+UNSUPPORTED_SUFFIXES = (
+    *(".avif", ".h5", ".hdr", ".heic", ".jp2", ".mgz", ".npy", ".npz", ".webp"),
+    # Those of slide scanners and microscopes.
+    *(".bif", ".czi", ".lif", ".lsm", ".mrxs", ".nd2", ".ndpi", ".qptiff", ".scn", ".vsi"),
+)
 SEPARATORS = "_. -"
 
 MASK_WORD = r"masks?|labels?|segs?|segmentations?|annotations?|outlines?|gt|ground[_ ]?truth"

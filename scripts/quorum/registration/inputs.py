@@ -11,7 +11,9 @@ import numpy as np
 from quorum.cases.case import FolderCase, MaskSource
 from quorum.cases.grids import CaseGrid, labels_on_grid
 from quorum.cases.label_files import read_labels
+from quorum.cases.outlines import NamedLabel
 from quorum.cases.reading import open_scans, read_channels
+from quorum.cases.settings import read_settings
 from quorum.core.arrays import Array
 from quorum.core.errors import Dropped, InputError
 from quorum.core.files import safe_file_name
@@ -37,11 +39,20 @@ class MovingMask(NamedTuple):
     Attributes:
         name: Its file's name without the suffix. One of a file's segments has `file/segment`.
         suffix: That of its file; empty for DICOM and for outlines.
+        segments: The names that its file gives the labels.
     """
 
     name: str
     suffix: str
     labels: Array
+    segments: tuple[NamedLabel, ...] = ()
+
+    def split(self) -> list[MovingMask]:
+        """Return a mask for each of its segments, for a format that can't name labels."""
+        if not self.segments:
+            return [self]
+        arrays = [self.labels == segment.value for segment in self.segments]
+        return _named_segments(self.name, [segment.name for segment in self.segments], arrays)
 
 
 @dataclass(frozen=True)
@@ -114,7 +125,8 @@ def _find_case(location: Path) -> tuple[FolderCase, Path]:
     """Return an image as a case, and the folder that the files of its series are relative to."""
     root = location if location.is_dir() else location.parent
     if location.is_file() and not _is_slice(location):
-        return FolderCase("image", "image", images=(str(location),)), root
+        spacing_mm = read_settings(root).spacing_mm
+        return FolderCase("image", "image", images=(str(location),), spacing_mm=spacing_mm), root
     query = FolderQuery(
         root, trusts_patient_ids=True, model_channels=(UNNAMED_CHANNEL,), is_for_prediction=True
     )
@@ -165,7 +177,7 @@ def _read_mask_file(path: Path, name: str, grid: CaseGrid) -> list[MovingMask]:
     file = read_labels(MaskSource(str(path)), shape=grid.geometry.shape)
     layers, _ = labels_on_grid(file, str(path), grid)
     if len(layers) == 1:
-        return [MovingMask(name, image_suffix(path), layers[0])]
+        return [MovingMask(name, image_suffix(path), layers[0], file.segments)]
     arrays = [layers[segment.layer] == segment.value for segment in file.segments]
     return _named_segments(name, [segment.name for segment in file.segments], arrays)
 

@@ -6,12 +6,11 @@ from pathlib import Path
 
 import numpy as np
 import SimpleITK as sitk
-from PIL import Image
 
 from quorum.cases.label_files import write_labels
 from quorum.core.arrays import Array
 from quorum.images.alignment.registration import Stage
-from quorum.images.image_files import write_raster_image, write_volume
+from quorum.images.image_files import write_raster, write_volume
 from quorum.images.legend import COLOURS
 from quorum.registration.inputs import InputImage, MovingMask
 
@@ -19,7 +18,7 @@ _NIFTI = ".nii.gz"
 _NOTE = "registered and resampled by Quorum"
 # These formats are lossless, and need one file.
 _KEPT_VOLUME_SUFFIXES = (".nii.gz", ".nii", ".nrrd", ".mha")
-_TIFF_SUFFIXES = (".tif", ".tiff")
+_KEPT_TIFF_SUFFIXES = (".tif", ".tiff")
 
 
 def write_warped(folder: Path, values: Array, fixed: InputImage) -> None:
@@ -35,17 +34,20 @@ def write_warped(folder: Path, values: Array, fixed: InputImage) -> None:
             write_volume(folder / f"{name}{_NIFTI}", array, fixed.geometry, _NOTE)
             continue
         is_unsigned = array.dtype in (np.uint8, np.uint16)
-        suffix = ".png" if is_unsigned and len(array) == 1 else ".tif"
+        # Other programs only find a pixel size in a TIFF.
+        is_png = is_unsigned and len(array) == 1 and not fixed.geometry.has_spacing
         pages = array if is_unsigned else array.astype(np.float32)
-        write_raster_image(folder / f"{name}{suffix}", *map(Image.fromarray, pages))
+        write_raster(folder / f"{name}{'.png' if is_png else '.tif'}", pages, fixed.geometry)
 
 
 def write_masks(folder: Path, masks: Sequence[MovingMask], fixed: InputImage) -> None:
     """Write masks on the fixed image's grid into the subfolder `masks`, under their own names."""
+    if fixed.is_raster:
+        masks = [segment for mask in masks for segment in mask.split()]
     for mask in masks:
         path = folder / "masks" / f"{mask.name}{_mask_suffix(mask, fixed)}"
         path.parent.mkdir(parents=True, exist_ok=True)
-        write_labels(path, mask.labels, fixed.geometry)
+        write_labels(path, mask.labels, fixed.geometry, mask.segments)
 
 
 def write_transform(folder: Path, stage: Stage, fixed: InputImage) -> None:
@@ -63,7 +65,7 @@ def write_transform(folder: Path, stage: Stage, fixed: InputImage) -> None:
 def _mask_suffix(mask: MovingMask, fixed: InputImage) -> str:
     if not fixed.is_raster:
         return mask.suffix if mask.suffix in _KEPT_VOLUME_SUFFIXES else _NIFTI
-    if mask.suffix in _TIFF_SUFFIXES:
+    if mask.suffix in _KEPT_TIFF_SUFFIXES:
         return mask.suffix
     return ".png" if len(mask.labels) == 1 else ".tif"
 

@@ -15,7 +15,7 @@ from pydicom.dataset import Dataset
 
 from quorum.cases.case import ONLY_READER, FolderCase, MaskSource
 from quorum.cases.channel_values import ChannelValues
-from quorum.cases.grids import CaseGrid, Placement, has_spacing, labels_on_grid
+from quorum.cases.grids import CaseGrid, Placement, labels_on_grid
 from quorum.cases.label_files import LabelFile, NeedsThreshold, channel_segment, read_labels
 from quorum.cases.outlines import NamedLabel, file_of
 from quorum.cases.reading import Headers, open_scans, read_grid, read_mask_headers, split_labels
@@ -28,6 +28,7 @@ from quorum.images.dicom.files import read_identity
 from quorum.images.duplicates import PerceptualHash, central_slices, image_hash, perceptual_hash
 from quorum.images.geometry import Geometry
 from quorum.images.legend import FIRST_COLOUR, Plane
+from quorum.images.lengths import Steps
 from quorum.images.limits import BadFile
 from quorum.images.mask import Mask
 from quorum.images.orientation import find_orientation, upright_orientation
@@ -96,6 +97,9 @@ class CaseSurvey:
     direction: FloatArray
     """Where these axes point, as in `Geometry`."""
     has_spacing: bool
+    """Whether all of its lengths are known, from its files or from the user."""
+    incomplete_spacing_mm: Steps | None
+    """If its file leaves a length unknown: what it does state, along its own axes."""
     channels: tuple[ChannelValues, ...]
     """Empty without an image. Of a DICOM series, only the central slices are decoded."""
     perceptual_hash: PerceptualHash | None
@@ -413,11 +417,13 @@ def _dicom_identity(case: FolderCase, root: Path) -> Dataset:
 
 def _case_survey(case: FolderCase, image: SurveyedImage, grid: CaseGrid) -> CaseSurvey:
     upright = upright_orientation(grid.geometry).apply_to_geometry(grid.as_acquired)
+    in_file = grid.in_file or grid.stored
     return CaseSurvey(
         shape_vox=upright.shape,
         spacing_mm=upright.spacing_mm,
         direction=upright.direction,
-        has_spacing=bool(case.spacing_mm) or has_spacing(grid.path, grid.geometry),
+        has_spacing=grid.geometry.has_spacing,
+        incomplete_spacing_mm=None if in_file.has_spacing else in_file.known_spacing_mm,
         channels=image.channels,
         perceptual_hash=image.perceptual_hash,
         scanner=image.scanner,

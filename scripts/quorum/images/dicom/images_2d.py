@@ -16,6 +16,7 @@ from quorum.images.dicom.image_kinds import is_cross_section
 from quorum.images.dicom.pixels import drop_unused_bits, find_padding, missing_decoder
 from quorum.images.dicom.search import read_frames
 from quorum.images.geometry import Geometry
+from quorum.images.lengths import unless_placeholder
 from quorum.images.limits import BadFile, check_size
 from quorum.images.parse_errors import unreadable
 
@@ -62,7 +63,7 @@ def read_image_2d(path: Path) -> tuple[Array, Geometry]:
 def read_header_2d(path: Path) -> tuple[list[SliceHeader], Geometry]:
     """Return the frames and the geometry of a file or a `frame_path`, without decoding pixels.
 
-    The spacing is 1 between a loop's frames, and if the header has none.
+    The spacing is 1 between a loop's frames, and unknown if the header has none.
 
     Raises:
         BadFile: If it is damaged, or is a volume.
@@ -78,7 +79,9 @@ def read_header_2d(path: Path) -> tuple[list[SliceHeader], Geometry]:
             "several frames", f"the file has {len(frames)} slices, but a 2D image should have one"
         )
     spacing_mm = np.nan_to_num(frames[0].pixel_spacing_mm, nan=1.0)
-    return frames, Geometry.regular((len(frames), *frames[0].shape), (1.0, *spacing_mm))
+    return frames, Geometry.regular(
+        (len(frames), *frames[0].shape), unless_placeholder((1.0, *spacing_mm))
+    )
 
 
 def _decode(dataset: Dataset, frames: list[SliceHeader], index: int | None) -> Array:

@@ -1,20 +1,18 @@
 """Write a restored image in the kind of format that its original has, marked as derived."""
 
 import copy
-import io
 from pathlib import Path
 
 import numpy as np
 import pydicom
-from PIL import Image
-from PIL.PngImagePlugin import PngInfo
 from pydicom.dataset import Dataset
 from pydicom.uid import generate_uid
 
 from quorum.core.arrays import Array
 from quorum.core.files import private_files, safe_file_name
 from quorum.core.logs import LOG
-from quorum.images.image_files import write_volume
+from quorum.images.geometry import Geometry
+from quorum.images.image_files import write_raster, write_volume
 from quorum.images.legend import COLOURS
 from quorum.images.scans import Scan
 from quorum.inference.preparation import NewImage
@@ -45,12 +43,12 @@ def write_restored(
     stem = safe_file_name(name)
     is_raster = image.suffix != ".nii.gz"
     if is_raster and len(values) == len(COLOURS) and values.dtype == np.uint8:
-        _write_raster(folder, stem, np.moveaxis(values, 0, -1))
+        _write_raster(folder, stem, np.moveaxis(values, 0, -1), image.original.geometry)
         return
     for number, channel in enumerate(values):
         channel_stem = f"{stem}_{number:04}" if len(values) > 1 else stem
         if is_raster:
-            _write_raster(folder, channel_stem, channel)
+            _write_raster(folder, channel_stem, channel, image.original.geometry)
         else:
             write_volume(
                 folder / f"{channel_stem}.nii.gz", channel, image.original.geometry, DERIVED
@@ -66,19 +64,12 @@ def write_restored(
         )
 
 
-def _write_raster(folder: Path, stem: str, pages: Array) -> None:
+def _write_raster(folder: Path, stem: str, pages: Array, geometry: Geometry) -> None:
     """Write pages (z, y, x) or (z, y, x, 3): as PNG if that holds them, or else as TIFF."""
     has_png_depth = pages.dtype in (np.uint8, np.uint16)
-    first, *others = map(Image.fromarray, pages if has_png_depth else pages.astype(np.float32))
-    content = io.BytesIO()
-    if has_png_depth and not others:
-        text = PngInfo()
-        text.add_text("Description", DERIVED)
-        first.save(content, "png", pnginfo=text)
-        (folder / f"{stem}.png").write_bytes(content.getvalue())
-    else:
-        first.save(content, "tiff", description=DERIVED, save_all=True, append_images=others)
-        (folder / f"{stem}.tif").write_bytes(content.getvalue())
+    suffix = ".png" if has_png_depth and len(pages) == 1 else ".tif"
+    pages = pages if has_png_depth else pages.astype(np.float32)
+    write_raster(folder / f"{stem}{suffix}", pages, geometry, DERIVED)
 
 
 def _has_plain_slices(scan: Scan) -> bool:
