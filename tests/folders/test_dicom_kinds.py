@@ -8,6 +8,7 @@ import highdicom
 import numpy as np
 import pydicom
 import pytest
+from image_folders import write
 from labelled_folders import describe
 from labelled_folders import save as save_mask
 from pydicom import uid
@@ -34,6 +35,7 @@ from scanner_files import (
 
 from quorum.cases.reading import grid_scan, open_scans, read_channels, read_masks
 from quorum.cases.writing import MaskWriter, NewMask
+from quorum.core.errors import InputError
 from quorum.data.datasets.folder import FolderSource
 from quorum.folders.added_reader import add_reader
 from quorum.folders.description import describe_folder
@@ -565,3 +567,30 @@ def test_every_kind_of_pet_gets_its_suv(tmp_path, kind):
     (case,) = list_images(tmp_path / "data", pet)
     values = read_channels(replace(case, legend=pet.legend), tmp_path / "data").values
     assert values[0] == pytest.approx(stored / 1250, rel=1e-5)
+
+
+def write_with_mask_files(root, elements) -> None:
+    for number in (1, 2):
+        write_volumes(root / "images", number, elements)
+        write(root / f"masks/p{number}.nii.gz", np.uint8(MASKS[1]), (2, 2, STEP_MM))
+
+
+@pytest.mark.parametrize(
+    "patterns", ["", "images: 'images/{case}/mr/*'\nmasks: 'masks/{case}.nii.gz'"]
+)
+@pytest.mark.parametrize("dimension", ["temporal position", "a heart rate per slice", "b-value"])
+def test_a_mask_file_needs_the_name_of_its_volume(tmp_path, dimension, patterns):
+    elements, second = DIMENSIONS[dimension]
+    write_with_mask_files(tmp_path, elements)
+    (tmp_path / "quorum.yaml").write_text(patterns)
+    with pytest.raises(InputError, match=f"several volumes.*{second}") as question:
+        describe_folder(tmp_path)
+    (tmp_path / "quorum.yaml").write_text(f"{patterns}\n{question.value.answers[0]}")
+    description = describe_folder(tmp_path)
+    assert levels_in(description.cases, tmp_path) == [[LEVELS[1]]] * 2
+    assert np.array_equal(mask_of(description.cases[0], tmp_path), MASKS[1])
+
+
+def test_a_mask_file_lies_on_the_magnitude_without_a_question(tmp_path):
+    write_with_mask_files(tmp_path, lambda t, _: {"ImageType": ["ORIGINAL", "PRIMARY", "MPR"[t]]})
+    assert levels_in(describe_folder(tmp_path).cases, tmp_path) == [[LEVELS[0]]] * 2

@@ -10,8 +10,8 @@ from dicom_factory import write_series
 from heads import GRID, head, motion, tissues
 from image_folders import make_seg
 
-from quorum.cases.reading import read_channels, read_masks
-from quorum.core.errors import Dropped
+from quorum.cases.reading import grid_file, read_channels, read_masks
+from quorum.core.errors import Dropped, InputError
 from quorum.folders.description import describe_folder
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_volume
@@ -79,6 +79,32 @@ def test_files_are_aligned_with_the_one_that_the_mask_lies_on(tmp_path):
     patterns = "images: '{case}/T{channel}.nii.gz'\nmasks: '{case}/mask.nii.gz'\n"
     (tmp_path / "quorum.yaml").write_text(f"{patterns}register: rigid")
     assert_aligned(read_channels(describe_folder(tmp_path).cases[0], tmp_path).values)
+
+
+@pytest.mark.parametrize("is_cropped", [False, True])
+def test_files_on_one_grid_need_the_channel_that_the_mask_lies_on(tmp_path, is_cropped):
+    box = [(2, 18), (4, 40), (4, 36)] if is_cropped else [(0, length) for length in GRID.shape]
+    window = tuple(slice(*ends) for ends in box)
+    for case in "ab":
+        (tmp_path / case).mkdir()
+        write_volume(tmp_path / case / "T1.nii.gz", head("T1", GRID, motion()).values, GRID)
+        write_volume(tmp_path / case / "T2.nii.gz", *head("T2"))
+        write_volume(tmp_path / case / "mask.nii.gz", GREY[window], GRID.part(box))
+    settings = "images: '{case}/{channel,T.}.nii.gz'\nmasks: '{case}/mask.nii.gz'\nregister: rigid"
+    for line in ("", "mask_channel: FLAIR"):
+        (tmp_path / "quorum.yaml").write_text(f"{settings}\n{line}")
+        with pytest.raises(InputError, match="whether that is T1 or T2") as question:
+            describe_folder(tmp_path)
+    (tmp_path / "quorum.yaml").write_text(f"{settings}\n{question.value.answers[1]}")
+    description = describe_folder(tmp_path)
+    case = description.cases[0]
+    assert_aligned(read_channels(case, tmp_path).values)
+
+    # A model keeps the same channel in place, whether or not a new image has a mask.
+    model = SimpleNamespace(legend=description.legend, num_channels=2)
+    for masks in ((), case.masks):
+        new = with_channels(replace(case, masks=masks, mask_image=""), model)
+        assert grid_file(new, ()).endswith("T2.nii.gz")
 
 
 def test_a_case_that_cannot_be_aligned_is_excluded(tmp_path):

@@ -12,7 +12,7 @@ from quorum.cases.settings import FolderSettings
 from quorum.cli.predict import _print_summary
 from quorum.core.errors import InputError
 from quorum.folders.description import describe_folder
-from quorum.images.image_files import read_image
+from quorum.images.image_files import read_header, read_image
 from quorum.images.legend import EIGHT_BIT, Channel, Legend, Structure
 from quorum.images.tiff_files import read_array
 from quorum.inference.batch import Batch
@@ -141,6 +141,26 @@ def test_a_mosaics_warning_has_the_true_sizes(tmp_path):
     (warning,) = predictor_with(domain=domain).predict(mosaic).warnings
     assert "measures 0.064 mm" in warning
     assert "training images 0.016" in warning
+
+
+def test_predicted_masks_keep_the_pixel_size(tmp_path):
+    save_imagej(tmp_path / "images/a.tif", FIELD)
+    predict_folder(predictor_with(), tmp_path / "images")
+    geometry = read_header(tmp_path / "out/masks/a.png").geometry
+    assert geometry.known_spacing_mm == pytest.approx((None, 0.0005, 0.0005))
+
+
+def test_a_stack_is_predicted_once_it_has_a_slice_distance(tmp_path):
+    (tmp_path / "images").mkdir()
+    metadata = {"axes": "ZCYX", "PhysicalSizeX": 0.5, "PhysicalSizeY": 0.5}
+    tifffile.imwrite(tmp_path / "images/a.tif", np.stack([FIELD] * 5), ome=True, metadata=metadata)
+    predictor = predictor_with(spacing_zyx_mm=(0.002, 0.0005, 0.0005))
+    with pytest.raises(InputError, match=r"no slice distance.*\[Z, 0.0005, 0.0005\]"):
+        predictor.predict(tmp_path / "images/a.tif")
+    (tmp_path / "images/quorum.yaml").write_text("spacing_mm: [0.002, 0.0005, 0.0005]")
+    predict_folder(predictor, tmp_path / "images")
+    geometry = read_header(tmp_path / "out/masks/a.tif").geometry
+    assert geometry.known_spacing_mm == pytest.approx((0.002, 0.0005, 0.0005))
 
 
 def test_an_image_for_which_memory_runs_out_is_named_and_the_others_are_predicted(tmp_path):

@@ -124,6 +124,8 @@ class FolderCase:
     legend: Legend = field(default_factory=Legend)
     channel_names: tuple[str, ...] = ()
     """What its own files call its channels, such as `t1`, or DICOM's modality."""
+    mask_image: str = ""
+    """The one of its `images` that mask files were drawn on, if the user has said so."""
     spacing_mm: tuple[float, float, float] | None = None
     """The spacing (z, y, x) to use along the axes for which its files have none."""
     category: str | None = None

@@ -215,26 +215,43 @@ def grid_file(case: FolderCase, scans: Sequence[Scan], known: Headers = _NO_HEAD
     """
     if len(case.images) == 1:
         return case.images[0]
-    if not case.masks:
-        for path, channel in zip(case.images, case.legend.channels, strict=False):
-            if channel.name == case.legend.grid_channel:
-                return path
+    pairs = zip(case.images, case.legend.channels, strict=False)
+    learned = next((path for path, each in pairs if each.name == case.legend.grid_channel), "")
+    if learned and not case.masks:
+        return learned
     by_readers = [mask for mask in case.masks if not mask.is_model] or case.masks
     if dicom_paths := [mask.path for mask in by_readers if mask.is_dicom]:
         return segmented_series(case, min(dicom_paths), scans)
+    # A model knows which channel stayed in its training.
+    if case.legend.registers_channels and learned in possible_grid_files(case, scans, known):
+        return learned
+    return next(possible_grid_files(case, scans, known))
+
+
+def possible_grid_files(
+    case: FolderCase, scans: Sequence[Scan], known: Headers = _NO_HEADERS
+) -> Iterator[str]:
+    """Yield those of a case's `images` that its first mask file may have been drawn on.
+
+    These are the ones of its size and position or, failing that, of its size; or else all.
+    """
+    if case.mask_image in case.images:
+        yield case.mask_image
+        return
+    has_match = False
+    of_its_size = []
     for _, mask_geometry in islice(read_mask_headers(case, known), 1):
-        of_its_size = []
         for path, scan in zip_longest(case.images, scans):
             geometry = scan.geometry if scan else known.get(path) or read_usable_geometry(path)
             if sorted(geometry.shape) == sorted(mask_geometry.shape):
                 # Channels that are yet to be registered may have one size, but lie apart.
                 distance_mm = math.dist(geometry.center_lps_mm, mask_geometry.center_lps_mm)
                 if distance_mm < min(geometry.spacing_mm):
-                    return path
+                    has_match = True
+                    yield path
                 of_its_size.append(path)
-        if of_its_size:
-            return of_its_size[0]
-    return case.images[0]
+    if not has_match:
+        yield from of_its_size or case.images
 
 
 def grid_scan(case: FolderCase, scans: Sequence[Scan]) -> Scan | None:

@@ -162,6 +162,11 @@ class FolderSettings(_FolderSettingsBase):
 
     They are moved onto the channel that the masks lie on. A model does the same with new images.
     """
+    mask_channel: _Name | None = None
+    """With `register`, the channel that mask files were drawn on, and that therefore stays.
+
+    Quorum asks for this if a mask's header fits several channels, or none.
+    """
     series_are_registered: bool | None = None
     """Whether to overlay a case's DICOM series even if their frames of reference differ."""
     structures: dict[str, StructureRule] | None = None

@@ -12,7 +12,7 @@ from quorum.cases import targets
 from quorum.cases.case import FolderCase, MaskSource
 from quorum.cases.outlines import has_outlines, is_yolo
 from quorum.cases.patterns import reusable_patterns
-from quorum.cases.reading import CaseMasks, grid_file, read_grid, read_masks
+from quorum.cases.reading import CaseMasks, grid_file, possible_grid_files, read_grid, read_masks
 from quorum.cases.settings import OpenQuestionError, StructureRule, UnclearRolesError
 from quorum.core.errors import Dropped, DropReason, InputError
 from quorum.core.terminal import printable
@@ -22,6 +22,7 @@ from quorum.folders.files.formats import case_table
 from quorum.folders.files.formats.annotated_images import AnnotatedImages
 from quorum.folders.files.grouping import NO_MASK, to_cases
 from quorum.folders.files.listing import list_files
+from quorum.folders.files.mask_channel import require_mask_channel
 from quorum.folders.files.unreadable import exclude_unreadable
 from quorum.folders.issues import folder_faults
 from quorum.folders.issues.checks import sample_evenly
@@ -266,6 +267,8 @@ class FolderDraft:
         labelled = [
             case for case in self.cases if case.masks and len(case.images) == len(names) > 1
         ]
+        if self.legend.registers_channels:
+            self._require_mask_channel()
         sampled = labelled[:: max(1, len(labelled) // _NUM_CASES_FOR_GRID)]
         number = statistics.mode(list(map(self._grid_number, sampled)) or [0])
         if number:
@@ -412,6 +415,13 @@ class FolderDraft:
             is_private=self.has_dicom,
             origins=self.origins,
         )
+
+    def _require_mask_channel(self) -> None:
+        for case in self.described_cases():
+            if case.masks and case.images[1:] and not any(mask.is_dicom for mask in case.masks):
+                image = self.images.survey(case)
+                candidates = list(possible_grid_files(case, image.scans, image.headers))
+                require_mask_channel(case, candidates, self.query.root, self.settings)
 
     def _grid_number(self, case: FolderCase) -> int:
         image = self.images.survey(case)

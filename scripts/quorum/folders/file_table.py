@@ -239,6 +239,8 @@ class FileTable:
     """The columns of its spreadsheets of boxes. Their cells describe boxes, and not cases."""
     offered_channels: str = ""
     """A line for quorum.yaml that joins its DICOM series, if most patients have the same ones."""
+    volume_choices: dict[str, tuple[str, ...]] = field(default_factory=dict)
+    """For each volume that was taken from a series by default, the names of all that it has."""
     unused_boxes: str = ""
     """The format of its boxes, if they aren't used because the folder has other labels."""
 

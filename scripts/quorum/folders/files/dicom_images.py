@@ -26,6 +26,7 @@ class DicomImage:
         rows: A row of its own for each of its files.
         is_labelled: Whether a SEG or an RTSTRUCT refers to it.
         is_named: Whether a setting, a model or a table of files names its series' volume.
+        choices: If it only stands for its series, the names of the volumes that could as well.
     """
 
     frame_set: FrameSet
@@ -33,6 +34,7 @@ class DicomImage:
     rows: list[FileRow]
     is_labelled: bool = False
     is_named: bool = False
+    choices: tuple[str, ...] = ()
 
     @property
     def first(self) -> FileRow:

@@ -13,6 +13,7 @@ from quorum.cases.settings import OpenQuestionError, pattern_line
 from quorum.core.errors import DropReason, InputError
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery, Role
 from quorum.folders.files.channel_order import in_declared_order
+from quorum.folders.files.mask_channel import stated_mask_image
 from quorum.folders.files.series_channels import UNCLEAR_CHANNELS, why_not_overlaid
 from quorum.folders.parsers.declarations import read_declaration
 from quorum.folders.sides import are_opposite
@@ -145,15 +146,18 @@ def to_cases(table: FileTable, query: FolderQuery) -> list[FolderCase]:
             labels["site"] = first.site
         dropped = next((DropReason(row.reason, row.detail) for row in rows if row.reason), None)
         fields = [str(query.root / row.path) for row in rows if row.role == "field_of_view"]
+        images = _images(channels, query.root)
+        channel_names = channel_names if are_named else declared_channels
         return FolderCase(
             name=name,
             patient=first.patient,
-            images=_images(channels, query.root),
+            images=images,
             series_files=_series_files(channels),
             target_image=_target_image(rows, query.root),
             masks=tuple(mask_source(row, query.root) for row in rows if row.role == "mask"),
             field_of_view=fields[0] if fields else None,
-            channel_names=channel_names if are_named else declared_channels,
+            channel_names=channel_names,
+            mask_image=stated_mask_image(images, channel_names, query.settings),
             spacing_mm=query.settings.spacing_mm,
             category=first.category or None,
             # A test set is only one next to other images.

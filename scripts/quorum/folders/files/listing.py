@@ -17,7 +17,7 @@ from quorum.folders.file_table import (
     may_be_dicom,
     unsupported_format_error,
 )
-from quorum.folders.files import grouping, layouts, patients
+from quorum.folders.files import grouping, layouts, patients, series_volumes
 from quorum.folders.files.formats import (
     annotated_images,
     bids,
@@ -136,6 +136,7 @@ def _group_labelled_images(table: FileTable, query: FolderQuery) -> None:
         for row in table.with_role("mask"):
             row.merge = True
     rows_by_case = grouping.assign_cases(table)
+    series_volumes.require_named_volumes(rows_by_case.values(), table)
     patients.assign_patients(rows_by_case, table, query)
     grouping.mark_incomplete(rows_by_case, table, query)
     patients.separate_parts(rows_by_case, table, query.settings)

@@ -2,16 +2,18 @@
 
 import re
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
-from quorum.folders.file_table import FolderQuery
+from quorum.cases.settings import OpenQuestionError
+from quorum.folders.file_table import FileRow, FileTable, FolderQuery, may_be_dicom
 from quorum.folders.files.dicom_images import DicomImage, group_images
-from quorum.images.dicom.frame_sets import first_choice
+from quorum.images.dicom.frame_sets import equal_choices, first_choice
 
 OTHER_VOLUME = "another volume of its series is used"
 MISSING_VOLUME = "missing volume"
 
 _MAX_NAMED = 6
+_MAX_OFFERED = 4
 
 
 def choose_volumes(images: Sequence[DicomImage], query: FolderQuery) -> None:
@@ -35,6 +37,34 @@ def choose_volumes(images: Sequence[DicomImage], query: FolderQuery) -> None:
             _keep_named(examination, wanted)
     elif not query.is_for_prediction:
         _keep_labelled(others)
+
+
+def require_named_volumes(cases: Iterable[Sequence[FileRow]], table: FileTable) -> None:
+    """Check that no mask file lies on a volume that was only taken by default.
+
+    Unlike a SEG, such a file can't say which of a series' volumes it was drawn on.
+
+    Raises:
+        OpenQuestionError: If one does.
+    """
+    unclear = [
+        table.volume_choices[rows[0].series]
+        for rows in cases
+        if rows[0].series in table.volume_choices
+        and any(row.role == "mask" and not may_be_dicom(row.path) for row in rows)
+    ]
+    if not unclear:
+        return
+    first, *others = names = Counter(unclear).most_common(1)[0][0]
+    # The first one, as before a contrast agent or without diffusion weighting, is least drawn on.
+    offered = [*others[: _MAX_OFFERED - 1], first]
+    raise OpenQuestionError(
+        f"in {len(unclear)} of the cases, the DICOM series has several volumes ({_listed(names)}), "
+        "and the mask file doesn't say which of them it was drawn on",
+        "the name of the volume that the masks belong to, or the names of several volumes to use "
+        "as channels",
+        *(f"channels: [{name}]" for name in offered),
+    )
 
 
 def pick_volume(siblings: Sequence[DicomImage], name: str) -> DicomImage | None:
@@ -63,8 +93,11 @@ def is_volume_called(image: DicomImage, name: str) -> bool:
 def why_missing(siblings: Sequence[DicomImage], name: str) -> str:
     """Return a sentence on a series that has no volume of this name."""
     names = [image.frame_set.name or image.frame_set.b_value_name for image in siblings]
-    listed = ", ".join(names[:_MAX_NAMED]) + (", ..." if len(names) > _MAX_NAMED else "")
-    return f"the volume {name} is needed, but the series has {listed}"
+    return f"the volume {name} is needed, but the series has {_listed(names)}"
+
+
+def _listed(names: Sequence[str]) -> str:
+    return ", ".join(names[:_MAX_NAMED]) + (", ..." if len(names) > _MAX_NAMED else "")
 
 
 def _wanted_volume(images: Sequence[DicomImage], query: FolderQuery) -> str:
@@ -106,5 +139,9 @@ def _keep_labelled(images: Sequence[DicomImage]) -> None:
                 if not image.is_labelled:
                     image.set_unused(OTHER_VOLUME)
         else:
+            choices = equal_choices([image.frame_set for image in siblings])
+            if len(choices) > 1 and siblings[0].first.series:
+                for image in siblings:
+                    image.choices = tuple(each.name for each in choices)
             has_usual = any(image.frame_set.is_called(usual_name) for image in siblings)
             _keep_one(siblings, usual_name if has_usual else "")

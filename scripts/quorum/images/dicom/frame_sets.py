@@ -40,6 +40,7 @@ _MAX_STEP_DEVIATION = 0.1
 # (choice: manufacturers' protocols have 1 to 15).
 _MAX_LOCALIZER_SLICES = 15
 _MAX_PERPENDICULAR_COSINE = 0.2
+_COMPLEX_PARTS = ("phase map", "real", "imaginary", "field map")
 _CYCLE = re.compile(f"(?:{CARDIAC_PHASE}|{RESPIRATORY_PHASE})")
 
 _SCREENSHOT = BadFile("screenshot", "it is a screenshot, which accompanies the original images")
@@ -151,6 +152,16 @@ def frames_of_volume(
 def first_choice(sets: Sequence[FrameSet]) -> FrameSet:
     """Return the volume that stands for its series: the first complete one that is no average."""
     return min(sets, key=lambda each: (is_average(each.frames[0]), -_count_positions(each.frames)))
+
+
+def equal_choices(sets: Sequence[FrameSet]) -> list[FrameSet]:
+    """Return a series' volumes that a reader may have drawn on: complete ones that show anatomy."""
+    num_positions = [_count_positions(each.frames) for each in sets]
+    return [
+        each
+        for each, count in zip(sets, num_positions, strict=True)
+        if count == max(num_positions) and not each.name.startswith(_COMPLEX_PARTS)
+    ]
 
 
 def is_in_cycle(name: str) -> bool:
