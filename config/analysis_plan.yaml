@@ -38,7 +38,6 @@ margin_boundary: 0.25
 margin_boundary_reason: The geometric mean of a model's distances to the readers may be a quarter longer than that between readers. A ratio of 1.25 is the customary limit for geometric means in studies of bioequivalence.
 averaging: The Dice of 0.808 with a majority and of 0.773 with a single reader differ by more than the margin for Dice. A network learns from all readers, so it averages them, and gains as much without seeing more than a reader does. Its volume is therefore tested as well, and the report says how much averaging gives on the nodules tested.
 one_sided_alpha: 0.025
-# Overlap, size and lesions also allow for an unseen failure; see docs/explanations/evaluation.md.
 interval: studentised bootstrap over patients, at least as wide as Student's t with half the degrees of freedom; the lower end of the two-sided 95 % interval must lie above minus the margin
 resamples: 10000
 seed: 20210

@@ -9,7 +9,6 @@ import pytest
 import SimpleITK as sitk
 from failing_disk import assert_survives_failing_writes
 from PIL import Image
-from rare_failures import treat_as_many_patients
 
 import quorum
 from quorum.agreement.model_tests import comparison_criteria
@@ -143,7 +142,6 @@ def test_models_get_their_verdicts_and_change_nothing_about_the_readers(
 ):
     # The table `power` isn't looked at, so the smallest study is enough.
     monkeypatch.setattr("quorum.agreement.fifth_reader.power.STUDY_SIZES", (10,))
-    treat_as_many_patients(monkeypatch)
     readers = write_cases(tmp_path / "in", {"ann": 10, "bob": 14}, 10)
     write_cases(tmp_path, {"good": 12, "poor": 3}, 10)
     write_cases(tmp_path, {"rare": 12}, 3)

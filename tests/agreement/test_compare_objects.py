@@ -8,7 +8,6 @@ import pandas as pd
 import pytest
 from labelled_folders import save
 from PIL import Image
-from rare_failures import treat_as_many_patients
 from simulated_counts import SimulatedReaders
 
 import quorum
@@ -111,7 +110,6 @@ def test_the_overlap_that_makes_a_match_can_be_chosen(min_iou, num_matched):
 
 
 def test_models_of_objects_get_their_verdicts(tmp_path, monkeypatch):
-    treat_as_many_patients(monkeypatch)
     monkeypatch.setattr("quorum.agreement.fifth_reader.power.STUDY_SIZES", (20,))
     # Each reader misses another one of eight objects.
     kept = {"readers/ann": range(7), "readers/bob": range(1, 8), "good": range(1, 8)}

@@ -9,12 +9,16 @@ import pandas as pd
 import pytest
 from panels import ELSEWHERE, EMPTY, SIDE, SMALL_LESIONS, Panel, as_votes, write_folders
 from plain_dice import dice
-from rare_failures import treat_as_many_patients
 from scipy import ndimage, stats
 
 import quorum
 from quorum.agreement.consensus import ReaderPanel, consensus_method
-from quorum.agreement.fifth_reader.endpoints import CaseVotes, Criteria, ScoredCases
+from quorum.agreement.fifth_reader.endpoints import (
+    PLANNED_BOOTSTRAP,
+    CaseVotes,
+    Criteria,
+    ScoredCases,
+)
 from quorum.agreement.fifth_reader.judging import judge
 from quorum.agreement.fifth_reader.power import STUDY_SIZES, estimate_power
 from quorum.agreement.fifth_reader.safeguards import for_structure
@@ -28,20 +32,15 @@ from quorum.cli import main
 from quorum.images.geometry import Geometry
 from quorum.images.lesions import count_missed, find_lesions
 from quorum.images.mask import Mask
-from quorum.metrics.bootstrap import Bootstrap
 from quorum.metrics.masks import GridMask, MaskPair
 from quorum.pages.formatting import python_rows
 
-CRITERIA = Criteria(0.03, 0.04, 0.05, Bootstrap(500), margin_boundary=0.25)
+CRITERIA = Criteria(
+    0.03, 0.04, 0.05, replace(PLANNED_BOOTSTRAP, resamples=500), margin_boundary=0.25
+)
 # The scatter of the edge: a reader has 1.2.
 GOOD = 0.5
 POOR = 4
-
-
-@pytest.fixture(autouse=True)
-def many_patients(monkeypatch):
-    """Let small cohorts pass, so that it is the safeguards that stop the bad models."""
-    treat_as_many_patients(monkeypatch)
 
 
 @pytest.fixture
@@ -127,12 +126,6 @@ def test_a_lesion_is_found_by_a_tenth_of_it_however_it_is_split():
 )
 def test_good_models_with_enough_patients_pass(make, num_cases):
     assert outcome(make, num_cases=num_cases)[0] == "not_inferior"
-
-
-@pytest.mark.parametrize(("num_cases", "verdict"), [(30, "inconclusive"), (150, "not_inferior")])
-def test_a_pass_needs_enough_patients_to_show_rare_failures(num_cases, verdict, monkeypatch):
-    monkeypatch.undo()
-    assert outcome(lambda p, _: (p.readers(2), p.blob(GOOD)), num_cases=num_cases)[0] == verdict
 
 
 def test_missed_and_false_positive_lesions_are_a_question_of_their_own():
@@ -425,7 +418,7 @@ def test_an_accurate_model_beside_steady_readers_is_no_copy():
 @pytest.mark.parametrize("num_failed", [0, 2])
 def test_failures_are_counted_with_their_exact_upper_bound(num_failed):
     rows = run(lambda p, i: (p.readers(3), EMPTY if i < num_failed else p.blob(GOOD)), 20)
-    exact = stats.binomtest(num_failed, 20).proportion_ci().high
+    exact = stats.binomtest(num_failed, 20, alternative="less").proportion_ci().high
     assert rows["num_failed_cases"].iloc[0] == num_failed
     assert rows["failure_bound"].iloc[0] == pytest.approx(exact)
 
@@ -544,30 +537,24 @@ def test_any_number_of_sites_are_subgroups_and_a_column_of_names_is_said_to_be_n
     assert "file has 60 values" in caplog.text
 
 
-@pytest.mark.parametrize(("num_readers", "factor"), [(2, 0.5), (3, 0.5), (4, 1)])
-def test_a_pilot_predicts_how_often_one_more_reader_passes(num_readers, factor, monkeypatch):
-    """With half the margins, 150 patients don't always pass.
-
-    Beside four readers, the prediction is then too low by almost 0.3, as the documents say.
-    """
-    monkeypatch.undo()
-    sizes = [size for size in STUDY_SIZES if size in (20, 150, 800)]
+@pytest.mark.parametrize("num_readers", [2, 3, 4])
+def test_a_pilot_predicts_how_often_one_more_reader_passes(num_readers, monkeypatch):
+    sizes = [size for size in STUDY_SIZES if size in (10, 20, 50, 800)]
     monkeypatch.setattr("quorum.agreement.fifth_reader.power.STUDY_SIZES", sizes)
     panel = Panel()
     cases = [(panel.readers(num_readers, noise=2), panel.blob(2)) for _ in range(200)]
     votes = as_votes(cases)
-    margins = {"margin_dice": 0.03 * factor, "margin_volume": 0.04 * factor}
-    criteria = for_structure(replace(CRITERIA, **margins, lesions=["none"]), votes)
+    criteria = for_structure(replace(CRITERIA, lesions=["none"]), votes)
     predicted = {row["num_patients"]: row["chance"] for row in estimate_power(votes, criteria)}
     scored = ScoredCases.of(votes)
     # Such a model has no advantage in the population, whatever it has in these cases.
     scored.terms[..., 0] += (scored.terms[..., 1] - scored.terms[..., 0]).mean(axis=0)
     outcomes = []
-    for sampled in panel.random.integers(200, size=(100, 150)):
-        study = ScoredCases(pd.RangeIndex(150), pd.RangeIndex(150), scored.terms[sampled])
+    for sampled in panel.random.integers(200, size=(100, 20)):
+        study = ScoredCases(pd.RangeIndex(20), pd.RangeIndex(20), scored.terms[sampled])
         outcomes.append(all(result.answer == "not_inferior" for result in study.estimate(criteria)))
-    assert predicted[150] == pytest.approx(np.mean(outcomes), abs=0.2)
-    assert 0 == predicted[20] < predicted[150] <= predicted[800]
+    assert predicted[20] == pytest.approx(np.mean(outcomes), abs=0.2)
+    assert predicted[10] < predicted[50] < predicted[800]
 
 
 def test_a_column_of_the_cases_gives_subgroups(tmp_path):

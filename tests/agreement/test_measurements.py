@@ -5,7 +5,6 @@ import pandas as pd
 import pytest
 import SimpleITK as sitk
 from labelled_folders import save
-from rare_failures import treat_as_many_patients
 from scipy import stats
 
 import quorum
@@ -203,10 +202,7 @@ def test_the_control_is_stated_or_recognised():
         choose_controls(columns, ["drugs"])
 
 
-def test_two_models_get_their_paired_difference_without_their_training_images(
-    tmp_path, monkeypatch
-):
-    treat_as_many_patients(monkeypatch)
+def test_two_models_get_their_paired_difference_without_their_training_images(tmp_path):
     folder = save_counts(tmp_path / "in", {"ann": [8] * 12})
     models = {}
     for name, counts in {"round1": [4, 5] * 6, "round2": [8] * 12}.items():

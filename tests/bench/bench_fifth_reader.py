@@ -174,11 +174,11 @@ def squeezed_masks(voxels_by_reader: list[np.ndarray]) -> np.ndarray:
 
 
 def whole_verdicts(nodules: list[CaseVotes], generator: np.random.Generator) -> pd.DataFrame:
-    """Count what the safeguards do to a radiologist, in 50 studies of 200 patients at 13 sites."""
+    """Count what the safeguards do to a radiologist, in 50 studies of 100 patients at 13 sites."""
     patients = sorted({nodule.patient for nodule in nodules})
     rows = []
     for num_readers, _ in itertools.product((2, 3), range(50)):
-        chosen = set(generator.choice(patients, 200, replace=False))
+        chosen = set(generator.choice(patients, 100, replace=False))
         cases = []
         for nodule in nodules:
             if nodule.patient in chosen:
@@ -286,8 +286,7 @@ def draw(table: pd.DataFrame, path: Path):
         for num_readers, rows in table.groupby("readers"):
             axes.plot(rows["patients"], 100 * rows[column], "o-", label=f"{num_readers} readers")
         axes.set(title=title, xlabel="patients", ylabel="% of studies", xscale="log", ylim=limits)
-        ticks = [size for size in SIZES if size != 150]
-        axes.set_xticks(ticks, map(str, ticks))
+        axes.set_xticks(SIZES, map(str, SIZES))
         axes.minorticks_off()
         axes.spines[["top", "right"]].set_visible(False)
     for axes, nominal in zip(panels, (95, 2.5), strict=False):

@@ -80,7 +80,7 @@ def measurement_coverage(generator, num_patients, num_studies):
     for _ in range(num_studies):
         panel = draw_counts(generator, generator.lognormal(0, SHARE_SD, NUM_READERS), num_patients)
         pairs = beside_readers(draw_counts(generator, fixed, num_patients))
-        estimates = readers_icc(panel)[1], model_icc(pairs), estimate_bias(pairs, is_amount=True)
+        estimates = readers_icc(panel)[1], model_icc(pairs), estimate_bias(pairs)
         hits.append([e.low <= t <= e.high for e, t in zip(estimates, truths, strict=True)])
     return pd.Series(np.mean(hits, axis=0), ["readers' ICC", "model's ICC", "bias"])
 

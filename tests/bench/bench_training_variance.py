@@ -25,10 +25,9 @@ DESIGNS = [
         Design(folds, seeds, run_sds, gain=0.03)
         for folds, seeds in [
             (FIVE_FOLDS, (1, 1)),
-            ((30,) * 5, (1, 1)),
-            ((30,) * 5, (2, 2)),
-            ((30,) * 5, (3, 3)),
-            ((150,), (3, 3)),
+            (FIVE_FOLDS, (2, 2)),
+            (FIVE_FOLDS, (3, 3)),
+            (ONE_FOLD, (3, 3)),
         ]
         for run_sds in [STEADY, (0.02, 0.02)]
     ),

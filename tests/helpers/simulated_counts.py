@@ -7,15 +7,16 @@ import numpy as np
 
 from quorum.agreement.fifth_reader.endpoints import (
     ENDPOINTS,
+    PLANNED_BOOTSTRAP,
     Criteria,
     advantage_of,
     case_terms,
     resampled_advantages,
 )
 from quorum.agreement.votes import Votes
-from quorum.metrics.bootstrap import INTERVAL, Bootstrap
+from quorum.metrics.bootstrap import INTERVAL
 
-CRITERIA = Criteria(0.03, 0.04, 0.05, Bootstrap(resamples=1000), objects_iou=0.1)
+CRITERIA = Criteria(0.03, 0.04, 0.05, replace(PLANNED_BOOTSTRAP, resamples=1000), objects_iou=0.1)
 
 
 @dataclass(frozen=True)

@@ -10,7 +10,6 @@ from hypothesis import strategies as st
 
 from quorum.metrics.bootstrap import INTERVAL, MIN_PATIENTS, Bootstrap
 from quorum.metrics.classification import weighted_auc
-from quorum.metrics.unseen_patient import UNBOUNDED
 
 VALUE_AND_PATIENT = st.tuples(st.floats(-1, 1), st.integers(0, 15))
 
@@ -75,9 +74,7 @@ def test_studentised_intervals_of_skewed_values_cover_with_few_patients():
     values = -np.random.default_rng(0).gamma(2, size=(10, 2000)) + 2
     coverage = {}
     for is_studentised in (False, True):
-        means = Bootstrap(400, 0, is_studentised).plausible_means(
-            values, np.ones_like(values), UNBOUNDED
-        )
+        means = Bootstrap(400, 0, is_studentised).plausible_means(values, np.ones_like(values))
         low, high = np.percentile(means, INTERVAL, axis=0)
         coverage[is_studentised] = np.mean((low <= 0) & (high >= 0))
     assert coverage[False] < 0.9

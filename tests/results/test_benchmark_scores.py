@@ -85,15 +85,14 @@ def table_of(published, name, seed=0, **scores):
 def test_the_table_resamples_patients_and_not_their_cases(tmp_path):
     cases = np.arange(20)
     table = table_of(tmp_path, "acdc", case=cases, patient=cases // 2, value=[0.6, 1.0] * 10)
-    # Ten equal patients leave only the unseen one, whose share reaches 1 - 0.025 ** (1 / 10).
-    assert "| 1 | 2 | 20 | Dice 0.800 (0.554\N{EN DASH}0.862) |" in table
+    assert "| 1 | 2 | 20 | Dice 0.800 (0.800\N{EN DASH}0.800) |" in table
 
 
 def test_seeds_share_a_row_and_resample_the_same_patients(tmp_path):
     cases = {"case": range(20), "patient": range(20)}
     table_of(tmp_path, "kvasir", **cases, value=[0.4, 0.8] * 10)
     table = table_of(tmp_path, "kvasir", seed=1, **cases, value=[1.0, 0.6] * 10)
-    mean = "Dice 0.700 (0.582\N{EN DASH}0.750); mean of 2 seeds, 0.600 to 0.800"
+    mean = "Dice 0.700 (0.700\N{EN DASH}0.700); mean of 2 seeds, 0.600 to 0.800"
     assert table.splitlines()[2:] == [f"| Kvasir-SEG, polyps | 1 | 3 | 20 | {mean} | PraNet 0.90 |"]
 
 

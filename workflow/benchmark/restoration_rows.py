@@ -8,7 +8,6 @@ import pandas as pd
 from network_runs import NETWORK_SETS, RESTORATION_RUNS
 
 from quorum.metrics.bootstrap import Bootstrap
-from quorum.metrics.unseen_patient import UNBOUNDED
 
 README_RUN = "denoiser"
 _COLUMNS = (
@@ -79,5 +78,5 @@ def _row(
 
 
 def _psnr(scores: pd.DataFrame, version: str) -> str:
-    mean = Bootstrap().mean(scores[f"{version}_psnr"], scores["patient"], UNBOUNDED)
+    mean = Bootstrap().mean(scores[f"{version}_psnr"], scores["patient"])
     return f"{mean.value:.1f} ({mean.low:.1f}\N{EN DASH}{mean.high:.1f})"

@@ -20,6 +20,7 @@ from scipy.stats import rankdata
 from quorum.agreement.fifth_reader.wording import format_advantage, format_value
 from quorum.config.network import NETWORKS
 from quorum.metrics.bootstrap import MIN_PATIENTS, Bootstrap
+from quorum.metrics.intervals import proportion
 from quorum.pages.formatting import python_rows
 from quorum.results.papers.paper import find_paper
 
@@ -258,7 +259,8 @@ def _read_heat_map_parts(name: str) -> dict[str, pd.DataFrame]:
 
 
 def _format_mean(scores: pd.DataFrame, column: str) -> str:
-    mean = Bootstrap().mean(scores[column], scores["patient"])
+    estimate = proportion if column == "pointing" else Bootstrap().mean
+    mean = estimate(scores[column].astype(float), scores["patient"])
     return f"{mean.value:.2f} ({_format_interval([mean.low, mean.high], digits=2)})"
 
 

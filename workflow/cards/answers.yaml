@@ -229,8 +229,8 @@ statistics:
     The intervals of the {{ 'average precisions and the FROC score' if terms.object_kind == 'boxes' else 'panoptic quality and F1' }}
     are beta intervals with the variance of 200 such resamples.
     {% elif 'summary' in facts.tables %}
-    The intervals of the segmentations' mean scores are studentised. Those of overlaps also allow for one more
-    patient with the worst or the best score.
+    The intervals of the segmentations' mean scores are studentised. A failure is a mask with an IoU below 0.1.
+    We give the number of {{ terms.patients }} with one, and the exact one-sided 95 % upper limit of their share.
     {% endif %}
     {% if 'classifier_summary' in facts.tables %}
     Proportions have Clopper-Pearson intervals, extended to clustered images. The AUROC counts pairs

@@ -189,7 +189,7 @@ fifth-reader:
     p_non_inferior: p
     answer:
     verdict:
-    num_failed_cases: complete failures
+    num_failed_cases: failed {samples}
     num_samples:
     num_patients:
     num_seeds:
@@ -331,6 +331,7 @@ pairs:
     mean_b: mean of b
     num_samples:
     num_patients:
+    lead: '{patients} won'
 
 papers:
   caption: Published results

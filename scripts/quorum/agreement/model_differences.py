@@ -9,12 +9,12 @@ import pandas as pd
 from quorum.agreement.summarizing import BOOTSTRAP, model_against, separate_absent_structures
 from quorum.core.tables import Row
 from quorum.metrics.bootstrap import Estimate
-from quorum.metrics.unseen_patient import SCORE, Bounds
+from quorum.metrics.failures import Lead
 
 MODEL_MEASURES = {"f1": "F1", "count_error": "relative count error", "dice": "Dice"}
 """What a sentence calls each measure of the table `compared_model_differences`."""
 
-_BOUNDS = {"f1": SCORE, "count_error": Bounds(0, 2), "dice": SCORE}
+_WORST_COUNT_ERROR = 2
 _KEYS = ["structure", "case", "patient_id"]
 
 
@@ -52,7 +52,9 @@ def _difference(scores: pd.DataFrame, measure: str) -> Row:
     name, baseline = scores.columns
     patients = scores.index.get_level_values("patient_id")
     differences = scores[name] - scores[baseline]
-    difference = BOOTSTRAP.mean(differences, patients, _BOUNDS[measure].of_difference)
+    difference = BOOTSTRAP.mean(differences, patients)
+    failure_score = _WORST_COUNT_ERROR if measure == "count_error" else 0
+    lead = Lead.between(scores[name], scores[baseline], patients, failure_score=failure_score)
     return {
         "name": name,
         "baseline": baseline,
@@ -65,6 +67,7 @@ def _difference(scores: pd.DataFrame, measure: str) -> Row:
         "answer": _answer(difference, larger_is_better=measure != "count_error"),
         "num_cases": difference.num_samples,
         "num_patients": difference.num_patients,
+        **lead.as_row(),
     }
 
 

@@ -10,10 +10,6 @@ from quorum.agreement.fifth_reader.power import estimate_power
 from quorum.agreement.fifth_reader.safeguards import false_positive_structures, for_structure
 from quorum.agreement.settings import ComparisonConfig
 from quorum.core.tables import Row
-from quorum.metrics.bootstrap import Bootstrap
-
-PLANNED_BOOTSTRAP = Bootstrap(resamples=10_000, seed=20210)
-"""That of config/analysis_plan.yaml, so that `quorum evaluate` gives the same intervals."""
 
 
 def comparison_criteria(config: ComparisonConfig, *, has_objects: bool) -> Criteria:
@@ -22,7 +18,6 @@ def comparison_criteria(config: ComparisonConfig, *, has_objects: bool) -> Crite
         margin_dice=config.margin_dice,
         margin_volume=config.margin_volume,
         margin_lesions=config.margin_lesions,
-        bootstrap=PLANNED_BOOTSTRAP,
         min_patients=config.min_patients,
         margin_boundary=config.margin_boundary,
         lesions=config.lesions or ("auto",),

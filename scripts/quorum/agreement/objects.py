@@ -168,6 +168,6 @@ def estimate_agreement(pairs: pd.DataFrame, bootstrap: Bootstrap) -> dict[str, E
     with np.errstate(invalid="ignore"):
         return {
             "f1": bounded_estimate(f1, groups),
-            "mean_iou": bounded_estimate(summed_iou / num_matched, groups),
+            "mean_iou": Estimate.from_resamples(summed_iou / num_matched),
             "panoptic_quality": bounded_estimate(quality, groups),
         }

@@ -8,19 +8,17 @@ however many readers it has. Folds contain different cases, and are pooled.
 import math
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Sequence
-from dataclasses import replace
 from typing import Literal, NamedTuple, TypeAlias
 
 import pandas as pd
-from numpy.typing import ArrayLike
 
-from quorum.agreement.bounds import bounds_of
 from quorum.agreement.measures import MEASURES
 from quorum.agreement.presence import PRESENCE_MEASURES, SPECIFICITY, presence_outcomes
 from quorum.agreement.scoring import CONSENSUS, LATENT, MODEL
 from quorum.core.tables import Row
 from quorum.metrics.bootstrap import Bootstrap, CohortEstimate, Estimate
-from quorum.metrics.intervals import MIN_PATIENTS_FOR_DISTANCES, proportion
+from quorum.metrics.failures import Failures
+from quorum.metrics.intervals import proportion
 
 BOOTSTRAP = Bootstrap()
 
@@ -71,10 +69,13 @@ def summarize_cases(
         if measure in (*_RATES, *PRESENCE_MEASURES):
             estimate = proportion(cases["value"], cases["patient_id"])
         else:
-            estimate = _estimate(resampling, key.measure, cases["value"], cases["patient_id"])
+            estimate = resampling.mean(cases["value"], cases["patient_id"])
         row = key._asdict() | estimate.as_row()
         if measure in MEASURES and MEASURES[measure].is_distance:
             row["num_penalized"] = _count_cases(against(penalized, key.reference), side)
+        if key.measure == "dice":
+            model = model_against(scores, key.reference)
+            row |= _count_failures(model[model[cases.index.name].isin(cases.index)]).as_row()
         row["standard_deviation"] = cases["value"].std()
         rows.append(row | {"median": cases["value"].median()})
     return rows
@@ -88,10 +89,7 @@ def estimate_means(
     if rows.empty:
         return dict.fromkeys(columns, _NO_ESTIMATE)
     cases = average_seeds(run_means(rows, columns), columns)
-    return {
-        column: _estimate(bootstrap, column, cases[column], cases["patient_id"])
-        for column in columns
-    }
+    return {column: bootstrap.mean(cases[column], cases["patient_id"]) for column in columns}
 
 
 def estimate_mean(
@@ -123,7 +121,7 @@ def estimate_group_means(
     estimates = defaultdict(lambda: dict.fromkeys(columns, _NO_ESTIMATE))
     for key, members in cases.groupby(list(keys), sort=False).indices.items():
         estimates[key] = {
-            column: _estimate(BOOTSTRAP, column, values[members, number], patients[members])
+            column: BOOTSTRAP.mean(values[members, number], patients[members])
             for number, column in enumerate(columns)
         }
     return estimates
@@ -244,18 +242,6 @@ def split_measure(name: str) -> tuple[Side, str]:
     return "model", name
 
 
-def _estimate(
-    bootstrap: Bootstrap, name: str, values: ArrayLike, patients: ArrayLike
-) -> CohortEstimate:
-    """Return a measure's mean. That of a distance has no interval if it may miss rare failures."""
-    mean = bootstrap.mean(values, patients, bounds_of(name))
-    side, measure = split_measure(name)
-    is_distance = side != "difference" and measure in MEASURES and MEASURES[measure].is_distance
-    if is_distance and mean.num_patients < MIN_PATIENTS_FOR_DISTANCES:
-        return replace(mean, low=math.nan, high=math.nan)
-    return mean
-
-
 def _among(names: Iterable[str], table: pd.DataFrame) -> list[str]:
     return [name for name in names if name in table]
 
@@ -266,3 +252,20 @@ def _count_cases(scores: pd.DataFrame, side: Side) -> int:
     if side != "difference":
         scores = scores[(scores["subject"] == MODEL) == (side == "model")]
     return len(scores.drop_duplicates(_among(_CASE, scores)))
+
+
+def _count_failures(scores: pd.DataFrame) -> Failures:
+    """Count the patients with a mask that fails, in a model's rows `against` one kind of reference.
+
+    A mask fails if it is no hit with most of its references, in at least half of the runs.
+    """
+    scored = scores.dropna(subset="dice")
+    masks = _among([*_CASE, "structure"], scored)
+    by_run = (
+        scored["is_hit"]
+        .astype(float)
+        .groupby([scored[name] for name in (*_among(["fold", "seed"], scored), *masks)], sort=False)
+    )
+    has_failed = (by_run.mean() < 0.5).groupby(masks, sort=False).mean() >= 0.5
+    by_patient = has_failed.groupby("patient_id", sort=False).any()
+    return Failures(int(by_patient.sum()), len(by_patient))

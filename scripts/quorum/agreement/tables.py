@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
+from quorum.agreement.fifth_reader.endpoints import PLANNED_BOOTSTRAP
 from quorum.agreement.measurements import MEASUREMENTS
 from quorum.agreement.measurements.groups import GROUP_DIFFERENCES, CaseGrouping
 from quorum.agreement.measurements.quantities import list_quantities
@@ -15,7 +16,6 @@ from quorum.agreement.measurements.reliability import MEASUREMENT_AGREEMENT, agr
 from quorum.agreement.measuring import PAIR_MEASURES
 from quorum.agreement.model_differences import model_difference_rows
 from quorum.agreement.model_tests import (
-    PLANNED_BOOTSTRAP,
     comparison_criteria,
     describe_training,
     judge_models,

@@ -1,8 +1,9 @@
 """Confidence intervals and p values by the bootstrap (Efron and Tibshirani 1993).
 
 Whole patients are resampled, because the samples of one patient are not independent. Intervals are
-percentile intervals; those of means are studentised, and allow for an unseen failure. For
-proportions, AUROCs and other bounded measures, use `quorum.metrics.intervals`.
+percentile intervals; those of means are studentised. For proportions and AUROCs, use
+`quorum.metrics.intervals`. No resample can show a failure that the sample lacks, so
+`quorum.metrics.failures` bounds their rate separately.
 
 A resample is a row of weights: how often each sample counts. So any statistic that can be weighted
 gets an interval in two steps:
@@ -24,7 +25,6 @@ from numpy.typing import ArrayLike
 from quorum.core.arrays import Array, FloatArray, IntArray
 from quorum.core.pseudonyms import key_id
 from quorum.core.tables import Row
-from quorum.metrics.unseen_patient import DIFFERENCE, SCORE, UNBOUNDED, Bounds, with_unseen_patient
 
 INTERVAL = (2.5, 97.5)
 """The percentiles at the ends of a 95 % confidence interval."""
@@ -104,26 +104,6 @@ class Difference(Estimate):
         estimate = Estimate.from_resamples(values)
         return Difference(estimate.value, estimate.low, estimate.high, two_sided_p(values))
 
-    def allowing_for_failures(
-        self, values: FloatArray, num_patients: int, bounds: Bounds = DIFFERENCE
-    ) -> Difference:
-        """Return it with an interval and a p value at least as large as with an unseen patient.
-
-        Args:
-            values: (1 + resamples,): the difference for each row of `Bootstrap.weights`.
-            num_patients: How many patients were resampled.
-            bounds: The lowest and the highest possible difference.
-        """
-        resampled = values[1:][np.isfinite(values[1:])]
-        if not len(resampled) or bounds == UNBOUNDED:
-            return self
-        plausible = with_unseen_patient(resampled, resampled, num_patients, bounds)
-        low, high = map(float, np.percentile(plausible, INTERVAL))
-        p_value = min(1, 2 * np.mean(plausible <= 0), 2 * np.mean(plausible >= 0))
-        return Difference(
-            self.value, min(self.low, low), max(self.high, high), max(self.p_value, float(p_value))
-        )
-
 
 @dataclass(frozen=True)
 class Bootstrap:
@@ -135,14 +115,15 @@ class Bootstrap:
         resamples: How many there are.
         seed: The seed of the resampling.
         is_studentised: Whether means get the bootstrap-t interval (Efron and Tibshirani 1993,
-            chapter 12), widened to at least Student's with half the degrees of freedom, and to
-            that `with_unseen_patient`. With few patients or skewed values, the plain percentile
-            interval is too narrow.
+            chapter 12), but no narrower than Student's. With few patients or skewed values, the
+            plain percentile interval is too narrow.
+        freedom_share: The share of the patients' degrees of freedom that Student's interval gets.
     """
 
     resamples: int = 2000
     seed: int = 0
     is_studentised: bool = True
+    freedom_share: float = 1
 
     def resample(
         self,
@@ -231,13 +212,8 @@ class Bootstrap:
         low, high = np.percentile(values, ends)
         return float(low), float(high)
 
-    def mean(
-        self, values: ArrayLike, patients: ArrayLike, bounds: Bounds = SCORE
-    ) -> CohortEstimate:
-        """Return the mean over samples, with its interval. It leaves out nan and infinity.
-
-        Pass the `bounds` of any values that aren't scores from 0 to 1.
-        """
+    def mean(self, values: ArrayLike, patients: ArrayLike) -> CohortEstimate:
+        """Return the mean over samples, with its interval. It leaves out nan and infinity."""
         is_known = np.isfinite(np.asarray(values, float))
         known_values = np.asarray(values, float)[is_known]
         known_patients = np.asarray(patients)[is_known]
@@ -245,7 +221,7 @@ class Bootstrap:
         sums, counts = sum_by_patient(terms, known_patients).T
         low = high = np.nan
         if len(sums) >= MIN_PATIENTS:
-            low, high = np.percentile(self.plausible_means(sums, counts, bounds), INTERVAL)
+            low, high = np.percentile(self.plausible_means(sums, counts), INTERVAL)
         return CohortEstimate(
             value=float(known_values.mean()) if len(known_values) else np.nan,
             low=float(low),
@@ -254,13 +230,12 @@ class Bootstrap:
             num_patients=len(sums),
         )
 
-    def plausible_means(self, sums: FloatArray, counts: FloatArray, bounds: Bounds) -> FloatArray:
+    def plausible_means(self, sums: FloatArray, counts: FloatArray) -> FloatArray:
         """Return a value of the true mean per resample. Their percentiles are its interval.
 
         Args:
             sums: Each patient's sum of values, (patients,); or (patients, means) for many at once.
             counts: How many values each sum has; of the same shape.
-            bounds: The lowest and the highest possible value.
 
         Returns:
             (resamples,) or (resamples, means).
@@ -281,14 +256,17 @@ class Bootstrap:
         squares += shifts**2 * self.sums(counts**2)
         spreads = np.sqrt(np.maximum(squares, _MIN_VARIANCE))
         t_values: FloatArray = shifts * resampled_counts / spreads
-        t_values = _at_least_student(t_values, len(sums))
+        freedom = self.freedom_share * (len(sums) - 1)
+        # These t values divide by a variance without Bessel's correction.
+        student = _bessel(len(sums)) * student_quantiles(freedom, self.resamples)
+        t_values = at_least_as_wide(t_values, student)
         standard_error = np.sqrt(squared_residuals.sum(axis=0)) / total
-        deviations = np.clip(-t_values * standard_error, *_reach(shifts, len(sums)))
-        # Only the unseen patient takes an interval beyond the values seen.
+        deviations = np.clip(-t_values * standard_error, *_reach(shifts, len(sums), freedom))
+        # This keeps the interval of a bounded score, such as the Dice, within its bounds.
         patient_means = sums / np.maximum(counts, _MIN_COUNT)
         lowest, highest = patient_means.min(axis=0), patient_means.max(axis=0)
-        studentised = np.clip(mean + deviations, lowest, highest)
-        return with_unseen_patient(studentised, mean + shifts, len(sums), bounds)
+        studentised: FloatArray = np.clip(mean + deviations, lowest, highest)
+        return studentised
 
     def resample_mean(self, values: ArrayLike, patients: ArrayLike) -> FloatArray:
         """Return the mean of (samples,) for each row of `weights`; see `resample`."""
@@ -296,7 +274,7 @@ class Bootstrap:
         return self.resample(lambda weights: weights @ numbers / weights.sum(1), patients)
 
     def mean_difference(self, differences: ArrayLike, patients: ArrayLike) -> Difference:
-        """Return the mean paired difference of scores from 0 to 1, with its interval and p value.
+        """Return the mean paired difference, with its interval and p value.
 
         There is one difference per sample.
         """
@@ -304,7 +282,7 @@ class Bootstrap:
         sums, counts = sum_by_patient(np.stack([values, np.ones_like(values)], 1), patients).T
         plausible: FloatArray = np.empty(0)
         if len(sums) >= MIN_PATIENTS:
-            plausible = self.plausible_means(sums, counts, DIFFERENCE)
+            plausible = self.plausible_means(sums, counts)
         return Difference.from_resamples(np.append(values.mean(), plausible))
 
 
@@ -336,6 +314,17 @@ def student_quantiles(degrees_of_freedom: float, num_values: int) -> FloatArray:
     quantiles: FloatArray = stdtrit(degrees_of_freedom, (np.arange(num_values) + 0.5) / num_values)
     quantiles.setflags(write=False)
     return quantiles
+
+
+def at_least_as_wide(values: FloatArray, ascending: FloatArray) -> FloatArray:
+    """Return values (resamples, ...) in order, with tails no shorter than those of `ascending`.
+
+    That has the same shape, or is (resamples,) for all columns.
+    """
+    ordered = np.sort(values.T)
+    is_lower_half = np.arange(len(values)) < len(values) / 2
+    lower, upper = np.minimum(ordered, ascending.T), np.maximum(ordered, ascending.T)
+    return np.where(is_lower_half, lower, upper).T
 
 
 def two_sided_p(differences: FloatArray) -> float:
@@ -397,27 +386,22 @@ def split_repeats(scores: pd.DataFrame) -> list[pd.DataFrame]:
 
 
 def _expanded_interval(num_patients: int) -> tuple[float, float]:
-    """Return the percentiles at which a normal distribution is as wide as `_at_least_student`."""
+    """Return the percentiles at which normal resamples are as wide as a cautious t interval."""
     from scipy.special import ndtr, stdtrit
 
+    # ASSUME: half the degrees of freedom is what a variance has at an excess kurtosis of 2 (choice;
+    # tests/bench/bench_measurements.py).
     reach = stdtrit((num_patients - 1) / 2, INTERVAL[1] / 100)
-    tail = 100 * float(ndtr(-reach * math.sqrt(num_patients / (num_patients - 1))))
+    tail = 100 * float(ndtr(-reach * _bessel(num_patients)))
     return tail, 100 - tail
 
 
-def _at_least_student(t_values: FloatArray, num_patients: int) -> FloatArray:
-    """Return resampled t values (resamples, ...) in order, with tails no shorter than Student's."""
-    # ASSUME: a small sample often lacks the rare large errors, and no resample can show them. Half
-    # the degrees of freedom is what a variance has at an excess kurtosis of 2 (chosen among four
-    # rules by simulation on LIDC-IDRI's contours; tests/bench/bench_fifth_reader.py).
-    student = student_quantiles((num_patients - 1) / 2, len(t_values))
-    # These t values divide by a variance without Bessel's correction.
-    student = student * math.sqrt(num_patients / (num_patients - 1))
-    ordered = np.sort(t_values.T)
-    return np.where(student < 0, np.minimum(ordered, student), np.maximum(ordered, student)).T
+def _bessel(num_patients: int) -> float:
+    """Return the factor by which Bessel's correction raises a standard deviation."""
+    return math.sqrt(num_patients / (num_patients - 1))
 
 
-def _reach(shifts: FloatArray, num_patients: int) -> tuple[FloatArray, FloatArray]:
+def _reach(shifts: FloatArray, num_patients: int, freedom: float) -> tuple[FloatArray, FloatArray]:
     """Return how far below and above the mean each of the ordered plausible means may be.
 
     A resample that lacks a sample's few outliers has hardly any spread, so its t is huge, and says
@@ -425,10 +409,10 @@ def _reach(shifts: FloatArray, num_patients: int) -> tuple[FloatArray, FloatArra
     """
     from scipy.special import ndtri, stdtrit
 
-    # With few patients, resampled means scatter too little, by the factor of `_at_least_student`.
+    # With few patients, resampled means scatter too little, as the normal does beside Student's t.
     upper = INTERVAL[1] / 100
-    widening = stdtrit((num_patients - 1) / 2, upper) / ndtri(upper)
-    ordered = np.sort(shifts.T).T * widening * math.sqrt(num_patients / (num_patients - 1))
+    widening = stdtrit(freedom, upper) / ndtri(upper)
+    ordered = np.sort(shifts.T).T * widening * _bessel(num_patients)
     ranks = np.arange(len(shifts))
     from_end = np.minimum(ranks, ranks[::-1]) // _RARER_TAILS
     return ordered[from_end], ordered[-1 - from_end]

@@ -29,9 +29,6 @@ from quorum.metrics.classification import weighted_auc
 # ASSUME: a measure has no interval if a class that it rests on has fewer than 5 patients, who say
 # too little about its spread (choice; tests/bench/bench_intervals.py).
 MIN_PATIENTS_PER_CLASS = 5
-# A distance has no worst value. With 5 % of failures, the interval of its mean covers in 45 % of
-# studies with 10 patients, and in 93 % with 50 (tests/bench/bench_mean_intervals.py).
-MIN_PATIENTS_FOR_DISTANCES = 50
 
 
 def proportion(values: ArrayLike, patients: ArrayLike) -> CohortEstimate:
@@ -91,11 +88,7 @@ def patients_by_class(patients: ArrayLike, is_positive: ArrayLike) -> list[Array
 
 def why_no_interval(patients: str = "patients", *, has_classes: bool) -> str:
     """Return the sentence that explains a missing interval, given what patients are called."""
-    which = (
-        f", and {MIN_PATIENTS_PER_CLASS} in each class"
-        if has_classes
-        else f" with that score ({MIN_PATIENTS_FOR_DISTANCES} for a mean distance)"
-    )
+    which = f", and {MIN_PATIENTS_PER_CLASS} in each class" if has_classes else " with that score"
     return (
         f"An interval needs at least {MIN_PATIENTS} {patients}{which}; with fewer, it would be "
         "unreliable."

@@ -5,7 +5,6 @@ import functools
 import numpy as np
 import pandas as pd
 import pytest
-from rare_failures import treat_as_many_patients
 from scipy import stats
 from score_factory import ANALYSIS_PLAN, make_distributions, make_scores
 from simulated_studies import Design
@@ -21,11 +20,6 @@ from quorum.results.evaluation.summary import bland_altman_rows, is_quotable, sp
 BOOTSTRAP = Bootstrap(resamples=500)
 PLAN = AnalysisPlan.read(ANALYSIS_PLAN)
 DICE = MeasureKey("dice", "others")
-
-
-@pytest.fixture(autouse=True)
-def many_patients(monkeypatch):
-    treat_as_many_patients(monkeypatch)
 
 
 def sums_of(values, patients):
@@ -308,4 +302,4 @@ def test_folds_dont_hide_a_lucky_seed():
 @pytest.mark.slow
 def test_five_folds_with_one_seed_find_a_real_gain():
     """`bench_training_variance.py` measures the false claims and the power of all designs."""
-    assert Design((30,) * 5, (1, 1), (0.005, 0.005), gain=0.03).share_of_asterisks(20) >= 0.9
+    assert Design((20,) * 5, (1, 1), (0.005, 0.005), gain=0.03).share_of_asterisks(20) >= 0.9

@@ -22,7 +22,7 @@ def test_the_report_says_which_maps_beat_their_control():
         ]
     )
     verdicts = {row["method"]: row["is_better"] for row in judge_heat_maps(tests)}
-    assert verdicts == {"class activation map": "yes", "occlusion": "not shown"}
+    assert verdicts == {"class activation map": "yes", "occlusion": "no"}
     # A verdict needs `bootstrap.MIN_PATIENTS`, which is 10.
     of_seven_patients = judge_heat_maps(tests[tests["patient_id"].isin(list("abcdefg"))])
     assert {row["is_better"] for row in of_seven_patients} == {"too few patients"}

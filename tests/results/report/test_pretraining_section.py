@@ -6,7 +6,6 @@ import json
 import numpy as np
 import pandas as pd
 import pytest
-from rare_failures import treat_as_many_patients
 from scipy import stats
 from score_factory import make_scores
 
@@ -29,9 +28,7 @@ def test_images_without_a_lesion_count_for_both_networks_or_for_none():
     )
     comparison = compare({"sample_results": scores}, "scratch", "pretrained")
     assert comparison.pretrained == comparison.from_scratch == pytest.approx(dice[:40].mean())
-    # Both have the same resamples, so the interval is only that of an unseen failure.
-    reach = 1 - 0.025 ** (1 / 40)
-    assert (comparison.gain.low, comparison.gain.high) == pytest.approx((-reach, reach), abs=0.001)
+    assert comparison.gain.low == comparison.gain.high == 0
 
 
 def test_only_the_real_gain_stays_significant_after_correcting_for_multiple_tests():
@@ -77,10 +74,7 @@ def test_the_verdict_is_on_the_fewest_patients_be_they_a_share_or_a_number(num_i
     ("unit", "test"),
     [("seed", functools.partial(stats.ttest_ind, equal_var=False)), ("fold", stats.ttest_rel)],
 )
-def test_the_gain_of_pretraining_is_tested_against_the_variance_between_trainings(
-    unit, test, monkeypatch
-):
-    treat_as_many_patients(monkeypatch)
+def test_the_gain_of_pretraining_is_tested_against_the_variance_between_trainings(unit, test):
     dice = {"scratch": [0.7, 0.8, 0.75], "pretrained": [0.72, 0.84, 0.75]}
     scores = pd.concat(
         make_scores(name, nodules=24, **{unit: number}).assign(dice=value)

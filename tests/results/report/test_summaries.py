@@ -4,9 +4,10 @@ import numpy as np
 import pandas as pd
 import pytest
 
+from quorum.core.tables import make_table
 from quorum.metrics.froc import FALSE_POSITIVE_RATES
 from quorum.results.report.inputs import ReportInputs
-from quorum.results.report.sections.answer import MainResults
+from quorum.results.report.sections.answer import MainResults, RenderedResult
 from quorum.results.report.sections.opened_test_set import OpenedTestSet
 from quorum.study_config import StudyConfig
 
@@ -139,12 +140,14 @@ def test_a_study_with_one_reader_reports_its_dice_on_the_test_set():
     ]
     rows[12] = ("test", "spleen", "test0", "test0", np.nan)
     results = table("part structure sample_id patient_id consensus_dice", rows, is_truncated=False)
+    results["is_failure"] = results["sample_id"] == "test3"
     inputs = ReportInputs(tables=masks(0.2, 0.1) | {"sample_results": results})
 
     (answer,) = MainResults(inputs).answers()
     (line,) = (line for line in answer.console_lines(tag="") if "on the test set (12 " in line)
     mean = (0.9 + 11 * 0.7) / 12
     assert f"{mean:.3f} (" in line
+    assert "On the test set: a failure in 1 of 12 patients" in answer.note
     assert "12 values, 0 missing, mean 0.400" in str(answer.figure), "only the folds' cases"
     (shown,) = OpenedTestSet(inputs).build().tables
     assert [row["value"] for row in shown.rows] == pytest.approx([mean, 0.9, 0.5])
@@ -192,6 +195,38 @@ def test_the_last_lines_warn_of_a_model_that_doesnt_beat_its_baseline(
     warnings = before.splitlines()
     assert len(warnings) == bool(shortfall)
     assert all(f"is {shortfall}. What to try" in warning for warning in warnings)
+
+
+def scored_masks(dice: float, num_failed: int, gain_low: float, num_won: int) -> RenderedResult:
+    """Return the answer on 19 patients of a model that is 0.1 above the average training mask."""
+    rows = [
+        {"measure": "dice", "value": dice, "num_failed_patients": num_failed},
+        {"measure": "hit_rate", "value": 1 - num_failed / 19},
+        {"measure": "baseline_dice", "value": dice - 0.1},
+        {"measure": "baseline_gain", "value": 0.1, "low": gain_low, "num_patients_won": num_won},
+    ]
+    shared = SHARED | {"reference": "consensus", "subset": "whole", "num_patients": 19}
+    shared |= {"num_samples": 19, "cancelling_failure_rate": 0.1 / dice, "num_runs": 1}
+    summary = make_table([shared | {"is_quotable": True} | row for row in rows], "summary")
+    (answer,) = MainResults(ReportInputs(tables={"summary": summary})).answers()
+    return answer
+
+
+def test_the_console_gives_the_failures_with_the_dice_and_the_wins_with_the_gain():
+    console = "\n".join(scored_masks(0.8, 0, 0.08, 19).console_lines(tag=""))
+    console = console.replace("\N{NO-BREAK SPACE}", " ")
+    assert "Dice of 0.80 (0.10 to 0.90); no failure in 19 patients, so at most 15 %." in console
+    assert "net wins in 19 of 19 patients, and unseen failures in 13 % would cancel" in console
+
+
+def test_a_model_that_wins_in_every_patient_gets_no_warning():
+    assert not scored_masks(0.8, 0, -0.01, 19).warning
+    assert "not clearly better" in scored_masks(0.8, 0, -0.01, 12).warning
+
+
+def test_a_poor_model_gets_a_warning_although_it_beats_its_baseline():
+    warning = scored_masks(0.16, 12, 0.02, 10).warning
+    assert "is poor, with a Dice of 0.16; failures in 12 of 19 patients" in warning
 
 
 def test_a_score_of_too_few_patients_is_printed_without_an_interval():

@@ -19,7 +19,6 @@ from quorum.config.evaluation import BootstrapConfig
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.metrics.bootstrap import Bootstrap
-from quorum.metrics.unseen_patient import LEAD_OVER_READERS
 from quorum.results.evaluation.comparison import read_runs, require_same_cohort
 from quorum.results.evaluation.summary import offset_rows, summary_rows
 from quorum.results.report.inputs import ReportInputs
@@ -52,9 +51,8 @@ def test_dice_against_the_other_readers_and_its_paired_difference(summary):
     assert others.loc["reader_dice", "value"] == pytest.approx(0.73 + 0.025)
     difference = others.loc["dice_difference"]
     assert difference["value"] == pytest.approx(0.1)
-    # Every nodule has the same difference, so only the unseen patient gives its interval a width.
-    width = 1.5 * (1 - 0.025**0.1)
-    assert difference["high"] - difference["low"] == pytest.approx(width, abs=0.01)
+    # Every nodule has the same difference, so its interval has no width, unlike that of the Dice.
+    assert difference["high"] - difference["low"] == pytest.approx(0, abs=1e-12)
     assert others.loc["dice", "high"] - others.loc["dice", "low"] > 0.01
     assert (difference["num_samples"], difference["num_patients"]) == (20, 10)
 
@@ -63,7 +61,7 @@ def test_a_difference_to_a_reader_has_the_planned_interval():
     scores = make_scores(nodules=20)
     scores.loc[(scores["subject"] == "model") & (scores["sample_id"] == "nodule00"), "dice"] -= 0.5
     row = by_measure(scores).loc["dice_difference", "others"]
-    expected = PLANNED.mean([-0.4] + [0.1] * 19, np.arange(20) // 2, LEAD_OVER_READERS)
+    expected = PLANNED.mean([-0.4] + [0.1] * 19, np.arange(20) // 2)
     assert [row["low"], row["high"]] == pytest.approx([expected.low, expected.high])
 
 

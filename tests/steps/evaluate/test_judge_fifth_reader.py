@@ -10,7 +10,6 @@ from hypothesis import strategies as st
 from image_tables import fill_rows
 from panels import ELSEWHERE, EMPTY, SMALL_LESIONS, Panel, as_volume, votes_table, write_folders
 from prediction_factory import blank_samples
-from rare_failures import treat_as_many_patients
 from score_factory import ANALYSIS_PLAN, freeze, make_scores, write_runs
 
 import quorum
@@ -55,11 +54,6 @@ TABLES = {
 def short_power_curve(monkeypatch):
     """Simulate only the smallest study. The test of the table `power` restores the others."""
     monkeypatch.setattr("quorum.agreement.fifth_reader.power.STUDY_SIZES", STUDY_SIZES[:1])
-
-
-@pytest.fixture(autouse=True)
-def many_patients(monkeypatch):
-    treat_as_many_patients(monkeypatch)
 
 
 def samples_table(columns):
@@ -151,7 +145,10 @@ def test_a_model_as_good_as_the_readers_gets_a_verdict_and_results_by_group(stud
     assert power["chance"].tolist()[0] == 0, "the plan requires 20 patients"
     assert power["chance"].tolist()[-1] == 1
     shown = FifthReaderVerdict(ReportInputs(tables={"fifth_reader": fifth_reader})).build()
-    assert shown.values["summary"] == "unet is not inferior to these four readers."
+    assert shown.values["summary"] == (
+        "unet is not inferior to these four readers; "
+        "no failure in 30 patients, so at most 10\N{NO-BREAK SPACE}%."
+    )
     assert len(nodules) == 2 * NUM_NODULES  # in cross-validation and in the test set
 
 

@@ -69,6 +69,7 @@ def real(tmp_path_factory):
     path = folder / "fifth_reader.csv"
     cross_validation = pd.read_csv(path)
     test_set = cross_validation.assign(part="test", verdict="not_inferior", no_verdict_reason=None)
+    test_set = test_set.assign(num_failed_patients=0, num_scored_patients=20)
     pd.concat([cross_validation, test_set]).to_csv(path, index=False)
     return write(folder, inputs)
 
@@ -116,7 +117,7 @@ def test_a_phantom_run_is_compared_with_radiologists_but_gets_no_verdict(phantom
 def test_a_run_that_used_its_test_set_reports_the_test_sets_verdict(real, page):
     text = (real / page).read_text()
     assert "locked test set): unet" in text
-    assert "unet is not inferior to these four readers." in text
+    assert "unet is not inferior to these four readers; no failure in 20 patients" in text
 
 
 def reference_keys(cards: Path) -> list[str]:

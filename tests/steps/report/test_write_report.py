@@ -15,6 +15,7 @@ from quorum.core.errors import InputError
 from quorum.data.samples.sample import Sample
 from quorum.data.samples.shards import open_shards
 from quorum.images.label_map import LabelMap
+from quorum.pages.scores import format_score
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.page import report_files
 from scripts.report.write_report import write_report
@@ -74,7 +75,11 @@ def test_the_first_sentence_says_which_model_how_good_and_on_how_many(phantom, p
     model, reader = (rows.set_index("measure").loc[m] for m in ("dice", "reader_dice"))
     text = without_tags(read_pages(phantom.folder)[page])
     assert (
-        f"unet reaches a Dice of {model['value']:.2f}, a radiologist {reader['value']:.2f}. "
+        f"unet reaches a Dice of {format_score(dict(model), digits=2)}, "
+        f"beside a radiologist’s {reader['value']:.2f}; "
+        f"no failure in {model['num_patients']} phantoms"
+    ) in text
+    assert (
         f"Scored on {model['num_samples']} simulated nodules of {model['num_patients']} phantoms"
     ) in text
 

@@ -24,8 +24,8 @@ columns:
   - {name: num_scored_cases, dtype: integer, meaning: "cases with the model's mask and a voxel in some mask, also those of a single reader"}
   - {name: num_failed_cases, dtype: integer, meaning: "those in which the model's IoU with most readers is below 0.1"}
   - {name: num_scored_patients, dtype: integer, meaning: "patients with a scored case"}
-  - {name: num_failed_patients, dtype: integer, meaning: "patients with a failed case"}
-  - {name: failure_bound, dtype: number, meaning: "exact one-sided 97.5 % upper bound of the share of such patients"}
+  - {name: num_failed_patients, nullable: false, meaning: "patients with a failed case"}
+  - {name: failure_bound, nullable: false}
   - {name: readers_failure_share, dtype: number, meaning: "share of the cases in which a reader fails likewise"}
   - {name: no_verdict_reason, dtype: string, nullable: true, meaning: "why there is no verdict"}
   - {name: no_pass_reason, dtype: string, nullable: true, meaning: "why it is inconclusive although all endpoints pass"}

@@ -14,3 +14,5 @@ columns:
   - {name: answer, dtype: string, meaning: "better or worse if the interval excludes 0, and otherwise inconclusive; none without an interval"}
   - num_cases
   - num_patients
+  - num_patients_won
+  - cancelling_failure_rate

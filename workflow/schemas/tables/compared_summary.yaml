@@ -7,3 +7,5 @@ columns:
   - {name: measure, dtype: string, meaning: "as in the table summary"}
   - {columns_of: summary, only: [reference, value, low, high, median, num_samples, num_patients, num_penalized]}
   - {columns_of: compared_pairs, only: [unit]}
+  - num_failed_patients
+  - failure_bound

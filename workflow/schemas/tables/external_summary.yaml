@@ -16,3 +16,5 @@ columns:
   - {name: internal_low, dtype: number, unit: null, nullable: true, meaning: "lower end of its 95 % interval"}
   - {name: internal_high, dtype: number, unit: null, nullable: true, meaning: "upper end of that interval"}
   - {name: internal_patients, dtype: integer, unit: null, nullable: true, meaning: "patients that it rests on"}
+  - num_failed_patients
+  - failure_bound

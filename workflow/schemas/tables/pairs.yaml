@@ -21,4 +21,6 @@ columns:
   - {name: num_tests, dtype: integer, unit: null, nullable: false, meaning: number of tests corrected together}
   - {name: is_different, dtype: boolean, unit: null, nullable: true, meaning: p_adjusted below the analysis plan's two-sided level; missing if no claim is made}
   - {name: no_claim_reason, dtype: string, unit: null, nullable: true, meaning: "why there is no claim: simulated images, cut-out volumes, too few patients, a method that was trained only once"}
+  - {name: num_patients_won, meaning: "for the Dice: patients in whom the one with the better mean is better"}
+  - cancelling_failure_rate
   - data_kind

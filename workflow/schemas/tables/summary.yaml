@@ -15,5 +15,9 @@ columns:
   - {name: standard_deviation, dtype: number, unit: "the measure's", nullable: true, meaning: standard deviation over nodules}
   - {name: low, unit: "the measure's", meaning: lower end of the mean's 95 % interval}
   - {name: high, unit: "the measure's"}
+  - num_failed_patients
+  - failure_bound
+  - {name: num_patients_won, meaning: "for baseline_gain: patients in whom the one with the better mean is better"}
+  - cancelling_failure_rate
   - {name: is_quotable, dtype: boolean, unit: null, nullable: false, meaning: "may be used as a main result: never for simulated images, surface distances of cut-out volumes, or truncated nodules"}
   - data_kind

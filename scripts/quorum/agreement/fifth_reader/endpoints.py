@@ -33,10 +33,10 @@ from quorum.metrics.bootstrap import (
     MIN_PATIENTS,
     Bootstrap,
     CohortEstimate,
+    at_least_as_wide,
     student_quantiles,
     sum_by_patient,
 )
-from quorum.metrics.unseen_patient import LEAD_OVER_READERS, UNBOUNDED, Bounds, widest
 from quorum.pages.formatting import python_rows
 
 Verdict: TypeAlias = Literal["not_inferior", "inferior", "inconclusive", "none"]
@@ -63,22 +63,16 @@ SCORE_ENDPOINTS = ("others", "readers", "f1")
 
 ONE_SIDED_ALPHA = INTERVAL[0] / 100
 
+# ASSUME: a small study often lacks the readers' rare large errors. Half the degrees of freedom is
+# what a variance has at an excess kurtosis of 2 (chosen among four rules by simulation on
+# LIDC-IDRI's contours; tests/bench/bench_fifth_reader.py).
+PLANNED_BOOTSTRAP = Bootstrap(resamples=10_000, seed=20210, freedom_share=0.5)
+"""That of config/analysis_plan.yaml, so that all commands give the same intervals."""
+
 _SIGNS = np.array([1 if endpoint in SCORE_ENDPOINTS else -1 for endpoint in ENDPOINTS])
 # ASSUME: the variance of a count is that with two more events on each side, as in Agresti and Coull
 # 1998 (doi 10.1080/00031305.1998.10480550). So no events give an interval too.
 _ADDED_EVENTS = 4
-# The advantage in a patient in whom the model fails completely, and in one in whom a reader does.
-# An empty mask has a size error of 2, and a misplaced one has a false positive for each lesion.
-# Distances have no worst value.
-_BOUNDS = dict.fromkeys(ENDPOINTS, UNBOUNDED) | {
-    "others": LEAD_OVER_READERS,
-    "readers": LEAD_OVER_READERS,
-    "volume": Bounds(-2, 1),
-    "missed": LEAD_OVER_READERS,
-    "invented": LEAD_OVER_READERS,
-    "f1": LEAD_OVER_READERS,
-    "count": Bounds(-2, 1),
-}
 _ROUNDING = 1e-9
 _NUM_TERMS = 3 * len(QUESTIONS)
 
@@ -117,7 +111,7 @@ class Criteria:
     margin_dice: float
     margin_volume: float
     margin_lesions: float | None = None
-    bootstrap: Bootstrap = Bootstrap()  # noqa: RUF009  (it is frozen)
+    bootstrap: Bootstrap = PLANNED_BOOTSTRAP
     min_patients: int = MIN_PATIENTS
     margin_boundary: float | None = None
     lesions: Sequence[str] = ("auto",)
@@ -376,7 +370,7 @@ def resampled_advantages(
     Missed and false-positive lesions are often too few to resample. Their interval is at least as
     wide as Student's, with a standard error that treats each patient as a cluster.
     """
-    plausible = criteria.bootstrap.plausible_means(sums, counts, _BOUNDS[endpoint])
+    plausible = criteria.bootstrap.plausible_means(sums, counts)
     if QUESTIONS[endpoint] != "lesions":
         return _as_reported(endpoint, plausible)
     num_patients = len(sums)
@@ -385,7 +379,7 @@ def resampled_advantages(
     squares = ((sums - share * counts) ** 2).sum(axis=0) * num_patients / (num_patients - 1)
     standard_error = np.sqrt(squares + _ADDED_EVENTS) / total
     t_values = student_quantiles(num_patients - 1, criteria.bootstrap.resamples)
-    return widest(plausible, share + np.multiply.outer(t_values, standard_error))
+    return at_least_as_wide(plausible, share + np.multiply.outer(t_values, standard_error))
 
 
 def combine(answers: Iterable[Verdict]) -> Verdict:

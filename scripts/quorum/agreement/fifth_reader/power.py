@@ -22,7 +22,7 @@ from quorum.core.arrays import BoolArray, FloatArray
 from quorum.core.tables import Row
 from quorum.metrics.bootstrap import INTERVAL, MIN_PATIENTS, sum_by_patient
 
-STUDY_SIZES = (10, 20, 50, 100, 150, 200, 400, 800)
+STUDY_SIZES = (10, 20, 50, 100, 200, 400, 800)
 """The numbers of patients that are simulated."""
 
 _NUM_STUDIES = 400

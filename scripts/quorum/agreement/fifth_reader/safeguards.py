@@ -9,7 +9,6 @@ import numpy as np
 from scipy import special
 
 from quorum.agreement.fifth_reader.endpoints import (
-    ONE_SIDED_ALPHA,
     CaseVotes,
     Criteria,
     ScoredCases,
@@ -19,6 +18,7 @@ from quorum.agreement.votes import Votes
 from quorum.core.arrays import BoolArray
 from quorum.core.tables import Row
 from quorum.images.lesions import MAX_LESION_ELONGATION
+from quorum.metrics.failures import Failures
 from quorum.names.files import natural_order
 from quorum.pages.formatting import format_count
 
@@ -151,24 +151,13 @@ class FailedCases:
         """By what share of the cases the model fails more often than a reader."""
         return self.num_failed_cases / max(self.num_cases, 1) - self.readers_share
 
-    @property
-    def upper_bound(self) -> float:
-        """The exact bound (Clopper and Pearson 1934) of the share of patients with a failure."""
-        num_others = self.num_patients - self.num_failed_patients
-        if not num_others:
-            return 1.0
-        return float(
-            special.betaincinv(self.num_failed_patients + 1, num_others, 1 - ONE_SIDED_ALPHA)
-        )
-
     def as_row(self) -> Row:
         """Return them as columns of a table."""
         return {
             "num_scored_cases": self.num_cases,
             "num_failed_cases": self.num_failed_cases,
             "num_scored_patients": self.num_patients,
-            "num_failed_patients": self.num_failed_patients,
-            "failure_bound": self.upper_bound,
+            **Failures(self.num_failed_patients, self.num_patients).as_row(),
             "readers_failure_share": self.readers_share,
         }
 
@@ -350,10 +339,7 @@ def _find_outlier(
     for name, as_model in as_models.items():
         scored = ScoredCases.of(as_model)
         for result in scored.estimate(criteria):
-            if result.answer == "none" or result.endpoint not in _OUTLIER_NOTES:
-                continue
-            # The intervals allow for unseen failures, so they would overlook a poor reader here.
-            if scored.p_inferior(result.endpoint, result.margin, scored) < ONE_SIDED_ALPHA:
+            if result.answer == "inferior" and result.endpoint in _OUTLIER_NOTES:
                 note = _OUTLIER_NOTES[result.endpoint].format(name, result.model, result.reader)
                 outliers.append((result.advantage.value / result.margin, name, note))
     return min(outliers)[1:] if outliers else None

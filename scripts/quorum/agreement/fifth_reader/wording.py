@@ -14,6 +14,8 @@ from quorum.agreement.fifth_reader.endpoints import (
     combine,
 )
 from quorum.core.many_structures import name_structures
+from quorum.metrics.failures import Failures
+from quorum.pages.failures import describe_failures
 from quorum.pages.formatting import (
     NO_BREAK_SPACE,
     Record,
@@ -71,7 +73,7 @@ class Statement:
 
     Attributes:
         verdict: Its code.
-        headline: The verdict, in a sentence.
+        headline: The verdict, in a sentence. A pass names the rate of failures that it allows.
         answers: Those to the questions that apply.
         remarks: The counts of cases and failures, and the notes.
         lacks_patients: Whether more patients could settle it.
@@ -131,7 +133,11 @@ def summarize_verdicts(model: str, rows: Sequence[Record]) -> str:
     names = {code: [name for name in verdicts if verdicts[name] == code] for code in ANSWERS}
     num_passed = len(names.pop("not_inferior"))
     if num_passed == len(verdicts):
-        return f"{model} is not inferior to these readers on any of the {num_passed} structures."
+        worst = max(map(_failures, rows), key=lambda failures: failures.upper_limit)
+        return (
+            f"{model} is not inferior to these readers on any of the {num_passed} structures; "
+            f"for the worst of them, {describe_failures(worst)}."
+        )
     labels = {"inferior": "Inferior", "inconclusive": "Inconclusive", "none": "No verdict"}
     rest = [f"{labels[code]}: {name_structures(group)}." for code, group in names.items() if group]
     return " ".join([f"{model} passes on {num_passed} of {len(verdicts)} structures.", *rest])
@@ -185,7 +191,9 @@ def _headline(model: str, rows: Sequence[Record]) -> str:
         if shown:
             claim = f"is shown to be within the margins of {readers} in {_listed(shown)}"
         return f"Inconclusive: {model} {claim}. Still open: {_listed(still_open)}."
-    return f"{model} is {ANSWERS[row['verdict']]} to {readers}."
+    if row["verdict"] == "inferior":
+        return f"{model} is inferior to {readers}."
+    return f"{model} is not inferior to {readers}; {describe_failures(_failures(row))}."
 
 
 def _questions(rows: Iterable[Record]) -> list[str]:
@@ -228,12 +236,11 @@ def _counts(rows: Sequence[Record]) -> list[str]:
     of_masks = [each for each in dict.fromkeys(QUESTIONS.values()) if each not in OBJECT_QUESTIONS]
     if not is_of_objects and (unasked := [each for each in of_masks if each not in asked]):
         tested += f" Not tested for this structure: {_listed(unasked)}."
-    if not first["num_scored_cases"]:
+    # The headline of a pass has the failures already.
+    if not first["num_scored_cases"] or first["verdict"] == "not_inferior":
         return [tested]
-    failures = (
-        f"Complete failures: {first['num_failed_cases']:,} of {first['num_scored_cases']:,} cases, "
-        f"in {first['num_failed_patients']:,} of {first['num_scored_patients']:,} patients. "
-        f"The true share of such patients may be up to {100 * first['failure_bound']:.1f}"
-        f"{NO_BREAK_SPACE}% (exact 97.5{NO_BREAK_SPACE}% bound)."
-    )
-    return [tested, failures]
+    return [tested, f"{capitalize(describe_failures(_failures(first)))}."]
+
+
+def _failures(row: Record) -> Failures:
+    return Failures(row["num_failed_patients"], row["num_scored_patients"])

@@ -14,7 +14,6 @@ from quorum.metrics.bootstrap import INTERVAL, Bootstrap, CohortEstimate
 from quorum.metrics.froc import FALSE_POSITIVE_RATES, Detections, froc
 from quorum.metrics.intervals import bounded_estimate
 from quorum.metrics.objects import VOLUME_IOU_PERCENT, measure_boxes, measure_instances
-from quorum.metrics.unseen_patient import UNBOUNDED
 
 SENSITIVITY = "lesion_sensitivity"
 FALSE_POSITIVES = "false_positives_per_image"
@@ -206,7 +205,7 @@ def _sum_by_image(counts: pd.DataFrame) -> pd.DataFrame:
 
 
 def _mean(values: pd.Series, images: pd.DataFrame) -> CohortEstimate:
-    mean = _BOOTSTRAP.mean(values, images["patient_id"], UNBOUNDED)
+    mean = _BOOTSTRAP.mean(values, images["patient_id"])
     return replace(mean, num_samples=images["sample_id"].nunique())
 
 

@@ -58,11 +58,6 @@ class Quantity:
         return f"{self.label}, {self.unit}" if has_unit else self.label
 
     @property
-    def is_amount(self) -> bool:
-        """Whether it is a count or a size, and no intensity."""
-        return self.measure in ("count", *_SIZES)
-
-    @property
     def readers(self) -> list[str]:
         """The sources who are readers."""
         return [name for name, kind in self.source_types.items() if kind == "reader"]

@@ -14,7 +14,6 @@ from quorum.agreement.summarizing import BOOTSTRAP, interval_columns
 from quorum.core.tables import Row
 from quorum.metrics import reliability
 from quorum.metrics.bootstrap import CohortEstimate
-from quorum.metrics.unseen_patient import UNBOUNDED, Bounds
 
 MEASUREMENT_AGREEMENT = "measurement_agreement"
 """The name of the table of `agreement_rows`."""
@@ -33,7 +32,7 @@ def agreement_rows(quantity: Quantity) -> Iterator[Row]:
         if pairs.empty:
             yield row | {"num_cases": len(values), "num_patients": _patients(values).nunique()}
             continue
-        bias = estimate_bias(pairs, is_amount=quantity.is_amount)
+        bias = estimate_bias(pairs)
         low, high = limits_of_agreement(pairs["value"] - pairs["reference"])
         row |= interval_columns("bias", bias) | _counts(bias)
         row |= {"lower_limit": low, "upper_limit": high}
@@ -66,13 +65,9 @@ def model_icc(pairs: pd.DataFrame) -> CohortEstimate:
     return reliability.allowing_for_skew(statistic.estimate(_patients(pairs), BOOTSTRAP))
 
 
-def estimate_bias(pairs: pd.DataFrame, *, is_amount: bool) -> CohortEstimate:
+def estimate_bias(pairs: pd.DataFrame) -> CohortEstimate:
     """Return the mean difference of `Quantity.beside_readers`, with its interval."""
-    # ASSUME: in an unseen patient, a source may mark nothing, or twice as much as the readers do on
-    # average. An intensity has no such bounds (choice).
-    typical = pairs["reference"].mean()
-    bounds = Bounds(-typical, typical) if is_amount else UNBOUNDED
-    return BOOTSTRAP.mean(pairs["value"] - pairs["reference"], _patients(pairs), bounds)
+    return BOOTSTRAP.mean(pairs["value"] - pairs["reference"], _patients(pairs))
 
 
 def limits_of_agreement(differences: pd.Series) -> tuple[float, float]:

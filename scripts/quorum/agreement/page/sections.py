@@ -14,9 +14,11 @@ from quorum.agreement.page import charts
 from quorum.agreement.page.styles import Units
 from quorum.agreement.page.verdicts import StructureVerdicts
 from quorum.agreement.presence import SPECIFICITY
+from quorum.agreement.scoring import CONSENSUS
 from quorum.agreement.settings import COMPARED_METHODS
 from quorum.agreement.tables import ReaderComparison
 from quorum.images.legend import UNNAMED_STRUCTURE
+from quorum.pages.failures import describe_failures, failures_in
 from quorum.pages.figures import RenderedChart
 from quorum.pages.formatting import (
     Record,
@@ -67,6 +69,11 @@ class StructureSection(StructureVerdicts):
         values = [row["dice"] for row in (self.summary, *self._models)]
         return min((value for value in values if value is not None), default=1)
 
+    @property
+    def has_models(self) -> bool:
+        """Whether any model was scored."""
+        return bool(self._models)
+
     def overview_row(self) -> dict[str, str]:
         """Return the readers' mean Dice and each model's."""
         rows = {"Between readers": self.summary}
@@ -96,8 +103,8 @@ class StructureSection(StructureVerdicts):
         cases = format_count(len(self._own.cases), "case")
         return [
             f"{row['reader']} has a mask for {row['num_cases']:,} of {cases}, of which "
-            f"{row['num_empty_masks']:,} are empty. It has {self._scores(row)}."
-            + self._false_positives(row["reader"])
+            f"{row['num_empty_masks']:,} are empty. It has {self._scores(row)}"
+            f"{self._failures(row['reader'])}." + self._false_positives(row["reader"])
             for row in self._models
         ]
 
@@ -155,6 +162,14 @@ class StructureSection(StructureVerdicts):
     @cached_property
     def _models(self) -> list[Record]:
         return [row for row in python_rows(self._own.readers) if row["is_model"]]
+
+    def _failures(self, model: str) -> str:
+        """Return a clause on its failures against the consensus, to end a sentence."""
+        for row in python_rows(self._own.summary):
+            failures = failures_in(row)
+            if failures and (row["name"], row["reference"]) == (model, CONSENSUS):
+                return f"; {describe_failures(failures)}"
+        return ""
 
     def _false_positives(self, model: str) -> str:
         """Return a sentence on the cases without the structure, which no mean includes."""

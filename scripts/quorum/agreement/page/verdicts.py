@@ -13,6 +13,8 @@ from quorum.agreement.page import charts
 from quorum.agreement.tables import ReaderComparison
 from quorum.core.files import safe_file_name
 from quorum.images.legend import UNNAMED_STRUCTURE
+from quorum.metrics.failures import Lead
+from quorum.pages.failures import describe_lead
 from quorum.pages.figures import RenderedChart
 from quorum.pages.formatting import (
     Record,
@@ -149,7 +151,8 @@ def difference_sentences(comparison: ReaderComparison) -> list[str]:
     return [
         f"{_CLAIMS[row['answer']].format_map(row)} in {MODEL_MEASURES[row['measure']]}: "
         f"{format_number(row['mean'], 3)} against {format_number(row['baseline_mean'], 3)}, a "
-        f"difference of {_difference(row)}, on {format_count(row['num_cases'], 'case')}."
+        f"difference of {_difference(row)}, on {format_count(row['num_cases'], 'case')}; "
+        f"{_lead(row)}."
         for row in python_rows(overall)
     ]
 
@@ -165,6 +168,7 @@ def differences_table(comparison: ReaderComparison) -> Table:
             "Cases": format_number(row["num_cases"]),
             "Difference": _difference(row),
             "Answer": row["answer"],
+            "Patients won": _lead(row),
         }
         for row in python_rows(differences)
         if differences["structure"].nunique() > 1
@@ -174,6 +178,12 @@ def differences_table(comparison: ReaderComparison) -> Table:
 
 def _difference(row: Record) -> str:
     return format_score(row, "difference", 3)
+
+
+def _lead(row: Record) -> str:
+    lead = Lead(row["num_patients_won"], row["num_patients"], row["cancelling_failure_rate"])
+    is_ahead = (row["difference"] > 0) == (row["measure"] != "count_error")
+    return describe_lead(lead, row["name" if is_ahead else "baseline"])
 
 
 def _by_model(tests: pd.DataFrame) -> dict[str, list[Record]]:

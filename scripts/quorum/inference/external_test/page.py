@@ -34,6 +34,7 @@ from quorum.agreement.scoring import CONSENSUS
 from quorum.core.errors import DropReason
 from quorum.core.many_structures import MAX_LISTED, list_scores, shown_structures
 from quorum.core.tables import make_table, round_table, write_table
+from quorum.core.terminal import printable
 from quorum.folders.described import FolderDescription
 from quorum.inference.batch import FAILED, TOO_LARGE
 from quorum.inference.description import describe_scales
@@ -71,6 +72,7 @@ from quorum.inference.postprocessing import describe_dropped
 from quorum.inference.predictor import Predictor
 from quorum.inference.results import CaseResult
 from quorum.metrics.intervals import why_no_interval
+from quorum.pages.failures import describe_failures, describe_poor_masks, failures_in
 from quorum.pages.formatting import (
     Record,
     capitalize,
@@ -200,7 +202,7 @@ class ExternalTestPage(ReviewPage):
 
     def console_lines(self) -> list[str]:
         """Return a sentence and a table of the main measures for each model, after `write`."""
-        lines = []
+        lines = [f"warning: {printable(warning)}" for warning in self._poor_models()]
         for title, rows in self._by_model():
             # The first label is `all`, or else the only one.
             is_first_label = rows["of"] == rows["of"].iloc[0]
@@ -210,6 +212,8 @@ class ExternalTestPage(ReviewPage):
                 main = rows[rows["measure"].isin(MAIN_OBJECT_MEASURES[kind])]
             patients = format_count(self._num_patients(rows), "patient")
             sentence = f"The {title} was tested on {patients}"
+            if result := self._mask_result(rows):
+                sentence += f". {result}"
             dice = _dice_by_structure(rows)
             if len(dice) > MAX_LISTED:
                 main = main[main["of"].isin([ALL_CLASSES, *shown_structures(dice)])]
@@ -279,11 +283,30 @@ class ExternalTestPage(ReviewPage):
 
     def _header(self, names: PrivateNames, files: Sequence[str]) -> list[Part]:
         return [
-            *warning_paragraphs([*self._warnings, *self._image_warnings()], names),
+            *warning_paragraphs(
+                [*self._warnings, *self._poor_models(), *self._image_warnings()], names
+            ),
             *(f"Note: {names.in_text(note)}." for note in self._notes),
             Paragraph(link_tables(files) + f" {_REAL_NAMES}"),
             *describe_scales(self._predictor.models),
         ]
+
+    def _mask_result(self, rows: pd.DataFrame) -> str:
+        """Return a model's mean Dice with its failures; empty for classes and objects."""
+        dice = _overall(rows, "dice")
+        if self._lesions.kind or not dice or not (failures := failures_in(dice)):
+            return ""
+        return f"Dice {format_score(dice, digits=2)}; {describe_failures(failures)}"
+
+    def _poor_models(self) -> list[str]:
+        warnings = []
+        for name, rows in self.summary.groupby("experiment", sort=False):
+            dice, hits = _overall(rows, "dice"), _overall(rows, "hit_rate")
+            if self._lesions.kind or not dice or not hits or not (failures := failures_in(dice)):
+                continue
+            if poor := describe_poor_masks(dice["value"], hits["value"], failures):
+                warnings.append(f"on these images, {name} is {poor}")
+        return warnings
 
     def _image_warnings(self) -> list[str]:
         """Count the images that have warnings, since the gallery may not show them."""
@@ -295,7 +318,9 @@ class ExternalTestPage(ReviewPage):
     def _measures_section(self, title: str, rows: pd.DataFrame) -> PageSection:
         dice = _dice_by_structure(rows)
         has_classes = not all(_is_of_segmenter(rows) for _, rows in self._by_model())
+        result = self._mask_result(rows)
         parts: list[Part] = [
+            f"{result}." if result else "",
             f"Dice: {list_scores(dice)}." if len(dice) > MAX_LISTED else "",
             f"{_HOW_TO_READ} {why_no_interval(has_classes=has_classes)}",
             Table.of_texts("", f"Measures of the {title}", self._table(rows)),
@@ -484,6 +509,12 @@ def _lead(num_excluded: int) -> Markup:
 
 def _is_of_segmenter(summary: pd.DataFrame) -> bool:
     return bool(summary["measure"].isin(["dice", FALSE_POSITIVES]).any())
+
+
+def _overall(summary: pd.DataFrame, measure: str) -> Record | None:
+    """Return a model's mean against the consensus, over all sites and structures, if it has one."""
+    rows = summary[(summary["measure"] == measure) & (summary["reference"] == CONSENSUS)]
+    return next(iter(python_rows(rows.head(1).dropna(subset="value"))), None)
 
 
 def _dice_by_structure(summary: pd.DataFrame) -> dict[str, float]:

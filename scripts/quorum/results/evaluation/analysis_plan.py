@@ -4,6 +4,7 @@ Each access is a file of its own, so that parallel jobs never write to the same 
 lost when Snakemake removes a job's outputs.
 """
 
+import dataclasses
 import datetime
 import hashlib
 import json
@@ -15,7 +16,7 @@ import numpy as np
 import pandas as pd
 from pydantic import AfterValidator, Field, NonNegativeFloat, NonNegativeInt, field_validator
 
-from quorum.agreement.fifth_reader.endpoints import Criteria
+from quorum.agreement.fifth_reader.endpoints import PLANNED_BOOTSTRAP, Criteria
 from quorum.agreement.rules import ScoringRules
 from quorum.core.code_digest import code_digest
 from quorum.core.errors import InputError, reading
@@ -141,7 +142,7 @@ class AnalysisPlan(Settings):
     @property
     def bootstrap(self) -> Bootstrap:
         """The resampling that it prescribes."""
-        return Bootstrap(self.resamples, self.seed)
+        return dataclasses.replace(PLANNED_BOOTSTRAP, resamples=self.resamples, seed=self.seed)
 
     @property
     def min_lesion(self) -> MinLesionSize:

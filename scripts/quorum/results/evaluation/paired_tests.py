@@ -6,10 +6,8 @@ from collections.abc import Mapping
 import numpy as np
 import pandas as pd
 
-from quorum.agreement.bounds import bounds_of
 from quorum.agreement.measures import MEASURES
 from quorum.agreement.summarizing import MeasureKey, SampleValues, average_seeds
-from quorum.core.arrays import FloatArray
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import Row
 from quorum.metrics.bootstrap import (
@@ -18,6 +16,7 @@ from quorum.metrics.bootstrap import (
     Difference,
     significant_signs,
 )
+from quorum.metrics.failures import Lead
 from quorum.metrics.permutation import sign_flip_test
 from quorum.metrics.training_variance import (
     TrainingScores,
@@ -26,7 +25,6 @@ from quorum.metrics.training_variance import (
     difference_of_methods,
     training_variance,
 )
-from quorum.metrics.unseen_patient import Bounds
 from quorum.results.evaluation.analysis_plan import AnalysisPlan
 from quorum.results.evaluation.comparison import NO_CLAIM, untruncated
 
@@ -120,7 +118,7 @@ def rank_rows(values: Mapping[str, SampleValues], key: MeasureKey) -> list[Row]:
     larger_is_better = key.measure in MEASURES and MEASURES[key.measure].larger_is_better
     ranks = table.mean().round(_RANK_DECIMALS).rank(ascending=not larger_is_better)
     runs = {name: values[name][key] for name in table}
-    different = _different_pairs(table, patients, runs, bounds_of(key.measure).of_difference)
+    different = _different_pairs(table, patients, runs)
     ordered = [sorted(pair, key=ranks.__getitem__) for pair in different]
     return [
         {
@@ -139,7 +137,7 @@ def rank_rows(values: Mapping[str, SampleValues], key: MeasureKey) -> list[Row]:
 
 
 def _different_pairs(
-    table: pd.DataFrame, patients: pd.Series, runs: Mapping[str, pd.DataFrame], bounds: Bounds
+    table: pd.DataFrame, patients: pd.Series, runs: Mapping[str, pd.DataFrame]
 ) -> list[tuple[str, str]]:
     """Return the pairs of a table's columns whose methods differ significantly."""
     if patients.nunique() < MIN_PATIENTS:
@@ -149,7 +147,7 @@ def _different_pairs(
     for first, second in itertools.combinations(table, 2):
         if training := training_variance(scores[first], scores[second]):
             tested[first, second] = _method_difference(
-                table[first] - table[second], patients, training, bounds
+                table[first] - table[second], patients, training
             )
     signs = significant_signs(list(tested.values()))
     return list(itertools.compress(tested, signs))
@@ -187,11 +185,10 @@ def _pair_rows(
     max_flips = max(plan.resamples, _FLIPS_PER_TEST * len(pairs) * len(COMPARED))
     test = sign_flip_test(np.stack(columns, 1), patients, max_flips=max_flips, seed=bootstrap.seed)
 
-    bounds = bounds_of(key.measure).of_difference
     rows: list[Row] = []
     for (first, second), differences, p_value in zip(pairs, columns, test.p_values, strict=True):
         has_both = np.isfinite(differences)
-        difference = bootstrap.mean(differences, patients, bounds)
+        difference = bootstrap.mean(differences, patients)
         is_testable = difference.num_patients >= MIN_PATIENTS
         row: Row = {
             **key._asdict(),
@@ -205,19 +202,19 @@ def _pair_rows(
             "num_resamples": test.num_flips,
             "p_value": np.nan,
         }
+        if key.measure == "dice" and has_both.any():
+            paired = table[has_both]
+            row |= Lead.between(paired[first], paired[second], patients[has_both]).as_row()
         if is_testable:
-            flipped = Difference(difference.value, difference.low, difference.high, p_value)
-            row["p_value"] = _allow_for_failures(
-                flipped, differences[has_both], patients[has_both], bounds
-            ).p_value
+            row["p_value"] = p_value
             runs = {name: values[name][key] for name in (first, second)}
-            row |= _method_test(table.loc[has_both, list(runs)], patients[has_both], runs, bounds)
+            row |= _method_test(table.loc[has_both, list(runs)], patients[has_both], runs)
         rows.append(row)
     return rows
 
 
 def _method_test(
-    paired: pd.DataFrame, patients: pd.Series, runs: Mapping[str, pd.DataFrame], bounds: Bounds
+    paired: pd.DataFrame, patients: pd.Series, runs: Mapping[str, pd.DataFrame]
 ) -> Row:
     """Return the columns of the test between two methods; none if either was trained only once.
 
@@ -228,25 +225,16 @@ def _method_test(
     training = training_variance(*(_training_scores(paired[name], runs[name]) for name in paired))
     if training is None:
         return {}
-    difference = _method_difference(paired[first] - paired[second], patients, training, bounds)
+    difference = _method_difference(paired[first] - paired[second], patients, training)
     test = _METHOD_TESTS[bool(training.folds), bool(training.seeds)]
     return difference.as_row() | {"test": test, "num_resamples": 0}
 
 
 def _method_difference(
-    differences: pd.Series, patients: pd.Series, training: TrainingVariance, bounds: Bounds
+    differences: pd.Series, patients: pd.Series, training: TrainingVariance
 ) -> Difference:
     between_patients = Variance.between_patients(differences.to_numpy(), patients)
-    difference = difference_of_methods(differences.mean(), between_patients, training)
-    return _allow_for_failures(difference, differences.to_numpy(), patients, bounds)
-
-
-def _allow_for_failures(
-    difference: Difference, by_sample: FloatArray, patients: pd.Series, bounds: Bounds
-) -> Difference:
-    """Return a test that allows for a method which wins most samples, but rarely fails one."""
-    means = Bootstrap().resample_mean(by_sample, patients)
-    return difference.allowing_for_failures(means, patients.nunique(), bounds)
+    return difference_of_methods(differences.mean(), between_patients, training)
 
 
 def _training_scores(by_sample: pd.Series, runs: pd.DataFrame) -> TrainingScores:

@@ -8,7 +8,6 @@ from collections.abc import Iterator, Sequence
 import numpy as np
 import pandas as pd
 
-from quorum.agreement.bounds import bounds_of
 from quorum.agreement.measures import COMMON_MEASURES
 from quorum.chest.rating_scales import SCALES
 from quorum.core.table_schemas import column_names
@@ -18,6 +17,7 @@ from quorum.data.datasets.lidc.reader_nodules import ReaderStatus, join_annotati
 from quorum.images.contours import SliceContour, contours_by_annotation
 from quorum.metrics import reliability
 from quorum.metrics.bootstrap import Bootstrap, CohortEstimate
+from quorum.metrics.intervals import proportion
 
 _NOMINAL_RATINGS = ("internal_structure", "calcification")
 _INVERTED_RATINGS = ("spiculation", "lobulation")
@@ -149,7 +149,7 @@ def _stratum_rows(nodules: pd.DataFrame, bootstrap: Bootstrap) -> Iterator[Row]:
     """Yield the readers' agreement on some nodules: overlap, alpha of ratings, ICC of sizes."""
     patients = nodules["patient_id"].to_numpy(str)
     for measure in COMMON_MEASURES:
-        yield _row(measure, bootstrap.mean(nodules[measure], patients, bounds_of(measure)))
+        yield _row(measure, bootstrap.mean(nodules[measure], patients))
     yield _row("diversity", bootstrap.mean(1 - nodules["iou"], patients))
     for rating in SCALES:
         note = _INVERTED_NOTE if rating in _INVERTED_RATINGS else None
@@ -207,7 +207,7 @@ def _detection_rows(nodules: pd.DataFrame, bootstrap: Bootstrap) -> Iterator[Row
         yield _row("existence_drawn", agreement_on(num_outlining, NUM_READERS), note)
 
     for count in range(1, NUM_READERS + 1):
-        share = bootstrap.mean(np.equal(num_outlining, count), patients)
+        share = proportion(np.equal(num_outlining, count), patients)
         yield _row(f"share_marked_by_{count}", share)
 
 

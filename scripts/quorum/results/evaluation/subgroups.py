@@ -18,7 +18,6 @@ from quorum.agreement.summarizing import (
 )
 from quorum.core.tables import Row
 from quorum.metrics.bootstrap import Bootstrap
-from quorum.metrics.unseen_patient import LEAD_OVER_READERS
 from quorum.results.evaluation.analysis_plan import GroupEdges
 from quorum.results.evaluation.comparison import counted_rows, untruncated
 
@@ -168,7 +167,7 @@ def _truncation_groups(samples: pd.DataFrame) -> pd.DataFrame:
 
 def _group_results(samples: pd.DataFrame, bootstrap: Bootstrap, planned: Bootstrap) -> Row:
     consensus_dice = bootstrap.mean(samples["dice"], samples["patient_id"])
-    difference = planned.mean(samples["difference"], samples["patient_id"], LEAD_OVER_READERS)
+    difference = planned.mean(samples["difference"], samples["patient_id"])
     return {
         "num_samples": consensus_dice.num_samples,
         "num_patients": consensus_dice.num_patients,

@@ -8,8 +8,10 @@ import pandas as pd
 from quorum.agreement.measures import MEASURES
 from quorum.agreement.scoring import CONSENSUS, MODEL
 from quorum.agreement.summarizing import (
+    MeasureKey,
     SampleValues,
     against,
+    average_seeds,
     estimate_mean,
     model_against,
     split_measure,
@@ -19,6 +21,7 @@ from quorum.core.data_kinds import label_of
 from quorum.core.tables import Row
 from quorum.data.splits.split import ALL_PARTS, TEST_PART
 from quorum.metrics.bootstrap import Bootstrap
+from quorum.metrics.failures import Failures, Lead
 from quorum.results.evaluation.comparison import (
     CROSS_VALIDATION,
     counted_rows,
@@ -58,12 +61,14 @@ def summary_rows(
         further = further_values(its_scores, its_distributions)
         for row in summarize_cases(its_scores, bootstrap, planned, further):
             row["is_quotable"] = is_quotable(str(row["measure"]), subset, data_kind)
+            if row["measure"] == "baseline_gain":
+                row |= _lead_over_baseline(further).as_row()
             rows.append(row | {"subset": subset, "num_runs": num_runs})
     return rows
 
 
 def dice_on_test_set(results: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
-    """Return each experiment's mean Dice with the consensus, for the subsets of `summary_rows`.
+    """Return each experiment's Dice with the consensus and failures, as in `summary_rows`.
 
     Args:
         results: The table `sample_results`. Only its rows of the test set count.
@@ -72,7 +77,9 @@ def dice_on_test_set(results: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
     scores = results[results["part"] == TEST_PART].rename(columns={"consensus_dice": "dice"})
     scores = untruncated(scores.dropna(subset="dice")).sort_values(["sample_id", "structure"])
     return [
-        estimate_mean(rows, "dice", bootstrap).as_row() | {"experiment": name, "subset": subset}
+        estimate_mean(rows, "dice", bootstrap).as_row()
+        | _failures(rows).as_row()
+        | {"experiment": name, "subset": subset}
         for name, its_scores in scores.groupby("experiment")
         for subset, rows in _subsets(its_scores)
     ]
@@ -151,9 +158,8 @@ def bland_altman_rows(scores: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
         errors_percent = 100 * errors_mm3 / means_mm3.where(means_mm3 > 0)
         for scale, errors in (("mm3", errors_mm3), ("percent", errors_percent)):
             if errors.notna().any():
-                column = f"error_{scale}"
-                volumes = compared.assign(**{column: errors}, mean_mm3=means_mm3)
-                row = _limits_of_agreement(volumes, column, bootstrap)
+                volumes = compared.assign(error=errors, mean_mm3=means_mm3)
+                row = _limits_of_agreement(volumes, bootstrap)
                 rows.append(row | {"subject": subject, "reference": reference, "scale": scale})
     return rows
 
@@ -169,6 +175,19 @@ def pool_calibration(calibration: pd.DataFrame) -> list[Row]:
     return [row | {"part": part} for row in bin_rows(pooled)]
 
 
+def _failures(results: pd.DataFrame) -> Failures:
+    by_patient = results.groupby("patient_id")["is_failure"].any()
+    return Failures(int(by_patient.sum()), len(by_patient))
+
+
+def _lead_over_baseline(further: SampleValues) -> Lead:
+    baseline, gains = (
+        average_seeds(further[MeasureKey(name, CONSENSUS)])
+        for name in ("baseline_dice", "baseline_gain")
+    )
+    return Lead.between(baseline["value"] + gains["value"], baseline["value"], gains["patient_id"])
+
+
 def _subsets(rows: pd.DataFrame) -> Iterator[tuple[str, pd.DataFrame]]:
     yield "whole", untruncated(rows)
     if rows["is_truncated"].any():
@@ -177,18 +196,18 @@ def _subsets(rows: pd.DataFrame) -> Iterator[tuple[str, pd.DataFrame]]:
         yield from untruncated(rows).groupby("structure", sort=False)
 
 
-def _limits_of_agreement(volumes: pd.DataFrame, column: str, bootstrap: Bootstrap) -> Row:
+def _limits_of_agreement(volumes: pd.DataFrame, bootstrap: Bootstrap) -> Row:
     """Return a Bland-Altman analysis: the bias, the limits of agreement, and the error's slope.
 
-    `volumes` are rows of `scores` with two more columns: a volume's error in `column`, and
-    `mean_mm3`, the mean of that volume and the reference's.
+    `volumes` are rows of `scores` with two more columns: the `error` of a volume, and `mean_mm3`,
+    the mean of that volume and the reference's.
     """
-    bias = estimate_mean(volumes, column, bootstrap)
-    deviation = volumes[column].std()
-    known = volumes[volumes[column].notna()]
+    bias = estimate_mean(volumes, "error", bootstrap)
+    deviation = volumes["error"].std()
+    known = volumes[volumes["error"].notna()]
     slope = None
     if len(known) >= _MIN_SLOPE_POINTS and np.ptp(known["mean_mm3"]) > 0:
-        slope = np.polyfit(known["mean_mm3"], known[column], 1)[0]
+        slope = np.polyfit(known["mean_mm3"], known["error"], 1)[0]
     return {
         "num_samples": bias.num_samples,
         "num_patients": bias.num_patients,

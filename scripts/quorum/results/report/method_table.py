@@ -6,6 +6,7 @@ import pandas as pd
 
 from quorum.agreement.presence import SPECIFICITY
 from quorum.core.many_structures import MAX_LISTED
+from quorum.pages.failures import describe_failures, failures_in
 from quorum.pages.formatting import Record, format_count, python_rows
 from quorum.pages.scores import score_name
 from quorum.pages.tables import Heading, Table
@@ -38,6 +39,7 @@ def method_table(inputs: ReportInputs, reference: str) -> Table | None:
         *(Heading(f"dice_of_{name}", name.replace("_", " "), 3, best=max) for name in named),
         _tested_heading(Heading("dice", "mean Dice" if structures else "Dice", 3, best=max)),
         _tested_heading(Heading("hd95_mm", terms.measure_label("hd95_mm"), 2, best=min)),
+        Heading("failures", "failures"),
         *(_specificity_heading(name, inputs) for name in shown_subsets(specificities)),
         Heading("num_parameters", "parameters"),
     ]
@@ -106,6 +108,8 @@ def _method_rows(inputs: ReportInputs, summary: pd.DataFrame) -> list[Record]:
         if mean["subset"] == _ALL_STRUCTURES:
             row[measure] = mean["value"]
             row[f"{measure}_sd"] = mean.get("standard_deviation")
+            if failures := failures_in(mean):
+                row["failures"] = describe_failures(failures, inputs.terms.patient)
         else:
             row[f"{measure}_of_{mean['subset']}"] = mean["value"]
     for pair in inputs.pairs:

@@ -15,6 +15,7 @@ import pandas as pd
 from quorum.agreement.fifth_reader.wording import summarize_verdicts
 from quorum.data.splits.split import TEST_PART
 from quorum.metrics.bootstrap import Estimate
+from quorum.metrics.failures import Lead
 from quorum.pages.figures import RenderedChart
 from quorum.pages.formatting import Record, capitalize, python_rows, python_value
 from quorum.pages.tables import Heading, Table
@@ -31,12 +32,14 @@ class ResultRow:
         estimate: Its score.
         gain: What the experiment of the main result gains over it.
         extras: Its values in the `MainResult.extra_headings`.
+        lead: How firmly the better of the two is ahead.
     """
 
     name: str
     estimate: Estimate
     gain: Estimate | None = None
     extras: Mapping[str, float] = field(default_factory=dict)
+    lead: Lead | None = None
 
     @property
     def value(self) -> float:
@@ -69,6 +72,8 @@ class MainResult:
         methods: The table that compares several methods, as a paper would.
         is_beside_reader: Whether the rows include a reader, so that `methods` can't replace them.
         has_classes: Whether an interval needs enough patients in each class.
+        remarks: Sentences that follow the answer, such as its comparison with a rival.
+        weakness: Why the model is poor even if it beats its baseline, as a phrase.
     """
 
     experiment: str
@@ -91,18 +96,25 @@ class MainResult:
     methods: Table | None = None
     is_beside_reader: bool = False
     has_classes: bool = False
+    remarks: Sequence[str] = ()
+    weakness: str = ""
 
     @property
     def shortfall(self) -> str:
-        """A phrase such as `no better than chance`; empty if the model beats its baseline."""
+        """A phrase such as `no better than chance`; empty if the model needs no warning."""
         if self.baseline is None:
-            return ""
+            return self.weakness
         gain = self.baseline.gain
         if gain is None:
             gain = Estimate(*(end - self.baseline.value for end in astuple(self.rows[0].estimate)))
         if gain.value <= 0:
             return f"no better than {self.baseline.name}"
-        return f"not clearly better than {self.baseline.name}" if gain.low <= 0 else ""
+        # An interval that includes the variance between few trainings can reach 0 all the same.
+        lead = self.baseline.lead
+        wins_everywhere = lead is not None and lead.num_won == lead.num_patients
+        if gain.low <= 0 and not wins_everywhere:
+            return f"not clearly better than {self.baseline.name}"
+        return self.weakness
 
 
 class Summary(ABC):

@@ -11,7 +11,7 @@ from quorum.data.splits.split import TEST_PART
 from quorum.inference.diagnostic_measures import auroc_groups, resample_mean_auroc
 from quorum.learning.tasks.rating import RatingConfig
 from quorum.learning.tasks.rating.measures import SUSPICION, auroc_like_volume, suspicion_groups
-from quorum.metrics.bootstrap import Bootstrap, Estimate, split_repeats
+from quorum.metrics.bootstrap import Bootstrap, Difference, Estimate, split_repeats
 from quorum.metrics.intervals import bounded_estimate
 
 
@@ -37,6 +37,10 @@ class TaskMeasure:
         """Return the measure with its interval, from one experiment's rows of `select`."""
         return bounded_estimate(self.resample(scores), self.groups(scores))
 
+    def difference(self, scores: pd.DataFrame, baseline: pd.DataFrame) -> Difference:
+        """Return an experiment's gain over another, from their rows of the same samples."""
+        return Difference.from_resamples(self.resample(scores) - self.resample(baseline))
+
     def resample(self, scores: pd.DataFrame) -> FloatArray:
         """Return the measure with its bootstrap resamples over patients: (1 + resamples,).
 
@@ -45,6 +49,19 @@ class TaskMeasure:
         """
         values = [self.statistic(run, Bootstrap()) for run in split_repeats(scores)]
         return np.asarray(np.mean(values, axis=0))
+
+
+class _MeanDice(TaskMeasure):
+    """Like every mean, it has studentised intervals."""
+
+    def estimate(self, scores: pd.DataFrame) -> Estimate:
+        mean = Bootstrap().mean(scores["consensus_dice"], scores["patient_id"])
+        return Estimate(mean.value, mean.low, mean.high)
+
+    def difference(self, scores: pd.DataFrame, baseline: pd.DataFrame) -> Difference:
+        # A patient's differences are summed, so the order of a sample's structures doesn't matter.
+        gains = scores["consensus_dice"].to_numpy() - baseline["consensus_dice"].to_numpy()
+        return Bootstrap().mean_difference(gains, scores["patient_id"])
 
 
 def _select_suspicion(scores: pd.DataFrame) -> pd.DataFrame:
@@ -92,5 +109,5 @@ SUSPICION_AUROC = TaskMeasure(
     _resample_suspicion,
     suspicion_groups,
 )
-DICE = TaskMeasure("sample_results", "Dice", _select_dice, _resample_dice, _all_patients)
+DICE = _MeanDice("sample_results", "Dice", _select_dice, _resample_dice, _all_patients)
 TASK_MEASURES = (AUROC, SUSPICION_AUROC, DICE)

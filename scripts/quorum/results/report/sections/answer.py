@@ -41,7 +41,7 @@ class RenderedResult:
         counts: On how many samples and patients it rests.
         caveats: Sentences on how the compared networks' training differs.
         note: What to keep in mind.
-        warning: That the model doesn't beat its baseline, and what to try; empty if it does.
+        warning: That the model is poor or doesn't beat its baseline, and what to try; or empty.
     """
 
     result: MainResult
@@ -90,11 +90,11 @@ class RenderedResult:
             scores += ((row.name, name, score) for name, score in further.items())
         table = pd.DataFrame(scores, columns=["", "measure", _VALUE])
         table[_VALUE] = table[_VALUE].map(format_estimate)
-        counts = f" ({self.counts})" if self.counts else ""
+        counts = f". Scored on {self.counts}" if self.counts else ""
         sentence = prefix + result.answer.replace("**", "") + counts
         note = why_no_interval(has_classes=result.has_classes) if _lacks_interval(result) else ""
         lines = result_lines(sentence, table, note)
-        remarks = filter(None, [result.by_structure, *self.caveats])
+        remarks = filter(None, [*result.remarks, result.by_structure, *self.caveats])
         return lines + [f"  {printable(remark)}" for remark in remarks]
 
 
@@ -208,7 +208,9 @@ class MainResults(Section):
             f"{capitalize(measure)}: {format_estimate(score)}."
             for measure, score in in_note.items()
         ]
-        note = " ".join(filter(None, [result.by_structure, *sentences, result.note]))
+        note = " ".join(
+            filter(None, [*result.remarks, result.by_structure, *sentences, result.note])
+        )
         if result.caution:
             note = f"Warning: {result.caution}. {note}"
         if _lacks_interval(result):
@@ -222,7 +224,7 @@ class MainResults(Section):
         return dataclasses.replace(row, name=self.terms.title_of(without_article))
 
     def _warning(self, result: MainResult) -> str:
-        """Return that a model doesn't beat its baseline, and what to try; otherwise nothing."""
+        """Return a model's `shortfall`, and what to try; nothing if it has none."""
         # Simulated images lead to no conclusions.
         if not result.shortfall or label_of(self.inputs.data_kind).is_simulated:
             return ""

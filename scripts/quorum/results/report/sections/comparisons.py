@@ -1,6 +1,7 @@
 """Experiments compared: paired tests, ranks, and the spread over folds and seeds."""
 
 from quorum.pages import charts
+from quorum.pages.failures import describe_lead, lead_in
 from quorum.pages.formatting import format_count, python_rows
 from quorum.results.evaluation.paired_tests import MODEL_TEST
 from quorum.results.report import SECTIONS
@@ -23,8 +24,11 @@ class Comparisons(Section):
         if not pairs:
             return None
         for row in pairs:
-            titles = map(self.terms.title_of, (row["experiment_a"], row["experiment_b"]))
-            row["pair"] = " − ".join(titles)
+            first, second = map(self.terms.title_of, (row["experiment_a"], row["experiment_b"]))
+            row["pair"] = f"{first} − {second}"
+            if lead := lead_in(row):
+                winner = first if row["difference"] > 0 else second
+                row["lead"] = describe_lead(lead, winner, self.terms.patient)
         differences = [
             charts.IntervalRow(row["pair"], estimate_in(row, ("difference", "low", "high")))
             for row in pairs

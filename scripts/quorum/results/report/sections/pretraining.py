@@ -142,11 +142,13 @@ def compare(
         if scores["experiment"].nunique() < 2:
             continue
         # On the same samples, both get the same resamples of patients.
-        scratch_values = measure.resample(scores[scores["experiment"] == from_scratch])
-        pretrained_values = measure.resample(scores[scores["experiment"] == pretrained])
+        scratch_scores = scores[scores["experiment"] == from_scratch]
+        pretrained_scores = scores[scores["experiment"] == pretrained]
+        scratch_values = measure.resample(scratch_scores)
+        pretrained_values = measure.resample(pretrained_scores)
         gains = pretrained_values - scratch_values
         num_patients = scores["patient_id"].nunique()
-        gain = Difference.from_resamples(gains).allowing_for_failures(gains, num_patients)
+        gain = measure.difference(pretrained_scores, scratch_scores)
         # Entry 0 is the measure on the data as they are; the others are the resamples.
         means = float(pretrained_values[0]), float(scratch_values[0])
         by_seed = _scores_by("seed", tables, measure, scores)
@@ -160,7 +162,6 @@ def compare(
             return PretrainingEffect(measure.label, *means, gain)
         patients = Variance(float(np.nanvar(gains[1:])), num_patients - 1)
         gain = difference_of_methods(gain.value, patients, training)
-        gain = gain.allowing_for_failures(gains, num_patients)
         return PretrainingEffect(measure.label, *means, gain, has_training_variance=True)
     return None
 

@@ -13,8 +13,16 @@ from quorum.core.many_structures import MAX_LISTED, list_scores
 from quorum.data.splits.split import TEST_PART
 from quorum.metrics.bootstrap import Estimate
 from quorum.pages import charts
+from quorum.pages.failures import (
+    describe_failures,
+    describe_lead,
+    describe_poor_masks,
+    failures_in,
+    lead_in,
+)
 from quorum.pages.figures import RenderedChart
-from quorum.pages.scores import score_name
+from quorum.pages.formatting import Record, python_value
+from quorum.pages.scores import format_estimate, format_score, score_name
 from quorum.results.report import SUMMARIES
 from quorum.results.report.method_table import MAX_NAMED_STRUCTURES, method_table, shown_subsets
 from quorum.results.report.summary import (
@@ -66,6 +74,11 @@ class SegmentationSummary(Summary):
         others = [name for name in self.inputs.compared_methods if name != result.experiment]
         return replace(
             result,
+            remarks=[
+                *self._test_set_failures(result.experiment),
+                *self._comparison(result, baseline),
+            ],
+            weakness=self._weakness(result, by_measure),
             methods=method_table(self.inputs, self._reference()),
             baseline=baseline or self._best_rule(result),
             by_structure=self._by_structure(all_subsets, result.experiment),
@@ -76,6 +89,47 @@ class SegmentationSummary(Summary):
                 name: self._presence_measures(all_subsets, name, [SPECIFICITY]) for name in others
             },
         )
+
+    def _dice_with_failures(self, dice: pd.Series, beside: str = "") -> str:
+        """Return the end of the answer, from a row of the summary."""
+        row = _record(dice)
+        value, *interval = format_score(row, digits=2).split(" ", 1)
+        text = " ".join([f"a Dice of **{value}**", *interval]) + beside
+        failures = failures_in(row)
+        return f"{text}; {describe_failures(failures, self.terms.patient)}" if failures else text
+
+    def _test_set_failures(self, experiment: str) -> list[str]:
+        """Return a sentence on its ensemble's failures, if the test set is open."""
+        return [
+            f"On the test set: {describe_failures(failures, self.terms.patient)}."
+            for row in self.inputs.test_set_dice
+            if (row["experiment"], row["subset"]) == (experiment, "whole")
+            and (failures := failures_in(row))
+        ]
+
+    def _comparison(self, result: MainResult, baseline: ResultRow | None) -> list[str]:
+        """Return a sentence on the best other experiment, or else on the baseline."""
+        others = [row for row in result.rows if row.lead and row is not baseline]
+        named = [replace(row, name=self.inputs.display_name(row.name)) for row in others]
+        rival = next(iter(named), baseline)
+        if rival is None or rival.gain is None or rival.lead is None:
+            return []
+        model = self.inputs.display_name(result.experiment)
+        winner = model if rival.gain.value > 0 else rival.name
+        lead = describe_lead(rival.lead, winner, self.terms.patient)
+        return [f"The gain over {rival.name} is {format_estimate(rival.gain)}; {lead}."]
+
+    def _weakness(self, result: MainResult, by_measure: pd.DataFrame) -> str:
+        """Return why the model is poor, from its rows against the consensus. Readers may be too."""
+        if result.is_beside_reader and result.rows[0].value >= result.rows[1].value:
+            return ""
+        if not {"dice", "hit_rate"} <= set(by_measure.index):
+            return ""
+        dice, hits = (_record(by_measure.loc[name]) for name in ("dice", "hit_rate"))
+        failures = failures_in(dice)
+        if failures is None or dice["value"] is None:
+            return ""
+        return describe_poor_masks(dice["value"], hits["value"], failures, self.terms.patient)
 
     def _on_test_set(self, experiment: str) -> dict[str, Estimate]:
         """Return the Dice of an experiment's ensemble on the test set, if that is open."""
@@ -129,11 +183,11 @@ class SegmentationSummary(Summary):
         model = by_measure.loc["dice"]
         human = estimate_in(by_measure.loc["reader_dice"])
         reader = self.terms.reader
+        beside = f", beside a {reader}’s **{human.value:.2f}**"
         return MainResult(
             experiment=experiment,
             question="How close does a model come to a human reader?",
-            answer=f"{self.subject(experiment)} reaches a Dice of **{model['value']:.2f}**, "
-            f"a {reader} **{human.value:.2f}**",
+            answer=f"{self.subject(experiment)} reaches {self._dice_with_failures(model, beside)}",
             measure="Dice with the other readers",
             rows=[
                 ResultRow(experiment, estimate_in(model)),
@@ -150,16 +204,21 @@ class SegmentationSummary(Summary):
 
     def _other_models(self, dice: pd.DataFrame, experiment: str) -> list[ResultRow]:
         """Return the other experiments, each with the main one's gain from the table `pairs`."""
-        gains = {}
+        gains, leads = {}, {}
         for pair in self.inputs.pairs:
             if pair["measure"] != "dice" or pair["reference"] != dice["reference"].iloc[0]:
                 continue
-            lead = estimate_in(pair, ("difference", "low", "high"))
+            gain = estimate_in(pair, ("difference", "low", "high"))
             first, second = pair["experiment_a"], pair["experiment_b"]
-            gains[first, second] = lead
-            gains[second, first] = Estimate(-lead.value, -lead.high, -lead.low)
+            gains[first, second] = gain
+            gains[second, first] = Estimate(-gain.value, -gain.high, -gain.low)
+            leads[first, second] = leads[second, first] = lead_in(pair)
         rows = other_experiments(dice, experiment)
-        return [replace(row, gain=gains.get((experiment, row.name))) for row in rows]
+        pairs = [(experiment, row.name) for row in rows]
+        return [
+            replace(row, gain=gains.get(pair), lead=leads.get(pair))
+            for row, pair in zip(rows, pairs, strict=True)
+        ]
 
     def _best_rule(self, result: MainResult) -> ResultRow | None:
         """Return the baseline of a network for nodules: the best simple rule that the study ran."""
@@ -180,7 +239,7 @@ class SegmentationSummary(Summary):
         return MainResult(
             experiment=experiment,
             question=f"How well does a model segment {structures}?",
-            answer=f"{self.subject(experiment)} reaches a Dice of **{model['value']:.2f}**",
+            answer=f"{self.subject(experiment)} reaches {self._dice_with_failures(model)}",
             measure="Dice with the reference",
             rows=[ResultRow(experiment, estimate_in(model)), *others],
             note=f"The reference is {self._reference()}.",
@@ -215,5 +274,9 @@ def _average_mask(by_measure: pd.DataFrame) -> ResultRow | None:
     if "baseline_dice" not in by_measure.index:
         return None
     dice = estimate_in(by_measure.loc["baseline_dice"])
-    gain = estimate_in(by_measure.loc["baseline_gain"])
-    return ResultRow("the average training mask", dice, gain)
+    gain = _record(by_measure.loc["baseline_gain"])
+    return ResultRow("the average training mask", dice, estimate_in(gain), lead=lead_in(gain))
+
+
+def _record(row: pd.Series) -> Record:
+    return {str(column): python_value(value) for column, value in row.items()}

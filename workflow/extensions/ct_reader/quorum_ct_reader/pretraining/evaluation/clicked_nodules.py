@@ -20,7 +20,6 @@ from quorum.learning.tasks.segmentation.hard_shapes import has_cavity, is_at_wal
 from quorum.metrics.bootstrap import Bootstrap, Estimate
 from quorum.metrics.intervals import estimate_auc
 from quorum.metrics.overlap import dice
-from quorum.metrics.unseen_patient import LEAD_OVER_READERS
 from quorum_ct_reader.masks.regions import point_region
 from quorum_ct_reader.masks.segmenter import RegionSegmenter
 from quorum_ct_reader.measurements.ratings import rate_nodule
@@ -104,9 +103,7 @@ def mask_figures(scores: pd.DataFrame) -> dict[str, MaskFigures]:
             num_nodules=len(rows),
             model=rows["model"].mean(),
             reader=rows["reader"].mean(),
-            difference=Bootstrap().mean(
-                rows["model"] - rows["reader"], rows["patient_id"], LEAD_OVER_READERS
-            ),
+            difference=Bootstrap().mean(rows["model"] - rows["reader"], rows["patient_id"]),
             num_leaked=int(rows["has_leaked"].sum()),
         )
         for name, rows in groups.items()

@@ -17,7 +17,7 @@ from quorum.learning.tasks.detection.measures import (
     threshold_at,
 )
 from quorum.metrics.bootstrap import Bootstrap, Estimate
-from quorum.metrics.unseen_patient import DIFFERENCE
+from quorum.metrics.intervals import proportion
 
 
 @dataclass(frozen=True)
@@ -109,9 +109,9 @@ def _sensitivity(name: str, nodules: pd.DataFrame) -> GroupSensitivity:
     return GroupSensitivity(
         name=name,
         num_nodules=len(nodules),
-        ours=Bootstrap().mean(ours, patients),
-        peer=Bootstrap().mean(peer, patients),
-        difference=Bootstrap().mean(ours - peer, patients, DIFFERENCE),
+        ours=proportion(ours, patients),
+        peer=proportion(peer, patients),
+        difference=Bootstrap().mean(ours - peer, patients),
     )
 
 

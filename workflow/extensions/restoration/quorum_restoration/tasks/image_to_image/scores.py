@@ -11,7 +11,6 @@ from quorum.core.table_schemas import column_names
 from quorum.core.tables import Row
 from quorum.images.intensities import FULL_SCALE
 from quorum.metrics.bootstrap import Bootstrap
-from quorum.metrics.unseen_patient import SCORE, UNBOUNDED
 from quorum_restoration.measures import FILTERS, Reference
 from quorum_restoration.pictures import draw_panels, encode_panels
 from quorum_restoration.tasks.image_to_image import FILTERED, RESTORED, RESTORED_TARGET, UNCHANGED
@@ -20,7 +19,7 @@ PERCENT = "% of the range"
 """The unit of errors in images whose values have none, as in MR."""
 
 _ERRORS = ("error", "lesion_error", "lesion_bias")
-_BOUNDS = dict.fromkeys((*_ERRORS, "psnr_db", "gain_db"), UNBOUNDED) | {"ssim": SCORE}
+_MEASURES = [*_ERRORS, "psnr_db", "gain_db", "ssim"]
 # If there are fewer images than places, an image has the last one that fits it.
 _PLACES = {"median": 0.5, "best": 1.0, "worst": 0.0}
 
@@ -110,12 +109,12 @@ def _score_versions(pair: HeldOutPair) -> Iterator[Row]:
 
 def _summarize_measures(scores: pd.DataFrame, bootstrap: Bootstrap) -> Iterator[Row]:
     # Seeds, and on the test set folds, restore the same images.
-    by_image = scores.groupby(["version", "patient_id", "sample_id"], sort=False)[list(_BOUNDS)]
+    by_image = scores.groupby(["version", "patient_id", "sample_id"], sort=False)[_MEASURES]
     for version, rows in by_image.mean().reset_index().groupby("version", sort=False):
-        for measure, bounds in _BOUNDS.items():
+        for measure in _MEASURES:
             if rows[measure].isna().all():
                 continue
-            mean = bootstrap.mean(rows[measure], rows["patient_id"], bounds)
+            mean = bootstrap.mean(rows[measure], rows["patient_id"])
             yield {
                 "version": version,
                 "measure": measure,

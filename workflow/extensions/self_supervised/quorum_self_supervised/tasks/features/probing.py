@@ -326,17 +326,13 @@ class ProbingTask(Task[Tensor, ProbeCalibration], ABC):
         estimates = {
             kind: bounded_estimate(resampled, patients) for kind, resampled in values.items()
         }
-        gains = values[LEARNED] - values[UNTRAINED]
-        num_patients = scores["patient_id"].nunique()
-        estimates[GAIN] = Difference.from_resamples(gains).allowing_for_failures(
-            gains, num_patients
-        )
+        estimates[GAIN] = Difference.from_resamples(values[LEARNED] - values[UNTRAINED])
         shared_columns = {
             "experiment": scores["experiment"].iloc[0],
             "data_kind": scores["data_kind"].iloc[0],
             "measure": self.measure_name,
             "num_samples": scores["sample_id"].nunique(),
-            "num_patients": num_patients,
+            "num_patients": scores["patient_id"].nunique(),
             # With all labels, folds differ by a few.
             "num_labels": scores["num_labels"].min(),
         }

@@ -7,12 +7,10 @@ import numpy as np
 import pandas as pd
 from scipy.optimize import linear_sum_assignment
 
-from quorum.agreement.bounds import bounds_of
 from quorum.core.arrays import BoolArray
 from quorum.core.logs import LOG, progress
 from quorum.metrics.bootstrap import Bootstrap
 from quorum.metrics.energy_distance import energy_distance, iou_distances
-from quorum.metrics.unseen_patient import SCORE
 from quorum.results.papers.measuring import Measurement, Measurements
 from quorum.results.papers.resuming import checkpoint_key, train_or_resume
 from quorum_lidc_papers.papers.protocols.probabilistic_unet.crops import ReleasedCrops, read_crops
@@ -45,8 +43,7 @@ def train_and_score(protocol: UNetSettings, files: Path, checkpoints: Path) -> M
 
     patient_of_row = test.patients * len(protocol.seeds)
     for name, scores in pd.DataFrame(rows).items():
-        bounds = SCORE if str(name).endswith("matched_iou") else bounds_of("ged_squared")
-        estimate = Bootstrap().mean(scores, patient_of_row, bounds)
+        estimate = Bootstrap().mean(scores, patient_of_row)
         measurements[str(name)] = Measurement.from_bootstrap(estimate, "patients")
     return measurements
 

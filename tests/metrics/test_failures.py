@@ -1,0 +1,73 @@
+"""Failures and leads: their numbers, their wording, and where a summary takes them from."""
+
+import numpy as np
+import pytest
+from scipy import stats
+from score_factory import make_scores
+
+from quorum.agreement.summarizing import separate_absent_structures, summarize_cases
+from quorum.metrics.failures import Failures, Lead
+from quorum.pages.failures import describe_failures, describe_lead, describe_poor_masks
+
+
+def plain(text):
+    return text.replace("\N{NO-BREAK SPACE}", " ")
+
+
+@pytest.mark.parametrize(("num_failed", "num_patients"), [(0, 20), (1, 1), (12, 19), (3, 500)])
+def test_the_limit_is_the_exact_one(num_failed, num_patients):
+    exact = stats.binomtest(num_failed, num_patients, alternative="less").proportion_ci().high
+    assert Failures(num_failed, num_patients).upper_limit == pytest.approx(exact)
+
+
+@pytest.mark.parametrize(
+    ("num_failed", "num_patients", "clause"),
+    [
+        (0, 20, "no failure in 20 patients, so at most 14 %"),
+        (1, 20, "a failure in 1 of 20 patients, so at most 22 %"),
+        (12, 19, "failures in 12 of 19 patients, so at most 82 %"),
+        (0, 1000, "no failure in 1,000 patients, so at most 0.3 %"),
+        (3, 3, "failures in 3 of 3 patients"),
+    ],
+)
+def test_the_stated_limit_is_never_rounded_down(num_failed, num_patients, clause):
+    assert plain(describe_failures(Failures(num_failed, num_patients))) == clause
+
+
+@pytest.mark.parametrize("failure_score", [0, 2])
+def test_failures_at_the_cancelling_rate_make_both_means_equal(failure_score):
+    high, low = np.array([0.9, 0.9, 0.8, 0.5]), np.array([0.7, 0.95, 0.6, 0.5])
+    patients = ["a", "a", "b", "c"]
+    lead = Lead.between(high, low, patients, failure_score=failure_score)
+    assert lead == Lead.between(low, high, patients, failure_score=failure_score)
+    assert (lead.num_won, lead.num_patients) == (2, 3)
+    winner, loser = (low, high) if failure_score else (high, low)
+    rate = lead.cancelling_rate
+    assert (1 - rate) * winner.mean() + rate * failure_score == pytest.approx(loser.mean())
+
+
+def test_a_lead_is_worded_and_equal_models_have_none():
+    lead = Lead.between([0.8] * 24, [0.72] * 24, range(24))
+    assert plain(describe_lead(lead, "new")) == (
+        "new wins in 24 of 24 patients, and unseen failures in 10 % would cancel its gain"
+    )
+    for scores in ([0.8] * 3, [0] * 3):
+        assert describe_lead(Lead.between(scores, scores, range(3)), "new") == "neither is ahead"
+
+
+@pytest.mark.parametrize(
+    ("dice", "hit_rate", "is_poor"),
+    [(0.16, 7 / 19, True), (0.3, 1, True), (0.6, 0.7, True), (0.7, 0.9, False)],
+)
+def test_masks_are_poor_by_their_dice_or_by_their_failures(dice, hit_rate, is_poor):
+    assert bool(describe_poor_masks(dice, hit_rate, Failures(12, 19))) == is_poor
+
+
+def test_a_summary_counts_patients_and_not_their_cases():
+    scores = make_scores(nodules=20)
+    is_missed = scores["sample_id"].isin(["nodule00", "nodule01", "nodule07"])
+    scores.loc[is_missed & (scores["subject"] == "model"), ["dice", "is_hit"]] = 0, False
+    rows = summarize_cases(separate_absent_structures(scores))
+    counted = [row for row in rows if "num_failed_patients" in row]
+    assert {row["measure"] for row in counted} == {"dice"}
+    assert {(row["num_failed_patients"], row["num_patients"]) for row in counted} == {(2, 10)}
