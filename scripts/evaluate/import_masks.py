@@ -20,7 +20,7 @@ from pydantic import ValidationError
 
 from quorum.cases.aliases import find_case, with_written_names
 from quorum.cases.case import FolderCase, MaskSource
-from quorum.cases.settings import OpenQuestionError, read_settings
+from quorum.cases.settings import OpenQuestionError
 from quorum.core.errors import InputError, reading
 from quorum.core.files import atomic_file
 from quorum.core.logs import LOG, log_counts, progress
@@ -174,7 +174,7 @@ def _open_model(
     if isinstance(source, FolderSource):
         folder, overrides = source.require_root(), source
     try:
-        return ExternalMasks(name, masks, files, samples, read_settings(folder, overrides))
+        return ExternalMasks(name, masks, files, samples, folder, overrides)
     except OpenQuestionError as question:
         raise InputError(question.what, question.expected, f"{question.fix} {folder}") from None
 

@@ -4,8 +4,9 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from quorum.agreement.ratings import compare_ratings, icc_statistics, read_ratings
+from quorum.agreement.ratings import compare_ratings, icc_statistics
 from quorum.core.errors import InputError
+from quorum.folders.tables.ratings import read_ratings
 from quorum.metrics.bootstrap import Bootstrap
 
 

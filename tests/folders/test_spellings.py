@@ -17,6 +17,8 @@ from labelled_folders import (
 
 from quorum.core.errors import InputError
 from quorum.data.datasets.folder.samples import list_folder
+from quorum.folders.door import state
+from quorum.folders.purposes.training import ForTraining
 
 PATTERNS = {"images": "images/{case}.png", "masks": "masks/{case}_{reader}.png"}
 
@@ -58,7 +60,7 @@ def test_a_class_that_may_mean_another_is_asked_about(tmp_path, cells, choice, n
 
 def test_duplicates_with_conflicting_classes_are_left_out(tmp_path):
     save_labelled(tmp_path, {"class": "abbb"}, image=lambda number: photo(number % 2))
-    samples = list_folder(describe(tmp_path))
+    samples = list_folder(state(tmp_path, ForTraining()))
     assert [sample.sample_id for sample in samples if sample.dropped] == ["c0", "c2"]
 
 
@@ -67,5 +69,7 @@ def test_duplicates_keep_their_masks_only_if_these_agree(tmp_path, mask, is_used
     masks = [ORGAN[SLICE], ORGAN[SLICE], mask[SLICE]]
     save_pairs(tmp_path, masks, lambda number: photo(number % 2), ".png")
     (tmp_path / "labels.csv").write_text("case,class\nc0,a\nc1,a\nc2,b")
-    known = [(each.category, not each.dropped) for each in list_folder(describe(tmp_path))]
+    known = [
+        (each.category, not each.dropped) for each in list_folder(state(tmp_path, ForTraining()))
+    ]
     assert known == [(None, is_used), ("a", True), (None, is_used)]

@@ -14,6 +14,8 @@ from quorum.core.tables import read_table
 from quorum.core.walking import list_data_files
 from quorum.data.samples.source import DATASETS
 from quorum.folders.description import describe_folder
+from quorum.folders.door import state
+from quorum.folders.purposes.comparison import ForComparison
 from quorum.folders.summary import summarize, to_yaml
 
 
@@ -122,7 +124,7 @@ def test_a_comparison_with_letters_keeps_a_closed_readers_name_to_the_console(ro
             save(folder / f"c{number}.nii.gz", LABELS)
     model = root.parent / "net"
     with closed(root / "rater_eve", model / "c1.nii.gz") as call:
-        folder = call(ComparedFolder.describe, root, {"net": model}, None, "letters")
+        folder = ComparedFolder.of(call(state, root, ForComparison({"net": model})), "letters")
     assert "rater_eve/" in caplog.text
     assert "c1.nii.gz (Permission denied)" in caplog.text
     assert "rater_eve" not in str([folder.facts, *(case.name for case in folder.cases)])

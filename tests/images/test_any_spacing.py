@@ -21,6 +21,8 @@ from quorum.cases.settings import FolderSettings
 from quorum.cases.writing import MaskWriter, NewMask
 from quorum.core.errors import InputError
 from quorum.folders.description import describe_folder
+from quorum.folders.door import state
+from quorum.folders.purposes.comparison import ForComparison
 from quorum.images.legend import HU, Channel, Legend, Structure
 from quorum.images.local_files import read_index
 from quorum.images.mask import Mask
@@ -245,7 +247,7 @@ def test_the_added_path_length_counts_each_stored_slice_once(tmp_path, steps):
     for uid, name, stop in [("1.2.5", "ann", 14), ("1.2.6", "bob", 17)]:
         seg = make_seg(paths, squares_on(np.s_[10:stop]), uid, ContentCreatorName=name)
         seg.save_as(tmp_path / f"{name}.dcm")
-    folder = ComparedFolder.describe(tmp_path, {}, None, "names")
+    folder = ComparedFolder.of(state(tmp_path, ForComparison()), "kept")
     (case,) = folder.cases
     structure = folder.structure_masks(case, read_masks(case, tmp_path), "lesion")
     ann, bob = structure.readers.values()

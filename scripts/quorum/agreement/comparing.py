@@ -10,10 +10,9 @@ from quorum.agreement.consensus import method_name
 from quorum.agreement.folder import ComparedFolder
 from quorum.agreement.measurements.groups import choose_controls
 from quorum.agreement.page.writing import write_page
-from quorum.agreement.ratings import read_ratings
 from quorum.agreement.settings import ComparisonConfig
 from quorum.agreement.shared_warnings import recording_warnings
-from quorum.agreement.subgroups import divide_cases, read_case_columns
+from quorum.agreement.subgroups import divide_cases
 from quorum.agreement.tables import (
     CASE_TABLES,
     FolderLesions,
@@ -21,13 +20,14 @@ from quorum.agreement.tables import (
     as_tables,
     summarize,
 )
-from quorum.cases.settings import FolderSettings, read_settings
+from quorum.cases.data_set import StatedDataSet
+from quorum.cases.settings import FolderSettings
 from quorum.core.errors import InputError
 from quorum.core.files import write_text
 from quorum.core.logs import LOG, recording_libraries
 from quorum.core.output_folders import check_output_folder, fill_folder
-from quorum.folders.model_objects import model_folder
-from quorum.spreadsheets.reading import StatedEncoding
+from quorum.folders.door import state
+from quorum.folders.purposes.comparison import ForComparison
 
 _CONSENSUS = "consensus"
 
@@ -75,32 +75,25 @@ def compare(
             "(--ratings)",
             "name the folder that holds the readers' masks, as in: quorum compare my_folder",
         )
-    model_folders = {name: model_folder(Path(path)) for name, path in (models or {}).items()}
-    _check_folders([Path(folder), *model_folders.values()] if folder else [], out_folder)
+    purpose = ForComparison(
+        {name: Path(path) for name, path in (models or {}).items()},
+        Path(ratings) if ratings else None,
+        Path(subgroups) if subgroups else None,
+    )
+    _check_folders([Path(folder), *purpose.model_folders.values()] if folder else [], out_folder)
     overrides = FolderSettings.parse(description or {}, "the description")
-    folder_settings = read_settings(Path(folder), overrides) if folder else overrides
-    encoding = StatedEncoding.of_flag(folder_settings.encoding)
-    rating_table = read_ratings(Path(ratings), encoding) if ratings else None
 
-    source = None
     log = io.StringIO()
     logged: list[LogRecord] = []
-    if folder:
-        with recording_libraries(log), recording_warnings(logged):
-            source = ComparedFolder.describe(
-                Path(folder), model_folders, overrides, config.reader_names
-            )
+    with recording_libraries(log), recording_warnings(logged):
+        data_set = state(Path(folder or ratings or ""), purpose, overrides)
+        groups = _find_groups(data_set)
+    source = ComparedFolder.of(data_set, config.reader_names) if folder else None
+    if source:
         for fact in source.facts:
             LOG.info(fact)
         for name, letter in source.letters.items():
             LOG.info("reader %s is %s", letter, name)
-    groups = {}
-    if subgroups:
-        patients = {} if rating_table is None else {case: case for case in rating_table["case"]}
-        cases = source.cases if source else ()
-        patients |= {case.name: case.patient for case in cases if case.masks and not case.dropped}
-        with recording_warnings(logged):
-            groups = divide_cases(read_case_columns(Path(subgroups), encoding, patients), patients)
     groupings = choose_controls(groups, config.control)
 
     with (
@@ -112,8 +105,9 @@ def compare(
         else:
             tables = as_tables(dict.fromkeys(CASE_TABLES, ()))
         lesions = source.lesions if source else FolderLesions()
-        models_cases = source.models if source else {}
-        comparison = summarize(tables, models_cases, rating_table, groupings, config, lesions)
+        comparison = summarize(
+            tables, data_set.models, data_set.ratings, groupings, config, lesions
+        )
         if out:
             comparison.write(out)
             write_page(comparison, source, config, logged, out)
@@ -121,6 +115,15 @@ def compare(
             if log.getvalue() and config.reader_names == "kept":
                 write_text(out / "log.txt", log.getvalue())
     return comparison
+
+
+def _find_groups(data_set: StatedDataSet) -> dict[str, dict[str, list[str]]]:
+    if data_set.subgroups is None:
+        return {}
+    patients = {case.name: case.patient for case in data_set.cases}
+    if data_set.ratings is not None and "patient" in data_set.ratings:
+        patients = data_set.ratings.set_index("case")["patient"].to_dict() | patients
+    return divide_cases(data_set.subgroups, patients)
 
 
 def _check_folders(folders: list[Path], out_folder: str | Path | None) -> None:

@@ -1,10 +1,10 @@
-"""The cases of a folder that is compared: list them, measure them, and write their consensus."""
+"""The cases of a folder that is compared: measure them, and write their consensus."""
 
 import functools
 import itertools
 import re
 import string
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -21,35 +21,30 @@ from quorum.agreement.objects import CaseObjects
 from quorum.agreement.rules import ScoringRules
 from quorum.agreement.scoring import CONSENSUS
 from quorum.agreement.settings import COMPARED_METHODS, MeasuringConfig, ReaderNames
-from quorum.agreement.shared_warnings import PublicText, folder_warnings
+from quorum.agreement.shared_warnings import PublicText
 from quorum.agreement.structure import StructureMasks
 from quorum.agreement.tables import CASE_TABLES, COVARIATE_PREFIX, FolderLesions, as_tables
 from quorum.agreement.two_readers import AVERAGE, UNION
 from quorum.cases.case import FolderCase
-from quorum.cases.reading import CaseImage, CaseMasks, open_scans, read_channels, read_masks
-from quorum.cases.settings import FolderSettings
+from quorum.cases.data_set import StatedDataSet
+from quorum.cases.loading import LoadedCase, load_case
+from quorum.cases.reading import CaseImage, CaseMasks
 from quorum.cases.writing import MaskWriter, NewMask
 from quorum.core.arrays import Array
-from quorum.core.errors import Dropped, InputError
+from quorum.core.errors import Dropped
 from quorum.core.facts import Fact, without_example
 from quorum.core.files import sha256_text
 from quorum.core.logs import LOG, collecting_warnings, progress
 from quorum.core.tables import Row
-from quorum.core.walking import warn_of_unreadable
-from quorum.folders.added_reader import add_reader
-from quorum.folders.description import describe_folder
-from quorum.folders.model_objects import training_cases
-from quorum.folders.summary import list_facts
 from quorum.images.lesions import number_masks
 from quorum.images.mask import Mask
-from quorum.images.scans import Scan
 from quorum.images.whole_series import uneven_slices
 from quorum.names.files import natural_order
 
 
 @dataclass(frozen=True)
 class ComparedFolder:
-    """A described folder with its models.
+    """A stated folder with its models.
 
     Attributes:
         root: The folder.
@@ -73,63 +68,29 @@ class ComparedFolder:
     warnings: tuple[str, ...]
 
     @staticmethod
-    def describe(
-        root: Path,
-        models: Mapping[str, Path],
-        settings: FolderSettings | None,
-        reader_names: ReaderNames,
-    ) -> ComparedFolder:
-        """Describe a folder of readers' masks, and add each model's folder of masks by its name.
-
-        Raises:
-            InputError: If a folder is unclear, has no masks, or no case that a model has too.
-        """
-        description = describe_folder(
-            root, settings, needs_images=False, skipped_folders=list(models.values())
-        )
-        warn_of_unreadable(root, description.unreadable)
-        description.require_cases()
-        for warning in description.outside_warnings:
-            LOG.warning("warning: %s", warning)
-        for name, folder in models.items():
-            description = add_reader(description, name, folder)
-        facts = list_facts(description, checks_labels=False)
-        people = map(description.cases[0].legend.reader_of, description.readers)
+    def of(data_set: StatedDataSet, reader_names: ReaderNames) -> ComparedFolder:
+        """Return a data set's cases, with the names that the readers get in the results."""
+        legend, models = data_set.legend, data_set.models
+        people = map(legend.reader_of, legend.readers)
         readers = [name for name in dict.fromkeys(people) if name not in models]
-        if not readers or (models and not any(map(_has_pair, description.cases))):
-            relevant = [fact for fact in facts if fact.topic in ("readers", "structures")]
-            summary = "; ".join(f"{fact.topic}: {fact.value}" for fact in relevant) or "no masks"
-            raise InputError(
-                f"no case in {root} has two masks of one structure, so there is nothing to "
-                f"compare ({summary})",
-                "a reader's masks, and any model's masks of the same cases",
-                "run `quorum inspect` to see how the folder was read",
-            )
         letters = _assign_letters(readers, models) if reader_names == "letters" else {}
-        excluded = description.excluded
-        warnings = folder_warnings(description, facts)
+        excluded = data_set.excluded
+        facts, warnings = data_set.explanation.facts, data_set.explanation.warnings
         if letters:
-            facts = _facts_with_letters(facts, letters)
-            warnings = [_with_letters(warning, letters) for warning in warnings]
+            facts = tuple(_facts_with_letters(facts, letters))
+            warnings = tuple(_with_letters(warning, letters) for warning in warnings)
             excluded = _without_paths(excluded)
-        cases = _name_series(description.cases + excluded)
-        shown = {old.name: new.name for old, new in zip(description.cases, cases, strict=False)}
         return ComparedFolder(
-            root=root,
-            cases=cases,
-            models={
-                name: frozenset(shown[case] for case in training_cases(folder, description.cases))
-                for name, folder in models.items()
-            },
+            root=data_set.root,
+            cases=data_set.cases + excluded,
+            models=models,
             letters=letters,
-            has_spacing=description.has_spacing,
+            has_spacing=bool(legend.has_spacing),
             lesions=FolderLesions(
-                description.legend.lesions,
-                description.settings.lesions is not None,
-                description.legend.object_kind,
+                legend.lesions, data_set.settings.lesions is not None, legend.object_kind
             ),
             facts=tuple(map(str, facts)),
-            warnings=tuple(warnings),
+            warnings=warnings,
         )
 
     def measure(self, config: MeasuringConfig, consensus: Path | None) -> dict[str, pd.DataFrame]:
@@ -157,12 +118,10 @@ class ComparedFolder:
 
         @functools.lru_cache(maxsize=1)
         def read_case(name: str) -> tuple[FolderCase, CaseMasks, Array | None]:
-            case = case_by_name[name]
-            scans = open_scans(case, self.root)
-            masks = read_masks(case, self.root, scans)
+            loaded = load_case(case_by_name[name], self.root)
             with collecting_warnings():  # They were shown when the case was measured.
-                image = self._read_image(case, scans)
-            return case, masks, image.values if image else None
+                image = _usable_image(loaded)
+            return loaded.case, loaded.masks, image.values if image else None
 
         return map(read_case, names)
 
@@ -196,14 +155,6 @@ class ComparedFolder:
         )
         return objects.within(masks.coverage)
 
-    def _read_image(self, case: FolderCase, scans: Sequence[Scan]) -> CaseImage | None:
-        try:
-            return read_channels(case, self.root, scans) if case.images else None
-        except Dropped as dropped:
-            message = "warning: %s has no intensities or picture, as its image can't be used: %s"
-            LOG.warning(message, case.name, dropped)
-            return None
-
     def _measure_case(
         self, case: FolderCase, config: MeasuringConfig, consensus: Path | None
     ) -> Iterator[tuple[str, Row]]:
@@ -216,8 +167,8 @@ class ComparedFolder:
                 "no reader annotated this case, so the model's mask has nothing to be compared "
                 "with",
             )
-        scans = open_scans(case, self.root)
-        masks = read_masks(case, self.root, scans)
+        loaded = load_case(case, self.root)
+        masks = loaded.masks
         repairs = masks.scan.repairs if masks.scan else None
         if repairs:
             LOG.warning("warning: %s: %s", case.name, PublicText(repairs))
@@ -250,7 +201,7 @@ class ComparedFolder:
         scored_on = by_method
         if by_method and self.models and config.ties:
             scored_on = _combine(readings, drawn, {MAJORITY: MajorityVote()})
-        image = None if kind == "boxes" else self._read_image(case, scans)
+        image = None if kind == "boxes" else _usable_image(loaded)
         measurer = ImageMeasurer(
             masks.geometry, self.has_spacing, image, case.legend, config.min_lesion, masks.coverage
         )
@@ -330,6 +281,15 @@ def compared_methods(config: MeasuringConfig) -> dict[str, ConsensusMethod]:
     return methods | {MAJORITY: MajorityVote(ties=config.ties)}
 
 
+def _usable_image(loaded: LoadedCase) -> CaseImage | None:
+    try:
+        return loaded.image if loaded.case.images else None
+    except Dropped as dropped:
+        message = "warning: %s has no intensities or picture, as its image can't be used: %s"
+        LOG.warning(message, loaded.case.name, dropped)
+        return None
+
+
 def _combine(
     readings: ImageReadings, structures: Collection[str], methods: Mapping[str, ConsensusMethod]
 ) -> dict[str, dict[str, Mask]]:
@@ -383,20 +343,6 @@ def _without_paths(excluded: Sequence[FolderCase]) -> tuple[FolderCase, ...]:
         case if case.all_files() else replace(case, name=f"unreadable {number}", patient="")
         for number, case in enumerate(excluded, start=1)
     )
-
-
-def _name_series(cases: Sequence[FolderCase]) -> tuple[FolderCase, ...]:
-    """Name a DICOM series after its patient instead of its UID, if the patient has no other."""
-    counts = Counter(case.patient for case in cases)
-    return tuple(
-        replace(case, name=case.patient) if case.is_series and counts[case.patient] == 1 else case
-        for case in cases
-    )
-
-
-def _has_pair(case: FolderCase) -> bool:
-    masks = {(mask.structure, mask.reader) for mask in case.masks}
-    return len(masks) > len({structure for structure, _ in masks})
 
 
 def _assign_letters(readers: Sequence[str], taken: Iterable[str]) -> dict[str, str]:

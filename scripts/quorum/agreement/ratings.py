@@ -2,7 +2,6 @@
 
 import functools
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
@@ -10,15 +9,13 @@ import pandas as pd
 
 from quorum.agreement.scales import Scale, read_scales
 from quorum.agreement.subgroups import list_subgroups
+from quorum.cases.data_set import RATING_KEYS
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
 from quorum.core.tables import Row
 from quorum.metrics import reliability
 from quorum.metrics.bootstrap import Bootstrap, CohortEstimate
 from quorum.names.files import natural_order
-from quorum.spreadsheets.reading import ONLY_UNICODE, StatedEncoding, read_user_table
-
-_KEYS = ["case", "patient", "reader", "repeat"]
 
 
 class Statistic(NamedTuple):
@@ -42,40 +39,6 @@ class Statistic(NamedTuple):
         )
 
 
-def read_ratings(path: Path, encoding: StatedEncoding = ONLY_UNICODE) -> pd.DataFrame:
-    """Read a table with the columns `case`, `reader`, the ratings, and perhaps `patient`.
-
-    A column `repeat` tells a reader's readings of one case apart.
-
-    All values are text. An empty cell wasn't rated.
-
-    Raises:
-        InputError: If it has no ratings, or a reader has two rows for a case.
-    """
-    table = read_user_table(path, ["case", "reader"], [*_KEYS, "site"], encoding)
-    if table.empty or table.columns.difference(_KEYS).empty:
-        raise InputError(
-            f"{path} has no ratings",
-            "a CSV with the columns case and reader, at least one further column of ratings (such "
-            "as malignancy), and a row for each case and reader",
-            "add the ratings to that file, or leave out --ratings",
-        )
-    keys = table.filter(_KEYS)
-    is_wrong = keys.isna().any(axis="columns") | keys.duplicated()
-    if "patient" in table:
-        is_wrong |= table.groupby("case")["patient"].transform("nunique") > 1
-    if is_wrong.any():
-        line = is_wrong.idxmax()
-        raise InputError(
-            f"line {line} of {path} lacks the name of its case or reader, or conflicts with "
-            "another line",
-            "one line per case and reader, and one patient per case",
-            "correct that line or, if a reader rated a case twice, number the readings in a "
-            "column `repeat`",
-        )
-    return table
-
-
 def compare_ratings(
     table: pd.DataFrame,
     patient_by_case: Mapping[str, str],
@@ -88,7 +51,7 @@ def compare_ratings(
     Agreement between readers is that of their first readings.
 
     Args:
-        table: From `read_ratings`.
+        table: The `ratings` of a stated data set.
         patient_by_case: For a table without patients. Any other case is a patient of its own.
         bootstrap: For the intervals.
         stated_scales: The setting `scale`.
@@ -104,14 +67,14 @@ def compare_ratings(
             "repeat", key=lambda texts: texts.map(natural_order), kind="stable"
         )
     table = table.assign(repeat=table.groupby(["case", "reader"]).cumcount())
-    scales, groups = read_scales(table.drop(columns=_KEYS), table["reader"], stated_scales)
+    scales, groups = read_scales(table.drop(columns=RATING_KEYS), table["reader"], stated_scales)
     patients = dict(zip(table["case"], table["patient"], strict=True))
     columns = table.groupby("case")[groups].first()
     subgroups = {**(subgroups or {}), **list_subgroups(columns, patients)}
 
     rows: list[Row] = []
     for rating, scale in scales.items():
-        rated = table[_KEYS].assign(value=scale.values)
+        rated = table[RATING_KEYS].assign(value=scale.values)
         first = rated[rated["repeat"] == 0]
         between = first.pivot(index=["case", "patient"], columns="reader", values="value")
         within = rated.pivot(index=["case", "patient", "reader"], columns="repeat", values="value")

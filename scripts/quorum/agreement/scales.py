@@ -11,15 +11,17 @@ import pandas as pd
 
 from quorum.core.errors import InputError, check_name
 from quorum.names.files import natural_order
+from quorum.names.spellings import spelling_key
+from quorum.spreadsheets.cells import is_missing
 
 Kind = Literal["nominal", "ordinal", "interval"]
 
 _KINDS = ("nominal", "ordinal", "interval")
 _GROUP = "group"
-# How R, pandas and databases write a missing value.
-_MISSING = ("na", "n/a", "#n/a", "nan", "null")
 # These may be missing values or classes.
 _MAYBE_MISSING = ("-", "?", ".")
+# Elsewhere these say that a value is missing, but they can be a reader's answer.
+_ANSWERS = (*_MAYBE_MISSING, "unknown", "notknown", "notapplicable", "missing")
 # Such as Lung-RADS 3, 4A and 4B.
 _GRADE = re.compile(r"\d+[a-z]?")
 # Such as `<3`, `4,5` and `7 mm`.
@@ -85,8 +87,8 @@ def read_scales(
 
 def _read_scale(texts: pd.Series, readers: pd.Series, stated: str | None) -> Scale:
     keys = texts.dropna().map(_key)
-    is_missing = keys.isin(_MISSING)
-    keys = keys[~is_missing]
+    is_unrated = texts.dropna().map(is_missing).astype(bool) & ~keys.isin(_ANSWERS)
+    keys = keys[~is_unrated]
     numbers = pd.to_numeric(keys, errors="coerce").astype(float).replace([np.inf, -np.inf], np.nan)
     words = texts[numbers.index[numbers.isna()]]
     choice = stated or _infer_kind(keys, numbers.dropna(), words, readers)
@@ -94,7 +96,7 @@ def _read_scale(texts: pd.Series, readers: pd.Series, stated: str | None) -> Sca
     if choice == "interval":
         if len(words):
             raise _unclear(texts, f"has {words.iloc[0]!r}, which isn't a number")
-        return Scale("interval", numbers, {}, is_numeric=True, num_missing=is_missing.sum())
+        return Scale("interval", numbers, {}, is_numeric=True, num_missing=is_unrated.sum())
     # A class is shown as it was first spelled.
     spellings = texts[keys.index].groupby(keys).first().to_dict()
     is_numeric = choice == "ordinal" and words.empty
@@ -113,7 +115,7 @@ def _read_scale(texts: pd.Series, readers: pd.Series, stated: str | None) -> Sca
     positions = {key: float(key if is_numeric else rank) for rank, key in enumerate(spellings)}
     classes = {spellings[key]: position for key, position in positions.items()}
     kind = cast(Kind, choice) if choice in _KINDS else "ordinal"
-    return Scale(kind, keys.map(positions), classes, is_numeric, is_missing.sum())
+    return Scale(kind, keys.map(positions), classes, is_numeric, is_unrated.sum())
 
 
 def _infer_kind(keys: pd.Series, numbers: pd.Series, words: pd.Series, readers: pd.Series) -> Kind:
@@ -136,8 +138,7 @@ def _infer_kind(keys: pd.Series, numbers: pd.Series, words: pd.Series, readers: 
 
 def _key(text: str) -> str:
     """Return one spelling for `Part-solid` and `part solid`, and one for `3` and `3.0`."""
-    key = re.sub(r"(?<=[^\W\d_])[\s_-]+(?=[^\W\d_])", " ", text.strip().casefold())
-    return re.sub(r"^(-?\d+)\.0+$", r"\1", key)
+    return spelling_key(text) or text.strip()
 
 
 def _unclear(column: pd.Series, what: str) -> InputError:

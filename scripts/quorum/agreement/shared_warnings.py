@@ -5,13 +5,10 @@ import logging
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from pathlib import PurePath
 
-from quorum.core.facts import Fact, without_example
+from quorum.core.facts import WITHHELD, without_example
 from quorum.core.logs import LOG
-from quorum.folders.described import FolderDescription
 
-_WITHHELD = "(private)"
 # As in `2 files can't be read, such as`.
 _COUNT_WITH_EXAMPLES = re.compile(r"\d+ [a-z\d' ]+, such as ")
 
@@ -39,25 +36,10 @@ def recording_warnings(records: list[logging.LogRecord]) -> Iterator[None]:
         LOG.removeFilter(note)
 
 
-def folder_warnings(description: FolderDescription, facts: Iterable[Fact]) -> list[str]:
-    """Return the warnings among a folder's facts, without their examples and the folder's paths."""
-    model_of = {fact: name for name, its_facts in description.models.items() for fact in its_facts}
-    paths = _named_paths(description)
-    warnings = []
-    for fact in facts:
-        if fact.topic != "warning":
-            continue
-        text = without_example(fact.value)
-        for path in paths:
-            text = text.replace(path, _WITHHELD)
-        warnings.append(f"for the model {model_of[fact]}, {text}" if fact in model_of else text)
-    return warnings
-
-
 def shared_warnings(
     of_folder: Sequence[str], logged: Iterable[logging.LogRecord], pseudonyms: Mapping[str, str]
 ) -> list[str]:
-    """Return the `folder_warnings`, and one of each kind of logged warning, with its count.
+    """Return the warnings of a folder, and one of each kind of logged warning, with its count.
 
     Any argument of a logged warning may name a patient. So it is withheld, unless it is a number,
     a `PublicText`, or a name that has one of the `pseudonyms`.
@@ -78,18 +60,10 @@ def shared_warnings(
     return warnings
 
 
-def _named_paths(description: FolderDescription) -> list[str]:
-    """Return what a warning may call a table or an annotation file, the longest first."""
-    # A DICOM file without a suffix may be called `1`, which is no name in a sentence.
-    paths = [PurePath(row.path) for row in description.files.rows]
-    names = {name for path in paths for name in (path.as_posix(), path.name) if "." in name}
-    return sorted(names, key=len, reverse=True)
-
-
 def _shared_argument(argument: object, pseudonyms: Mapping[str, str]) -> object:
     if isinstance(argument, int | float | PublicText):
         return argument
     text = str(argument)
     if _COUNT_WITH_EXAMPLES.match(text):
         return without_example(text)
-    return pseudonyms.get(text, _WITHHELD)
+    return pseudonyms.get(text, WITHHELD)

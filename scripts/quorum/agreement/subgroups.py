@@ -2,16 +2,13 @@
 
 import re
 from collections.abc import Mapping, Sequence
-from pathlib import Path
 
 import numpy as np
 import pandas as pd
 
-from quorum.core.errors import InputError
 from quorum.core.logs import LOG
-from quorum.names.files import image_suffix
+from quorum.spreadsheets.cells import known_cells
 from quorum.spreadsheets.personal_columns import identifying_columns
-from quorum.spreadsheets.reading import StatedEncoding, read_user_table
 
 # ASSUME: numbers are divided into thirds. Texts are names if they have more than twelve values, and
 # these have fewer than two cases on average (choice).
@@ -25,49 +22,6 @@ _SITE_COLUMN = re.compile(
     r"[ _-]?(id|code|number|name)?$",
     re.IGNORECASE,
 )
-
-
-def read_case_columns(
-    path: Path, encoding: StatedEncoding, patients: Mapping[str, str]
-) -> pd.DataFrame:
-    """Read a table with a line per case or patient. Return its other columns as texts, by case.
-
-    The names are in its column `case`, or else in the column that has most of them.
-
-    Args:
-        path: The table.
-        encoding: Its encoding.
-        patients: The patient of each case that is compared.
-
-    Raises:
-        InputError: If it can't be read, names none of these cases, or has two lines for one.
-    """
-    table = read_user_table(path, [], ["case"], encoding)
-    candidates = ["case"] if "case" in table else list(table)
-    lines = {name: _find_lines(table[name].dropna(), patients) for name in candidates}
-    # Codes of groups may look like some of the names.
-    key = max(lines, key=lambda name: len(set(lines[name].values())))
-    num_used = len(set(lines[key].values()))
-    if not num_used or (key != "case" and 2 * num_used <= min(len(table), len(patients))):
-        raise InputError(
-            f"the table of subgroups {path} names no case that is being compared, or only a few",
-            f"a column with names such as {min(patients, default='those of the masks')}",
-            "write the cases' names in that form into a column `case` of that table",
-        )
-    used = table[key][table[key].isin(table.loc[list(lines[key].values()), key])]
-    if not (repeated := used[used.duplicated()]).empty:
-        raise InputError(
-            f"the table of subgroups {path} has several lines for {repeated.iloc[0]}",
-            "one line per case",
-            "remove the extra lines",
-        )
-    if num_unlisted := len(patients) - len(lines[key]):
-        LOG.warning(
-            "warning: the table of subgroups lacks %d of the cases, so these belong to none of "
-            "its subgroups",
-            num_unlisted,
-        )
-    return table.loc[list(lines[key].values())].drop(columns=key).set_axis(list(lines[key]))
 
 
 def list_subgroups(
@@ -94,6 +48,7 @@ def divide_cases(
     `columns` has texts, and the cases' names as its index. One with a single value divides nothing.
     A case that `patients` doesn't have is a patient of its own.
     """
+    columns = columns.apply(known_cells)
     owners = columns.index.to_series().map(lambda case: (patients or {}).get(case, case))
     personal = identifying_columns(columns, owners)
     for column in personal:
@@ -120,7 +75,7 @@ def divide(column: pd.Series, edges: Sequence[float] | None = None) -> pd.DataFr
     Numbers are divided at the edges, or else into thirds. Each text is a level, and so is each
     number of a site or a group. A column of names gets a warning.
     """
-    values = column.dropna()
+    values = (column if pd.api.types.is_numeric_dtype(column) else known_cells(column)).dropna()
     if values.empty:
         return None
     if _SITE_COLUMN.search(str(column.name)):
@@ -155,24 +110,6 @@ def level_label(edges: Sequence[float], order: int) -> str:
     if order == len(edges):
         return f"{edges[-1]:g} or more"
     return f"{edges[order - 1]:g} to {edges[order]:g}"
-
-
-def _find_lines(cells: pd.Series, patients: Mapping[str, str]) -> dict[str, int]:
-    """Return the line of each case that a column names, or whose patient it names."""
-    exact = dict(zip(cells, cells.index, strict=True))
-    loose = {_loose_name(name): line for name, line in exact.items()}
-    lines = {}
-    for case, patient in patients.items():
-        found = (exact.get(case), loose.get(_loose_name(case)), loose.get(_loose_name(patient)))
-        if known := [line for line in found if line is not None]:
-            lines[case] = known[0]
-    return lines
-
-
-def _loose_name(name: str) -> str:
-    """Return a name without an image's suffix, or the zeros that a spreadsheet drops."""
-    stem = name.removesuffix(image_suffix(Path(name))).casefold()
-    return stem.lstrip("0") if stem.isdigit() else stem
 
 
 def _text_levels(values: pd.Series) -> pd.DataFrame:

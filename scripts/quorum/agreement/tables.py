@@ -175,7 +175,7 @@ def summarize(
     config: ComparisonConfig,
     lesions: FolderLesions,
 ) -> ReaderComparison:
-    """Add the summaries to the `CASE_TABLES`, and the agreement on the table of `read_ratings`.
+    """Add the summaries to the `CASE_TABLES`, and the agreement on the `ratings`.
 
     Each of the `models` is tested on each structure, even if it has no mask of it; one that has
     learned from some of the cases gets no verdict. Subgroups come from the folder's columns, and

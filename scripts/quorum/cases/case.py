@@ -24,6 +24,8 @@ BoxVox: TypeAlias = tuple[tuple[int, int], ...]
 
 ONLY_READER = "reader"
 """The name of a reader whom the files don't name."""
+NO_POINTS = "no points"
+"""Why a scan is excluded that a table of points doesn't name."""
 
 
 @dataclass(frozen=True)

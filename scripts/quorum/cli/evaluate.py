@@ -6,7 +6,7 @@ from pathlib import Path
 
 import tyro
 
-from quorum.agreement.shared_warnings import folder_warnings, recording_warnings, shared_warnings
+from quorum.agreement.shared_warnings import recording_warnings, shared_warnings
 from quorum.cases.settings import settings_from_flags
 from quorum.core.cpus import resolve_threads
 from quorum.core.logs import LOG
@@ -14,18 +14,16 @@ from quorum.core.output_folders import check_output_folder
 from quorum.core.provenance import command
 from quorum.core.terminal import say
 from quorum.core.user_code import allow_classes
-from quorum.folders.summary import label_warnings, list_facts, summarize
 from quorum.inference.batch import count_reasons, warning_lines
 from quorum.inference.class_thresholds import parse_thresholds
 from quorum.inference.description import describe_scales
 from quorum.inference.external_test.page import ExternalTestPage
-from quorum.inference.listing import with_registration_of
 from quorum.inference.scale import Scale
 from quorum.results.new_images.external_test import (
     choose_plan,
-    describe_for,
     load_models,
     prepare_test,
+    state_for,
 )
 
 
@@ -101,26 +99,22 @@ def evaluate(
     plan = choose_plan(loaded, analysis_plan)
     rules = plan.rules(consensus or loaded.predictor.cards[0].consensus)
     rules = replace(rules, min_iou=min_iou)
-    settings = with_registration_of(
-        loaded.predictor.models, settings_from_flags(description, images, masks)
-    )
+    settings = settings_from_flags(description, images, masks)
     logged: list[LogRecord] = []
     with recording_warnings(logged):
-        described = describe_for(loaded, folder, settings, threads)
-    say(*summarize(described))
+        data_set = state_for(loaded, folder, settings, threads)
+    say(*map(str, data_set.explanation.facts))
     test = prepare_test(
-        loaded, described, rules, threads, user_threshold, has_new_patients=has_new_patients
+        loaded, data_set, rules, threads, user_threshold, has_new_patients=has_new_patients
     )
     say(*(f"note: {note}" for note in test.notes))
     say(*describe_scales(test.predictor.models))
-    criteria = plan.criteria.with_declared_lesions(described.settings.lesions)
+    criteria = plan.criteria.with_declared_lesions(data_set.settings.lesions)
     if test.predictor.models[0].legend.object_kind:
         criteria = replace(criteria, objects_iou=rules.pairs_iou)
-    # The test's own warnings include the one about shortcuts.
-    facts = list_facts(described, checks_labels=False) + label_warnings(described)
-    warnings = [*test.warnings, *shared_warnings(folder_warnings(described, facts), logged, {})]
+    warnings = [*test.warnings, *shared_warnings(data_set.explanation.warnings, logged, {})]
     page = ExternalTestPage(
-        test.predictor, described, criteria, warnings, test.notes, max(max_cases, 0)
+        test.predictor, data_set, criteria, warnings, test.notes, max(max_cases, 0)
     )
     excluded = test.batch.predict(page, out_folder)
     for line in [*test.warnings, *count_reasons(excluded)]:

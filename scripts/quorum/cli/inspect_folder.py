@@ -6,19 +6,15 @@ from pathlib import Path
 
 import tyro
 
-from quorum.cases.mask_pixels import keeping_mask_pixels
-from quorum.cases.settings import SETTINGS_FILE, settings_from_flags
+from quorum.cases.settings import settings_from_flags
 from quorum.core.cpus import default_num_threads
 from quorum.core.files import private_files, write_text
 from quorum.core.logs import recording_libraries
 from quorum.core.output_folders import check_output_folder, fill_folder
 from quorum.core.provenance import step
 from quorum.core.terminal import say
-from quorum.folders.description import describe_folder
-from quorum.folders.file_table import TABLE_NAME, to_csv
-from quorum.folders.preview.outliers import find_outliers, measure_masks
-from quorum.folders.preview.page import render_page
-from quorum.folders.summary import final_rows, summarize, to_yaml
+from quorum.folders.door import state
+from quorum.folders.purposes.inspection import ForInspection
 from quorum.names.files import plain_name
 
 # Each thread holds a whole scan in memory.
@@ -61,18 +57,15 @@ def inspect_folder(
     settings = settings_from_flags(description, images, masks)
     threads = threads if threads > 0 else min(default_num_threads(), _MAX_DEFAULT_THREADS)
     log = io.StringIO()
-    with recording_libraries(log), keeping_mask_pixels():
-        described = describe_folder(folder, settings, needs_images=None, threads=threads)
-        described, statistics_of = measure_masks(described, threads)
-        outliers = find_outliers(described, statistics_of)
-        page = render_page(described, statistics_of, outliers, max(max_cases, 1))
-    privacy = private_files() if described.is_private else nullcontext()
+    with recording_libraries(log):
+        data_set = state(folder, ForInspection(max(max_cases, 1)), settings, threads)
+    privacy = private_files() if data_set.is_private else nullcontext()
     with fill_folder(out_folder, kind="inspect") as temporary, privacy:
-        write_text(temporary / "index.html", page)
-        write_text(temporary / SETTINGS_FILE, to_yaml(described))
-        write_text(temporary / TABLE_NAME, to_csv(final_rows(described)))
+        for name, text in data_set.explanation.documents.items():
+            write_text(temporary / name, text)
         if log.getvalue():
             write_text(temporary / "log.txt", log.getvalue())
-    say(*summarize(described), f"unusual cases: {len(outliers)}")
+    say(*map(str, data_set.explanation.facts))
+    say(f"unusual cases: {len(data_set.issues.unusual_cases)}")
     say("", f"Open {out_folder / 'index.html'}")
-    described.require_cases()
+    data_set.require_cases()

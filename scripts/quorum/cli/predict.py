@@ -20,12 +20,10 @@ from quorum.core.user_code import allow_classes
 from quorum.images.points import Point
 from quorum.inference.batch import count_reasons, warning_lines
 from quorum.inference.class_thresholds import parse_thresholds
-from quorum.inference.clinical import with_clinical_data
 from quorum.inference.description import describe_scales
 from quorum.inference.image_result import DicomFormat, Outputs
 from quorum.inference.listing import list_images, root_of
 from quorum.inference.page import NO_DETECTION, ReviewPage, ShownEnsemble
-from quorum.inference.points import with_points
 from quorum.inference.results import POINTS_TABLE, CaseResult
 from quorum.inference.scale import Scale
 from quorum.pages.formatting import Record, format_count
@@ -115,10 +113,14 @@ def predict(
     _check_points(predictor.shown[0], has_points=bool(points or point_lps_mm))
     root = root_of(images)
     clinical_names = sorted({name for model in predictor.models for name in model.clinical})
-    cases = with_clinical_data(
-        list_images(images, predictor.models[0], pattern), root, clinical_names
+    cases = list_images(
+        images,
+        predictor.models[0],
+        pattern,
+        clinical=clinical_names,
+        points=points,
+        clicks_lps_mm=point_lps_mm,
     )
-    cases = with_points(cases, root, points, point_lps_mm)
     if predictor.shown[0].needs_points:
         say(f"note: {NO_DETECTION}")
     say(*describe_scales(predictor.models))

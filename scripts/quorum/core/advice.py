@@ -17,6 +17,8 @@ _MIN_LARGER_BUDGET = 6
 
 _MAKE_TARGETS = {"clean": "clean", "train": "run"}
 
+WHOLE_IMAGES = "train on whole images instead: leave out --study cubes"
+
 
 def command(name: str, arguments: str = "") -> str:
     """Return how to run a subcommand of `quorum`, such as `train`, with its arguments."""

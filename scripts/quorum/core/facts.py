@@ -6,6 +6,9 @@ from typing import NamedTuple
 
 from quorum.core.terminal import printable
 
+WITHHELD = "(private)"
+"""What a shared page has in place of a name."""
+
 _MAX_NAMED = 10
 
 

@@ -7,9 +7,8 @@ from dataclasses import dataclass, field, replace
 from itertools import chain
 from pathlib import Path
 
-import pandas as pd
-
 from quorum.cases.case import FolderCase
+from quorum.cases.data_set import StatedDataSet, StatedImage
 from quorum.cases.leaks import Membership, find_leaks
 from quorum.cases.outside_files import outside_files, outside_warning
 from quorum.cases.reading import read_masks
@@ -27,7 +26,6 @@ from quorum.folders.voxels.survey import (
     CaseSurvey,
 )
 from quorum.images.duplicates import find_duplicates
-from quorum.images.exclusions import no_samples_error
 from quorum.images.legend import COLOURS, Channel, Legend, Structure
 
 _DISPUTED = DropReason(
@@ -37,7 +35,7 @@ _DISPUTED = DropReason(
 
 @dataclass(frozen=True, eq=False)
 class FolderDescription:
-    """All that is known of a folder. Whoever reads its cases has nothing left to guess."""
+    """All that is known of a folder, with the evidence. Only a `StatedDataSet` leaves `folders`."""
 
     root: Path
     settings: FolderSettings
@@ -226,10 +224,22 @@ class FolderDescription:
 
     def require_cases(self) -> None:
         """Raise an `InputError` with the commonest reason if no case can be used."""
-        if self.cases:
-            return
-        rows = [(case.name, *case.dropped) for case in self.excluded if case.dropped]
-        raise no_samples_error(pd.DataFrame(rows, columns=["sample_id", "reason", "detail"]))
+        self.stated().require_cases()
+
+    def stated(self) -> StatedDataSet:
+        """Return what was decided, without the evidence."""
+        return StatedDataSet(
+            root=self.root,
+            cases=self.cases,
+            excluded=self.excluded,
+            legend=self.legend,
+            images={
+                name: StatedImage(survey.shape_vox, survey.spacing_mm, survey.perceptual_hash)
+                for name, survey in self.surveys.items()
+            },
+            settings=self.settings,
+            is_private=self.is_private,
+        )
 
 
 def _conflicting_labels(cases: Sequence[FolderCase]) -> list[str]:

@@ -2,8 +2,9 @@
 
 import json
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from pathlib import PurePath
 
 import numpy as np
 
@@ -11,7 +12,7 @@ from quorum.cases.case import FolderCase
 from quorum.cases.outlines import has_outlines
 from quorum.cases.settings import PATTERN_KEYS, SETTINGS_FILE, FolderSettings, pattern_lines
 from quorum.cases.shortcut_baseline import SHORTCUT_ADVICE
-from quorum.core.facts import Fact, counted, joined, without_example
+from quorum.core.facts import WITHHELD, Fact, counted, joined, without_example
 from quorum.core.many_structures import MAX_LISTED
 from quorum.core.stand_ins import conceal
 from quorum.core.terminal import printable
@@ -165,6 +166,21 @@ def label_warnings(description: FolderDescription) -> list[Fact]:
         warnings.append(
             Fact("warning", text, f"{use}; give each image one mask with all of its objects")
         )
+    return warnings
+
+
+def shared_warnings(description: FolderDescription, facts: Iterable[Fact]) -> list[str]:
+    """Return the warnings among a folder's facts, without their examples and the folder's paths."""
+    model_of = {fact: name for name, its_facts in description.models.items() for fact in its_facts}
+    paths = _named_paths(description)
+    warnings = []
+    for fact in facts:
+        if fact.topic != "warning":
+            continue
+        text = without_example(fact.value)
+        for path in paths:
+            text = text.replace(path, WITHHELD)
+        warnings.append(f"for the model {model_of[fact]}, {text}" if fact in model_of else text)
     return warnings
 
 
@@ -421,3 +437,11 @@ def _quoted(value: object) -> str:
     text = json.dumps(value, ensure_ascii=False)
     # YAML has the same escapes as Python.
     return printable(text)
+
+
+def _named_paths(description: FolderDescription) -> list[str]:
+    """Return what a warning may call a table or an annotation file, the longest first."""
+    # A DICOM file without a suffix may be called `1`, which is no name in a sentence.
+    paths = [PurePath(row.path) for row in description.files.rows]
+    names = {name for path in paths for name in (path.as_posix(), path.name) if "." in name}
+    return sorted(names, key=len, reverse=True)

@@ -16,7 +16,7 @@ from functools import partial
 from pathlib import Path
 from typing import TypeAlias
 
-from quorum.cases.case import FolderCase
+from quorum.cases.case import NO_POINTS, FolderCase
 from quorum.core.errors import DiskError, Dropped, DropReason, InputError
 from quorum.core.files import remove, sha256_text
 from quorum.core.logs import LOG, progress
@@ -28,7 +28,6 @@ from quorum.images.image_files import read_header
 from quorum.images.suffixes import RASTER_SUFFIXES
 from quorum.inference.coco import COCO_FILE, write_coco
 from quorum.inference.page import ReviewPage
-from quorum.inference.points import NO_POINTS
 from quorum.inference.records import (
     START_ANEW,
     CaseRecord,

@@ -11,7 +11,8 @@ import numpy as np
 
 from quorum.cases.case import FolderCase
 from quorum.cases.channel_values import ChannelValues, require_same_unit
-from quorum.cases.reading import CaseImage, grid_scan, open_scans, read_channels, repairs_of
+from quorum.cases.loading import load_case
+from quorum.cases.reading import CaseImage, grid_scan
 from quorum.cases.settings import SETTINGS_FILE
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import Dropped
@@ -113,10 +114,10 @@ def read_checked_image(case: FolderCase, root: Path, model: ModelDescription) ->
     case = with_channels(case, model)
     for path in filter(is_nifti, map(Path, case.images)):
         warn_of_conflict(path.name, read_usable_geometry(path))
-    scans = open_scans(case, root)
-    if repairs := repairs_of(scans):
-        LOG.warning("warning: %s", repairs)
-    return check_image(case, read_channels(case, root, scans), scans, model)
+    loaded = load_case(case, root)
+    if loaded.repairs:
+        LOG.warning("warning: %s", loaded.repairs)
+    return check_image(case, loaded.image, loaded.scans, model)
 
 
 def with_channels(case: FolderCase, model: ModelDescription) -> FolderCase:

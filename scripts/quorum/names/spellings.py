@@ -9,6 +9,8 @@ from collections.abc import Callable, Iterable
 _INVISIBLE = re.compile("[\u00ad\u200b-\u200f\u2060\ufeff]")
 _DASH = re.compile("[\u2010-\u2015]")
 _SEPARATORS = r"[\s_.,/\\^'-]+"
+# The minus in `day -1` and in `1e-5` is no gap.
+_GAP_AFTER_WORD = re.compile(r"(?<=[^\W\d_])(?! -\d|(?<=\de)-\d)[\s_-]+(?=[^\W_])")
 _MAX_PADDED_DIGITS = 10
 _SERIAL_NUMBER = re.compile(r"(?:image|img)?[_ -]?\(?\d{1,5}\)?", re.I)
 
@@ -18,13 +20,19 @@ def plain_number(cell: str) -> str:
     return re.sub(r"^(-?\d+)[.,]0+$", r"\1", cell.replace("\N{MINUS SIGN}", "-"))
 
 
+def folded(name: str) -> str:
+    """Return a name without what nobody sees, such as the form of an accent, and in lower case."""
+    text = _DASH.sub("-", _INVISIBLE.sub("", unicodedata.normalize("NFKC", name)))
+    return plain_number(text.strip()).casefold()
+
+
 def spelling_key(name: str) -> str:
     """Return what all spellings of a class share: `Non-COVID` and `non covid` give `noncovid`.
 
     Signs stay, as in `ER-`, and so does what is between digits, as in `1-2`.
     """
-    text = re.sub(r"(?<![\d.,])0+(?=\d)", "", _folded(name).removesuffix("."))
-    return re.sub(r"(?<=[^\W\d_])[\s_-]+(?=[^\W_])", "", " ".join(text.split()))
+    text = re.sub(r"(?<![\d.,])0+(?=\d)", "", folded(name).removesuffix("."))
+    return _GAP_AFTER_WORD.sub("", " ".join(text.split()))
 
 
 def person_key(name: str) -> str:
@@ -32,9 +40,14 @@ def person_key(name: str) -> str:
 
     Numbers stay apart, so `1_21` isn't `12_1`.
     """
-    text = re.sub(r"(?<!\d)0+(?=\d)", "", _folded(name))
+    text = re.sub(r"(?<!\d)0+(?=\d)", "", folded(name))
     words = re.sub(_SEPARATORS, " ", text)
     return re.sub(r"(?<!\d) | (?!\d)", "", words) or name
+
+
+def lower_case(names: Iterable[str]) -> list[str]:
+    """Return names as they are compared where only their letter case may differ."""
+    return [name.casefold() for name in names]
 
 
 def is_serial_number(name: str) -> bool:
@@ -69,8 +82,3 @@ def usual_spellings(
     for name in sorted(counts, key=lambda name: (counts[name], name), reverse=True):
         usual.setdefault(keys[name], name)
     return {name: usual[keys[name]] for name in counts}
-
-
-def _folded(name: str) -> str:
-    text = _DASH.sub("-", _INVISIBLE.sub("", unicodedata.normalize("NFKC", name)))
-    return plain_number(text.strip()).casefold()

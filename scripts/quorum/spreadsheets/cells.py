@@ -5,8 +5,10 @@ import re
 from collections.abc import Collection, Iterable, Sequence
 from typing import Literal, TypeAlias
 
+import pandas as pd
+
 from quorum.cases.case import CaseLabel
-from quorum.names.spellings import plain_number, spelling_key
+from quorum.names.spellings import plain_number, spelling_key, usual_spellings
 
 Mark: TypeAlias = Literal["positive", "negative", "unknown", "blank", "-1"]
 """What a cell says about a finding. The meaning of the last two depends on its column."""
@@ -39,6 +41,16 @@ _MIN_QUANTITIES = 4
 def is_missing(cell: str) -> bool:
     """Return whether a cell is blank, or says that it has no value, as `n/a` and `#REF!` do."""
     return bool(_MISSING.fullmatch(cell))
+
+
+def known_cells(column: pd.Series) -> pd.Series:
+    """Return a column's texts, each in its most frequent spelling, and nan where it is missing."""
+    texts = column.dropna().astype(str)
+    # Beside a plus, a minus is an answer.
+    signs = {"-"} if (texts == "+").any() else set()
+    missing = {text for text in texts.unique() if is_missing(text)} - signs
+    known = texts[~texts.isin(missing)]
+    return known.map(usual_spellings(known)).reindex(column.index)
 
 
 def merge_cells(cells: Iterable[str]) -> str:

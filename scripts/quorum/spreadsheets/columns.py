@@ -21,6 +21,8 @@ PERSON_COLUMNS = (
     f"(anon)?(patient(en)?|subject|subj|participant|person){_ID}?",
     f"(pat|pt|sub){_ID}|{_ID}patient|pid|mrn|medicalrecordnumber",
 )
+SUBJECT_COLUMNS = (f"(animal|mouse|rat|pig|fish|donor|volunteer|proband|individual){_ID}?",)
+"""What the patients of other studies are called."""
 PATIENT_COLUMNS = (*PERSON_COLUMNS, "lesionid", "(patient|subject)name")
 ID_COLUMNS = (*PATIENT_COLUMNS, "id|case|study|accession|folder|record", f".+{_ID}")
 KEY_COLUMNS = (*IMAGE_COLUMNS, *ID_COLUMNS, "(case|folder|sample)?name|sample|uid")

@@ -6,7 +6,6 @@ from pathlib import Path
 
 from pydantic import PrivateAttr
 
-from quorum.cases.settings import FolderSettings
 from quorum.config.downloads import DownloadSource
 from quorum.core.paths import CONFIG
 from quorum.core.yaml_files import Block, load_yaml, merge
@@ -59,12 +58,11 @@ class HippocampusSource(CaseSource):
     def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
         """Return the images that have a mask, each in its fold."""
         from quorum.data.datasets.folder.samples import list_folder
-        from quorum.folders.description import describe_folder
 
         root = self.root_folder or tables[DOWNLOADED_FILES] / _TASK
-        description = describe_folder(root, FolderSettings())
-        self._legend = description.legend
-        samples = [sample for sample in list_folder(description) if not sample.is_unsegmented]
+        data_set = self.state_folder(root)
+        self._legend = data_set.legend
+        samples = [sample for sample in list_folder(data_set) if not sample.is_unsegmented]
         fold_of = _nnunet_folds([sample.sample_id for sample in samples])
         return [replace(sample, published_part=fold_of[sample.sample_id]) for sample in samples]
 

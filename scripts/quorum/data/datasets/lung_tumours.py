@@ -33,12 +33,11 @@ class LungTumoursSource(CaseSource):
         """Return one sample per scan."""
         from quorum.data.datasets.collection.index import list_index
         from quorum.data.datasets.folder.samples import list_folder
-        from quorum.folders.description import describe_folder
 
         if self.downloaded_collection:
             return list_index(tables[INDEX_TABLE])
         settings = FolderSettings(structures={_TUMOUR: f"^{_TUMOUR}$"})
-        return list_folder(describe_folder(self.require_root(), settings, trusts_patient_ids=True))
+        return list_folder(self.state_folder(self.require_root(), settings, is_curated=True))
 
     def structure_names(self) -> tuple[str, ...]:
         """Return the name of the tumour."""

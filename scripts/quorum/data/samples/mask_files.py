@@ -14,19 +14,19 @@ import numpy as np
 from quorum.cases.case import FolderCase, MaskSource
 from quorum.cases.grids import by_same_form
 from quorum.cases.label_files import OWN_NOTE
-from quorum.cases.matching import MaskKey, structures_line
-from quorum.cases.reading import read_masks
-from quorum.cases.settings import FolderSettings, OpenQuestionError
+from quorum.cases.loading import load_case
+from quorum.cases.settings import FolderSettings
 from quorum.cases.writing import MaskWriter, NewMask
 from quorum.core.arrays import Array, BoolArray, FloatArray, paste
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_file, temporary_next_to
 from quorum.data.samples.clicks import click_points
 from quorum.data.samples.shards import SampleSet
-from quorum.folders.added_reader import ModelMasks
+from quorum.folders.door import state
+from quorum.folders.purposes.model_masks import ForModelMasks
 from quorum.images.geometry import Geometry
 from quorum.images.label_map import LabelMap, LabelMapBuilder
-from quorum.images.legend import Legend, Structure, format_label
+from quorum.images.legend import Legend, Structure
 from quorum.images.lesions import split_components
 from quorum.images.mask import Mask
 from quorum.images.orientation import Orientation, orientation_to
@@ -115,7 +115,7 @@ def mask_sources(path: Path, structure: str = "") -> list[MaskSource]:
     return [MaskSource(str(file), structure=image_stem(file)) for file in files]
 
 
-class ExternalMasks(ModelMasks):
+class ExternalMasks:
     """A model's masks of some samples. Its labels and names are read as by `quorum compare`.
 
     Args:
@@ -123,10 +123,11 @@ class ExternalMasks(ModelMasks):
         folder: Where its files are.
         files: By the index of their sample.
         samples: A study's samples.
-        settings: Their `structures_of` and `scale_of` say how the model differs from the readers.
+        root: The folder whose `structures_of` and `scale_of` say how it differs from the readers.
+        settings: What overrides that folder's quorum.yaml.
 
     Raises:
-        InputError: If a file is unusable, or it is unclear which label is which structure.
+        InputError: If a mask is unusable or missing, or it is unclear what a label means.
     """
 
     def __init__(
@@ -135,79 +136,46 @@ class ExternalMasks(ModelMasks):
         folder: Path,
         files: Mapping[int, MaskFile],
         samples: SampleSet,
-        settings: FolderSettings,
+        root: Path,
+        settings: FolderSettings | None = None,
     ) -> None:
-        scan_legends = (file.scan_legend for file in files.values() if file.scan_legend)
-        super().__init__(name, folder, next(scan_legends, mask_legend(samples)), settings, folder)
-        self._samples = samples
+        self._name = name
+        self._folder = folder
         self._files = files
-
-        sources = {samples.sample_id[index]: file.sources for index, file in files.items()}
-        self.read([FolderCase(sample_id, sample_id) for sample_id in sources], sources)
-        for index, file in files.items():
-            case = self.cases.get(samples.sample_id[index])
-            if case is None or case.unusable:
-                detail = f": {case.unusable[0].detail}" if case else ""
-                raise InputError(
-                    f"the predicted mask {file.path} can't be read{detail}",
-                    "a complete mask file, such as NIfTI or PNG",
-                    "save that mask again from the program that predicted it",
-                )
-        self.match(list(self.cases.values()))
-        if self.invented and self.user_rules is None:
-            raise OpenQuestionError(
-                f"the masks that the model {name} predicted have the label "
-                f"{format_label(self.invented[0])}, which matches none of the readers' labels in "
-                "the reference masks",
-                "the same labels as in the readers' masks, or a setting that says which label is "
-                "which structure",
-                structures_line(name, self.matches, settings),
-            )
+        self._samples = samples
+        scan_legends = (file.scan_legend for file in files.values() if file.scan_legend)
+        purpose = ForModelMasks(
+            name,
+            folder,
+            sources={samples.sample_id[index]: file.sources for index, file in files.items()},
+            legend=next(scan_legends, mask_legend(samples)),
+            structures=samples.structures,
+            references=self._references,
+            place=lambda case: self._placed(case).masks(),
+        )
+        self._cases = {case.name: case for case in state(root, purpose, settings).cases}
 
     def of_sample(self, index: int) -> LabelMap:
         """Return a sample's masks of all structures, on the grid of its `native_masks`.
 
         Raises:
-            InputError: If one is missing, or lies elsewhere than its image.
+            InputError: If one lies elsewhere than its image.
         """
-        structures = self._samples.structures
-        # If the user has given a structure's label to another one, the model has missed it.
-        unmatched = () if self.user_rules else None
-        return self._placed(index, {name: self.matches.get(name, unmatched) for name in structures})
+        return self._placed(self._cases[self._samples.sample_id[index]])
 
-    def _read_for_comparison(self, case: FolderCase) -> tuple[dict[str, Mask], dict[MaskKey, Mask]]:
+    def _references(self, sample_id: str) -> dict[str, Mask]:
         samples = self._samples
-        index = samples.index_of[case.name]
+        index = samples.index_of[sample_id]
         majority = samples.native_masks(index).consensus_map("majority")
         labelled = np.flatnonzero(samples.drawn_by[index]).tolist()
-        references = {samples.structures[number]: majority.mask(number) for number in labelled}
-        key_of = self._keys(case)
-        if not key_of:
-            return references, {}
-        masks = self._placed(index, {name: [key] for name, key in key_of.items()}).masks()
-        return references, dict(zip(key_of.values(), masks, strict=True))
+        return {samples.structures[number]: majority.mask(number) for number in labelled}
 
-    def _placed(self, index: int, matches: Mapping[str, Sequence[MaskKey] | None]) -> LabelMap:
-        samples, file = self._samples, self._files[index]
-        case = self.cases[samples.sample_id[index]]
-        known = {name: keys for name, keys in matches.items() if keys is not None}
-        sources = tuple(self._sources(case, known))
-        if lacking := sorted(matches.keys() - {source.structure for source in sources}):
-            fix = (
-                "add the missing mask, even if it is empty; or, if the model calls the structure "
-                "by another name, give that name under `structures_of` in the quorum.yaml of your "
-                "data folder"
-            )
-            what = f"the model's prediction {self.folder / case.name} lacks {lacking[0]}"
-            raise InputError(what, "a predicted mask for each structure that is scored", fix)
-        is_label_map = not any(source.structure for source in case.masks)
-        legend = Legend(
-            structures=tuple(map(Structure, matches)),
-            readers=(self.name,),
-            background=self.legend.background if is_label_map else (0,),
-        )
-        read = read_masks(replace(case, masks=sources, legend=legend), self.root)
-        masks = read.structures_of(self.name)
+    def _placed(self, case: FolderCase) -> LabelMap:
+        samples = self._samples
+        index = samples.index_of[case.name]
+        file = self._files[index]
+        read = load_case(case, self._folder).masks
+        masks = read.structures_of(self._name)
         reoriented, geometry = _reoriented(masks, read.geometry, file, samples.geometry(index))
         place = _on_image if samples.is_whole else _on_cube
         return place(reoriented, geometry, file, samples, index)

@@ -2,7 +2,6 @@
 
 import functools
 import re
-import unicodedata
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
@@ -14,7 +13,7 @@ import pandas as pd
 from quorum.folders.file_table import FileRow
 from quorum.folders.tables.dates import DATE, WORD, read_dates
 from quorum.images.suffixes import IMAGE_SUFFIXES
-from quorum.names.spellings import plain_number
+from quorum.names.spellings import folded, person_key
 from quorum.spreadsheets.columns import KEY_COLUMNS, find_column
 
 Cases: TypeAlias = Mapping[str, FileRow]
@@ -54,11 +53,11 @@ class Names[OwnerT: (str, int)]:
         return {name: each for name, each in owners.items() if name}
 
     @functools.cached_property
-    def by_words(self) -> dict[tuple[str, ...], list[str]]:
-        """The names by their `words_in`."""
+    def by_spelling(self) -> dict[str, list[str]]:
+        """The names by their `case_key`."""
         names = defaultdict(list)
         for name in self.owners:
-            names[words_in(name)].append(name)
+            names[_spelling(name)].append(name)
         return names
 
     def pieces(self) -> list[Self]:
@@ -90,10 +89,10 @@ class Key:
 
     @functools.cached_property
     def lines(self) -> LinesByCase:
-        """The lines whose cell is a case's name, or else has the words of only that name."""
-        cells, names = self.cells.by_words, self.names.by_words
-        shared = (words for words in cells.keys() & names.keys() if len(names[words]) == 1)
-        cells_of = {names[words][0]: cells[words] for words in shared} | self._equal_cells
+        """The lines whose cell is a case's name, or else a spelling of only that name."""
+        cells, names = self.cells.by_spelling, self.names.by_spelling
+        shared = (key for key in cells.keys() & names.keys() if len(names[key]) == 1)
+        cells_of = {names[key][0]: cells[key] for key in shared} | self._equal_cells
         lines = {}
         for name in sorted(cells_of):
             of_name = frozenset(line for cell in cells_of[name] for line in self.cells.owners[cell])
@@ -108,8 +107,12 @@ class Key:
     @property
     def is_spelled_out(self) -> bool:
         """Whether the cells that match are whole names with a letter, as `P007` and `7.png` are."""
-        if self.cells.piece or self.names.piece or not self._equal_cells:
-            return False
+        is_whole = not (self.cells.piece or self.names.piece)
+        return is_whole and bool(self._equal_cells) and self.has_letters
+
+    @property
+    def has_letters(self) -> bool:
+        """Whether none of the cells that match is a mere number, which may count anything."""
         return all(LETTER.search(self.cells.texts[min(each)]) for each in set(self.lines.values()))
 
     @functools.cached_property
@@ -150,6 +153,11 @@ def date_keys(cases: Cases, table: pd.DataFrame) -> Iterator[Key]:
         yield from (key for pair in product(cells, names) if (key := Key(*pair)).lines)
 
 
+def case_key(name: str) -> str:
+    """Return what all spellings of a case share: its `person_key`, without a file's extension."""
+    return _spelling(_folded(name))
+
+
 def words_in(text: str) -> tuple[str, ...]:
     """Return a text's words and numbers, which are the same in `p-7 left` and `P007_L`."""
     return tuple(_SIDES.get(word, word).lstrip("0") for word in WORD.findall(text.casefold()))
@@ -182,9 +190,11 @@ def _case_names(cases: Cases) -> list[Names[str]]:
 
 
 def _folded(text: str) -> str:
-    # macOS writes letters and their accents apart.
-    folded = plain_number(unicodedata.normalize("NFKC", text).strip()).casefold()
-    return _SUFFIX.sub("", folded.replace("\\", "/").rstrip("/"))
+    return _SUFFIX.sub("", folded(text).replace("\\", "/").rstrip("/"))
+
+
+def _spelling(name: str) -> str:
+    return person_key(" ".join(word or "0" for word in words_in(name)))
 
 
 def _tails(path: str) -> list[str]:

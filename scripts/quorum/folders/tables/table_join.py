@@ -15,6 +15,7 @@ from quorum.core.facts import Fact
 from quorum.core.terminal import printable
 from quorum.folders.sides import sides_in
 from quorum.folders.tables.dates import DATE
+from quorum.folders.tables.given_keys import given_keys
 from quorum.folders.tables.identifiers import (
     LETTER,
     Cases,
@@ -24,6 +25,7 @@ from quorum.folders.tables.identifiers import (
     matching_keys,
     name_in,
     names_in_path,
+    words_in,
 )
 from quorum.folders.tables.labels import label_columns
 from quorum.folders.tables.side_columns import SIDE, side_doubt, side_keys, sides_of_cases
@@ -54,6 +56,8 @@ class Join:
     table: pd.DataFrame
     settings: FolderSettings
     has_boxes: bool
+    is_given: bool = False
+    """Whether the user has passed the table for these cases, whose patients are decided."""
     keys: tuple[Key, ...] = ()
     folders: tuple[str, ...] = ()
     """If there are any, only the cases in these are joined."""
@@ -180,20 +184,22 @@ def find_join(
     settings: FolderSettings,
     *,
     has_boxes: bool = False,
+    is_given: bool = False,
 ) -> Join:
     """Return the join that the setting `join_by` states, or else the one by whole names.
 
     The table is indexed by its lines. If it `has_boxes`, each row belongs to only one image.
+    If it `is_given` with a flag, it surely is about the cases, so numbers may be names too.
 
     Raises:
         UnclearJoinError: If there is no such join, or a row may reach images that it isn't about.
     """
-    join = _on_its_side(Join(cases, name, table, settings, has_boxes))
+    join = _on_its_side(Join(cases, name, table, settings, has_boxes, is_given))
     cases = join.cases
     if choice := (settings.join_by or {}).get(name):
         join = _stated(join, choice)
     else:
-        keys = spelled_out_keys(cases, table)
+        keys = given_keys(cases, table) if is_given else spelled_out_keys(cases, table)
         key = agreed_key(keys)
         if key is None:
             why = (
@@ -321,7 +327,7 @@ def _doubt(join: Join, *, is_stated: bool = True) -> str:
     if join.date_doubts:
         return next(iter(join.date_doubts.values()))
     for column, names in join.contradictions.items():
-        is_rival_key = not names.isdisjoint(join.keys[0].names.by_words)
+        is_rival_key = not names.isdisjoint(map(words_in, join.keys[0].names.owners))
         # One image may have boxes on both sides.
         describes_boxes = join.has_boxes and find_column([join.column], columns.IMAGE_COLUMNS)
         is_settled = is_stated if is_rival_key else describes_boxes
@@ -424,6 +430,8 @@ def _is_by_patient(join: Join) -> bool:
 
 def _namesakes(join: Join) -> list[str]:
     """Return some cases that share a row, but not their site, part, patient or parent folder."""
+    if join.is_given and join.keys[0].names.source == "patient":
+        return []
     for group in join.shared:
         rows = ((case, join.cases[case]) for case in group)
         by_origin = {

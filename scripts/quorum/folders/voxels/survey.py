@@ -16,6 +16,7 @@ from pydicom.dataset import Dataset
 from quorum.cases.case import ONLY_READER, FolderCase, MaskSource
 from quorum.cases.channel_values import ChannelValues
 from quorum.cases.grids import CaseGrid, Placement, labels_on_grid
+from quorum.cases.hashes import central_slab, file_hash
 from quorum.cases.label_files import LabelFile, NeedsThreshold, channel_segment, read_labels
 from quorum.cases.outlines import NamedLabel, file_of
 from quorum.cases.reading import Headers, open_scans, read_grid, read_mask_headers, split_labels
@@ -25,7 +26,7 @@ from quorum.core.arrays import Array, FloatArray, distinct_values
 from quorum.core.errors import Dropped, DropReason, InputError
 from quorum.core.logs import progress
 from quorum.images.dicom.files import read_identity
-from quorum.images.duplicates import PerceptualHash, central_slices, image_hash, perceptual_hash
+from quorum.images.duplicates import PerceptualHash, perceptual_hash
 from quorum.images.geometry import Geometry
 from quorum.images.legend import FIRST_COLOUR, Plane
 from quorum.images.lengths import Steps
@@ -375,7 +376,7 @@ def _survey_image(case: FolderCase, root: Path) -> SurveyedImage:
     channels: list[ChannelValues] = []
     content_hash = None
     if scans:
-        slabs = [_central_slab(scan) for scan in scans]
+        slabs = [central_slab(scan) for scan in scans]
         for scan, slab in zip(scans, slabs, strict=True):
             channel = ChannelValues.of(slab, has_others=len(scans) > 1)
             channels.append(replace(channel, modality=scan.modality, why_no_suv=_why_no_suv(scan)))
@@ -387,7 +388,7 @@ def _survey_image(case: FolderCase, root: Path) -> SurveyedImage:
             has_others = len(values) > 1 or len(case.images) > 1
             channels += (ChannelValues.of(channel, has_others=has_others) for channel in values)
             if path == case.images[0]:
-                content_hash = image_hash(upright_orientation(geometry).apply(values))
+                content_hash = file_hash(values, geometry)
     identity = _dicom_identity(case, root)
     scanner = f"{identity.get('Manufacturer', '')} {identity.get('ManufacturerModelName', '')}"
     instance_uid = "" if scans else str(identity.get("SOPInstanceUID") or "")
@@ -485,16 +486,6 @@ def _are_palettes_arbitrary(files: Collection[MaskValues]) -> bool:
     colours = {colour for _, colour in entries}
     has_plain_colours = any(not file.palette and file.labels[-1] >= FIRST_COLOUR for file in files)
     return len(colours) < len(entries) or colours <= {0, WHITE} or has_plain_colours
-
-
-def _central_slab(scan: Scan) -> Array:
-    num_slices, num_rows, num_columns = scan.geometry.shape
-    slices = central_slices(num_slices)
-    try:
-        values, _ = scan.read([(slices.start, slices.stop), (0, num_rows), (0, num_columns)])
-    except InputError as error:
-        raise Dropped("unusable file", error.what) from error
-    return values[None]
 
 
 def _filling_labels(labels: Array) -> frozenset[int]:

@@ -7,11 +7,11 @@ from itertools import filterfalse
 from typing import NamedTuple
 
 from quorum.cases import matching
+from quorum.cases.data_set import StatedDataSet
 from quorum.cases.matching import Matches
 from quorum.cases.settings import SETTINGS_FILE, FolderSettings, StructureRule, rename_line
 from quorum.core.errors import InputError, check_name
 from quorum.core.facts import joined
-from quorum.folders.described import FolderDescription
 from quorum.images.legend import UNNAMED_STRUCTURE, ObjectKind, Structure
 from quorum.inference.description import ClassifierDescription, SegmenterDescription
 from quorum.inference.masks import structure_legend
@@ -34,7 +34,7 @@ class StructureMatch(NamedTuple):
     outputs: tuple[str, ...]
 
 
-def match_classes(folder: FolderDescription, model: ClassifierDescription) -> dict[str, str]:
+def match_classes(folder: StatedDataSet, model: ClassifierDescription) -> dict[str, str]:
     """Return the folder's name for each of the model's classes that it has.
 
     Raises:
@@ -68,7 +68,7 @@ def match_classes(folder: FolderDescription, model: ClassifierDescription) -> di
 
 
 def match_structures(
-    folder: FolderDescription, model: SegmenterDescription
+    folder: StatedDataSet, model: SegmenterDescription
 ) -> dict[str, StructureMatch]:
     """Match a model's structures with a folder's, by their names and the setting `structures_of`.
 
@@ -80,7 +80,7 @@ def match_structures(
     """
     outputs = structure_legend(model).structures
     known = [structure.name for structure in outputs]
-    names = [structure.name for structure in folder.structures]
+    names = [structure.name for structure in folder.legend.structures]
     matches = matching.match_by_names(folder.settings.structures or dict.fromkeys(names), known)
     if len(known) == len(names) == 1 and UNNAMED_STRUCTURE in (*known, *names):
         matches = {names[0]: (known[0],)}
@@ -89,7 +89,9 @@ def match_structures(
     matches = {name: keys for name, keys in matches.items() if keys and name in names}
 
     taken = {key for keys in matches.values() for key in keys}
-    unmatched = [structure for structure in folder.structures if structure.name not in matches]
+    unmatched = [
+        structure for structure in folder.legend.structures if structure.name not in matches
+    ]
     missing = [structure for structure in outputs if structure.name not in taken]
     if unmatched and missing and (user_rules is None or not matches):
         guesses = _guess_structures(unmatched, missing)
@@ -99,7 +101,7 @@ def match_structures(
 
 
 def match_lesions(
-    folder: FolderDescription, model: SegmenterDescription, structures: Mapping[str, StructureMatch]
+    folder: StatedDataSet, model: SegmenterDescription, structures: Mapping[str, StructureMatch]
 ) -> tuple[str, ...]:
     """Return those of the matched structures that are lesions, for the folder or for the model.
 
@@ -113,7 +115,7 @@ def match_lesions(
     )
 
 
-def match_object_kind(folder: FolderDescription, model: SegmenterDescription) -> ObjectKind | None:
+def match_object_kind(folder: StatedDataSet, model: SegmenterDescription) -> ObjectKind | None:
     """Return as what a model's objects are scored: as boxes, if either side has only these.
 
     A model of plain masks gets None. It is scored against the union of a folder's instances.

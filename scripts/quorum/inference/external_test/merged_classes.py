@@ -5,11 +5,11 @@ from dataclasses import dataclass
 
 import numpy as np
 
+from quorum.cases.data_set import StatedDataSet
 from quorum.cases.settings import SETTINGS_FILE
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError, check_name
 from quorum.core.facts import joined
-from quorum.folders.described import FolderDescription
 from quorum.inference.description import ClassifierDescription
 from quorum.inference.diagnostic_measures import ALL_CLASSES
 from quorum.inference.inferers.classifier import ClassifierInferer
@@ -25,7 +25,7 @@ _FIX = (
 )
 
 
-def with_merged_classes(predictor: Predictor, folder: FolderDescription) -> Predictor:
+def with_merged_classes(predictor: Predictor, folder: StatedDataSet) -> Predictor:
     """Return a predictor that adds the probabilities of each of a folder's `merged_classes`.
 
     The most probable of the remaining classes is predicted. Of two, that is a threshold of 0.5.

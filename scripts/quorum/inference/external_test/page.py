@@ -31,11 +31,11 @@ from quorum.agreement.measures import MEASURES
 from quorum.agreement.page.styles import reader_colors
 from quorum.agreement.presence import PRESENCE_MEASURES
 from quorum.agreement.scoring import CONSENSUS
+from quorum.cases.data_set import StatedDataSet
 from quorum.core.errors import DropReason
 from quorum.core.many_structures import MAX_LISTED, list_scores, shown_structures
 from quorum.core.tables import make_table, round_table, write_table
 from quorum.core.terminal import printable
-from quorum.folders.described import FolderDescription
 from quorum.inference.batch import FAILED, TOO_LARGE
 from quorum.inference.description import describe_scales
 from quorum.inference.diagnostic_measures import ALL_CLASSES
@@ -151,7 +151,7 @@ class ExternalTestPage(ReviewPage):
     def __init__(
         self,
         predictor: Predictor,
-        folder: FolderDescription,
+        folder: StatedDataSet,
         criteria: Criteria,
         warnings: Sequence[str],
         notes: Sequence[str],

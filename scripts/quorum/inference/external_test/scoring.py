@@ -29,12 +29,13 @@ from quorum.agreement.scoring import (
 )
 from quorum.agreement.structure import StructureMasks
 from quorum.cases.case import FolderCase
+from quorum.cases.data_set import StatedDataSet
+from quorum.cases.loading import load_case
 from quorum.cases.planes import Outline
-from quorum.cases.reading import CaseImage, CaseMasks, read_masks
+from quorum.cases.reading import CaseImage, CaseMasks
 from quorum.core.errors import Dropped
 from quorum.core.logs import LOG
 from quorum.core.tables import Row, round_significant
-from quorum.folders.described import FolderDescription
 from quorum.images.instances import Instance
 from quorum.images.legend import ObjectKind
 from quorum.images.mask import Mask
@@ -104,7 +105,7 @@ class Scorer:
         """
         predict = self.read_image(case, root)
         true_classes = self._true_classes(case)
-        masks = read_masks(case, root) if self.structures and case.masks else None
+        masks = load_case(case, root).masks if self.structures and case.masks else None
         if masks and masks.is_sparse:
             raise Dropped(
                 "sparse masks",
@@ -297,7 +298,7 @@ class Scorer:
         draw = results.draw
         classified = next(part for part in results.parts if isinstance(part, ClassifiedImage))
         try:
-            masks = read_masks(case, root)
+            masks = load_case(case, root).masks
         except Dropped as dropped:
             # Its class can be scored all the same.
             LOG.warning("warning: a heat map isn't scored: %s", dropped.reason)
@@ -379,11 +380,11 @@ def with_scores(
     return results._replace(predictions=[*results.predictions, *scores])
 
 
-def length_unit(folder: FolderDescription) -> str:
+def length_unit(folder: StatedDataSet) -> str:
     """Return what a page shows a folder's lengths in: `mm`, `µm` or `pixels`."""
-    if not folder.has_spacing:
+    if not folder.legend.has_spacing:
         return "pixels"
-    pixels_mm = [pixel_size_mm(survey.spacing_mm) for survey in folder.surveys.values()]
+    pixels_mm = [pixel_size_mm(image.spacing_mm) for image in folder.images.values()]
     return MICROMETRE if is_microscopic(statistics.median(pixels_mm)) else "mm"
 
 

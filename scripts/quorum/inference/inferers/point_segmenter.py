@@ -11,7 +11,7 @@ from markupsafe import Markup
 from quorum.agreement.measurements import MEASUREMENTS
 from quorum.agreement.measurements.measuring import ImageMeasurer, source_columns
 from quorum.cases.as_scan import mask_on_grid, to_scan
-from quorum.cases.case import FolderCase
+from quorum.cases.case import NO_POINTS, FolderCase
 from quorum.cases.writing import MaskWriter, NewMask
 from quorum.chest.nodule_masks import CLICK_RADIUS_VOX
 from quorum.chest.positions import position_in_scan
@@ -37,7 +37,6 @@ from quorum.inference.objects import (
 )
 from quorum.inference.page import NO_DETECTION, ShownEnsemble, draw_contours
 from quorum.inference.point_segmenting import PointSegmenter, crop_at
-from quorum.inference.points import NO_POINTS
 from quorum.inference.postprocessing import SizeUnit
 from quorum.inference.preparation import CheckedImage, read_checked_image
 from quorum.inference.results import POINTS_TABLE, CloseUp, Prediction, lowest

@@ -9,7 +9,8 @@ import pandas as pd
 from quorum.agreement.consensus import consensus_method
 from quorum.agreement.consensus.readings import ImageReadings
 from quorum.cases.case import FolderCase
-from quorum.cases.reading import CaseMasks, read_masks
+from quorum.cases.loading import load_case
+from quorum.cases.reading import CaseMasks
 from quorum.cases.writing import MaskWriter, NewMask
 from quorum.config.types import Consensus
 from quorum.core.errors import Dropped, InputError, reading
@@ -60,7 +61,7 @@ def export_cases(
             "put those files back where they were",
             Dropped,
         ):
-            masks = read_masks(case, source.root_folder or Path())
+            masks = load_case(case, source.root_folder or Path()).masks
         writer = MaskWriter(
             case.name,
             case.legend,

@@ -8,16 +8,14 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from quorum.agreement.consensus import consensus_method
 from quorum.agreement.rules import ScoringRules
-from quorum.cases.case import FolderCase
-from quorum.cases.settings import SETTINGS_FILE, FolderSettings, read_settings
+from quorum.cases.data_set import StatedDataSet
+from quorum.cases.settings import SETTINGS_FILE, FolderSettings
 from quorum.core.errors import InputError
 from quorum.core.facts import joined
 from quorum.core.files import sha256_text
 from quorum.core.paths import find_config_file
-from quorum.folders.described import FolderDescription
-from quorum.folders.description import describe_folder
-from quorum.folders.issues.checks import SCATTERED_OBJECTS
-from quorum.images.duplicates import join_duplicates
+from quorum.folders.door import state
+from quorum.folders.purposes.evaluation import ForEvaluation
 from quorum.inference.batch import Batch
 from quorum.inference.class_thresholds import Threshold
 from quorum.inference.external_test.matching import (
@@ -32,7 +30,10 @@ from quorum.inference.heat_map_scores import reference_structures
 from quorum.inference.image_result import Outputs
 from quorum.inference.inferers import Options
 from quorum.inference.inferers.point_segmenter import PointInferer
-from quorum.inference.listing import fit_to_model, model_channels, model_volumes
+from quorum.inference.listing import (
+    model_input,
+    with_registration_of,
+)
 from quorum.inference.page import NO_DETECTION
 from quorum.inference.predictor import Predictor
 from quorum.inference.records import current_recipe
@@ -92,37 +93,21 @@ def load_models(
     return models
 
 
-def describe_for(
+def state_for(
     models: ModelsUnderTest, root: Path, settings: FolderSettings, threads: int
-) -> FolderDescription:
-    """Describe a folder as the models' study would. Cubes need CTs, and join numbered lesions.
+) -> StatedDataSet:
+    """State a folder as the models' study would. Cubes need CTs, and join numbered lesions.
 
     Raises:
         InputError: If its files leave something open, or it has no usable case.
     """
-    if models.at_points is None:
-        model = models.predictor.models[0]
-        describe = partial(
-            describe_folder,
-            root,
-            model_channels=model_channels(model),
-            model_volumes=model_volumes(model),
-            threads=threads,
-        )
-        segmenter = models.predictor.segmenter
-        has_instances = segmenter and segmenter.model.legend.object_kind == "instances"
-        if has_instances and read_settings(root, settings).instances is None:
-            folder = describe(settings.replace(instances=True))
-            # Otherwise they are plain masks, in which all objects would count as one.
-            if SCATTERED_OBJECTS not in folder.warnings:
-                folder.require_cases()
-                return folder
-        folder = describe(settings)
-        folder.require_cases()
-        return folder
-    from quorum.data.datasets.folder.lesions import describe_cts
-
-    return describe_cts(root, settings, models.at_points.model.structures[0], threads)
+    predictor, at_points = models.predictor, models.at_points
+    purpose = ForEvaluation(
+        model_input(predictor.models[0]),
+        mask_legend=predictor.segmenter.model.legend if predictor.segmenter else None,
+        cube_structure=at_points.model.structures[0] if at_points else None,
+    )
+    return state(root, purpose, with_registration_of(predictor.models, settings), threads)
 
 
 def choose_plan(models: ModelsUnderTest, path: Path | None) -> AnalysisPlan:
@@ -135,7 +120,7 @@ def choose_plan(models: ModelsUnderTest, path: Path | None) -> AnalysisPlan:
 
 def prepare_test(
     models: ModelsUnderTest,
-    folder: FolderDescription,
+    folder: StatedDataSet,
     rules: ScoringRules,
     threads: int,
     threshold: Threshold | None = None,
@@ -177,7 +162,7 @@ def prepare_test(
         model_name=predictor.models[0].name,
         heat_references=_heat_references(predictor, folder),
     )
-    cases = _with_linked_patients(fit_to_model(folder, predictor.models[0]), folder)
+    cases = folder.all_cases
     cases, warnings, search_notes = without_training_cases(
         cases, folder, predictor, models.ensembles, threads, has_new_patients=has_new_patients
     )
@@ -208,7 +193,7 @@ def prepare_test(
 def _prepare_test_at_points(
     inferer: PointInferer,
     models: ModelsUnderTest,
-    folder: FolderDescription,
+    folder: StatedDataSet,
     rules: ScoringRules,
     threads: int,
     has_new_patients: bool,
@@ -242,7 +227,7 @@ def _prepare_test_at_points(
             f"merge them into one, under `structures` in the file {SETTINGS_FILE} in that folder",
         )
     scorer = PointScorer(predictor, reference, rules, inferer.card.min_readers)
-    cases = _with_linked_patients(fit_to_model(folder, model), folder)
+    cases = folder.all_cases
     cases, warnings, search_notes = without_training_cases(
         cases, folder, predictor, models.ensembles, threads, has_new_patients=has_new_patients
     )
@@ -256,10 +241,10 @@ def _prepare_test_at_points(
     return ExternalTest(predictor, batch, warnings, notes)
 
 
-def _with_references(predictor: Predictor, folder: FolderDescription) -> Predictor:
+def _with_references(predictor: Predictor, folder: StatedDataSet) -> Predictor:
     """Return a predictor with only the models that a folder has references for."""
-    has_classes = folder.legend.findings or any(case.category for case in folder.cases)
-    segmenter = predictor.segmenter if folder.structures else None
+    has_classes = folder.legend.findings or any(case.category for case in folder.all_cases)
+    segmenter = predictor.segmenter if folder.legend.structures else None
     classifier = predictor.classifier if has_classes else None
     inferers = [inferer for inferer in (segmenter, classifier) if inferer]
     if not inferers:
@@ -274,11 +259,11 @@ def _with_references(predictor: Predictor, folder: FolderDescription) -> Predict
     return replace(predictor, inferers=inferers)
 
 
-def _heat_references(predictor: Predictor, folder: FolderDescription) -> dict[str, list[str]]:
+def _heat_references(predictor: Predictor, folder: StatedDataSet) -> dict[str, list[str]]:
     """Return `reference_structures`, if there is a classifier that gives heat maps."""
     classifier = predictor.classifier
     if classifier and (classifier.model.has_lesion_maps or classifier.networks.has_heat_maps):
-        return reference_structures(classifier.model, folder.structures)
+        return reference_structures(classifier.model, folder.legend.structures)
     return {}
 
 
@@ -303,9 +288,9 @@ def _with_confidences(predictor: Predictor, outputs: set[str]) -> Predictor:
     return predictor.with_inferer(predictor.segmenter.with_model(model))
 
 
-def _require_clinical_data(predictor: Predictor, folder: FolderDescription) -> None:
+def _require_clinical_data(predictor: Predictor, folder: StatedDataSet) -> None:
     needed = {name for model in predictor.models for name in model.clinical}
-    if missing := sorted(needed - folder.cases[0].labels.keys()):
+    if missing := sorted(needed - folder.all_cases[0].labels.keys()):
         raise InputError(
             f"the model needs clinical data, but no table in {folder.root} has {joined(missing)}",
             "a table of labels that also has these columns, since the model was trained with them",
@@ -313,16 +298,7 @@ def _require_clinical_data(predictor: Predictor, folder: FolderDescription) -> N
         )
 
 
-def _with_linked_patients(cases: list[FolderCase], folder: FolderDescription) -> list[FolderCase]:
-    """Make one patient of those who share a duplicate, and use no label that it contradicts."""
-    cases = folder.without_disputes(cases)
-    patient_of = join_duplicates(
-        [case.patient for case in cases], [folder.duplicate_groups.get(case.name) for case in cases]
-    )
-    return [replace(case, patient=patient_of[case.patient]) for case in cases]
-
-
-def _caveats(predictor: Predictor, scorer: Scorer, folder: FolderDescription) -> Iterator[str]:
+def _caveats(predictor: Predictor, scorer: Scorer, folder: StatedDataSet) -> Iterator[str]:
     classes = predictor.classifier.model.classes if predictor.classifier else ()
     lacking = [name for name in classes if name not in scorer.classes]
     outputs = {name for match in scorer.structures.values() for name in match.outputs}
@@ -334,22 +310,25 @@ def _caveats(predictor: Predictor, scorer: Scorer, folder: FolderDescription) ->
     for card in predictor.cards:
         if card.shortcuts and card.shortcuts.warning:
             yield f"the training data of {card.experiment} had a {card.shortcuts.warning}"
-    if scorer.classifier and folder.shortcuts and folder.shortcuts.warning:
-        yield f"this folder has a {folder.shortcuts.warning}"
+    shortcuts = folder.issues.shortcuts
+    if scorer.classifier and shortcuts and shortcuts.warning:
+        yield f"this folder has a {shortcuts.warning}"
 
 
-def _mask_caveats(scorer: Scorer, folder: FolderDescription) -> Iterator[str]:
+def _mask_caveats(scorer: Scorer, folder: StatedDataSet) -> Iterator[str]:
     scored = {name for match in scorer.structures.values() for name in match.references}
     if unscored := [
-        structure.name for structure in folder.structures if structure.name not in scored
+        structure.name for structure in folder.legend.structures if structure.name not in scored
     ]:
         yield f"some of the folder's structures aren't scored: {joined(unscored)}"
-    unnamed = {structure.name for structure in folder.structures if not structure.has_own_name}
+    unnamed = {
+        structure.name for structure in folder.legend.structures if not structure.has_own_name
+    }
     if len(unnamed & scorer.structures.keys()) > 1:
         yield "the labels have no names, so they are assumed to be numbered as in training"
 
 
-def _describe_decisions(predictor: Predictor, folder: FolderDescription) -> Iterator[str]:
+def _describe_decisions(predictor: Predictor, folder: StatedDataSet) -> Iterator[str]:
     """Yield the ways in which a classifier decides otherwise than in its own study."""
     if predictor.classifier is None:
         return
@@ -369,7 +348,7 @@ def _describe_decisions(predictor: Predictor, folder: FolderDescription) -> Iter
         )
 
 
-def _describe_matches(scorer: Scorer, folder: FolderDescription) -> Iterator[str]:
+def _describe_matches(scorer: Scorer, folder: StatedDataSet) -> Iterator[str]:
     pairs = [
         f"{' + '.join(match.references)} = {' + '.join(match.outputs)}"
         for match in scorer.structures.values()

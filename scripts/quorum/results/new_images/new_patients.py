@@ -5,8 +5,8 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from quorum.cases.case import FolderCase
+from quorum.cases.data_set import StatedDataSet
 from quorum.core.errors import InputError
-from quorum.folders.described import FolderDescription
 from quorum.inference.predictor import Predictor
 from quorum.results.new_images.original_runs import find_original_runs
 
@@ -31,7 +31,7 @@ class CheckedCases(NamedTuple):
 
 def without_training_cases(
     cases: list[FolderCase],
-    folder: FolderDescription,
+    folder: StatedDataSet,
     predictor: Predictor,
     ensembles: Sequence[Ensemble],
     threads: int,
@@ -41,7 +41,7 @@ def without_training_cases(
     """Drop the cases of the patients that any of a predictor's models has learned from.
 
     Args:
-        cases: From `fit_to_model`.
+        cases: Those of the folder.
         folder: The folder that they are from.
         predictor: The models under test.
         ensembles: Their runs, unless they were read from exported files.

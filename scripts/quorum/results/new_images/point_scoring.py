@@ -12,6 +12,7 @@ from quorum.agreement.rules import ScoringRules
 from quorum.agreement.scoring import ALL_SCORES, CONSENSUS, MODEL, score_case
 from quorum.agreement.structure import StructureMasks
 from quorum.cases.case import FolderCase
+from quorum.cases.loading import load_case
 from quorum.cases.reading import CaseMasks
 from quorum.core.errors import Dropped, DropReason
 from quorum.core.facts import joined
@@ -164,7 +165,7 @@ class PointScorer:
     def _read_lesions(self, case: FolderCase, root: Path) -> _ReferenceLesions:
         if case.dropped:
             raise Dropped(*case.dropped)
-        readers, lesions, masks = find_case_lesions(case, self.reference, root)
+        readers, lesions, masks = find_case_lesions(load_case(case, root), self.reference)
         min_readers = self.min_readers and min(self.min_readers, len(readers))
         found = _ReferenceLesions([], [], masks, min_readers != self.min_readers)
         for lesion in lesions:

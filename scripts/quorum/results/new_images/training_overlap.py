@@ -15,6 +15,8 @@ from pathlib import Path
 from typing import NamedTuple, TypeAlias
 
 from quorum.cases.case import FolderCase
+from quorum.cases.data_set import StatedDataSet
+from quorum.cases.hashes import case_hash
 from quorum.cases.settings import SETTINGS_FILE
 from quorum.core.errors import Dropped, DropReason, InputError
 from quorum.core.files import sha256_file
@@ -28,8 +30,6 @@ from quorum.data.samples.patient_ids import is_listed_under_any_id
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.samples.source import SourceConfig
 from quorum.data.splits.split import TEST_PART
-from quorum.folders.described import FolderDescription
-from quorum.folders.voxels.survey import ImageSurveyor
 from quorum.images.dicom.series_info import VOLUME_MARK
 from quorum.images.duplicates import PerceptualHash, find_duplicates, image_hash
 from quorum.inference.description import ModelDescription
@@ -71,7 +71,7 @@ def find_overlap(
     ensemble: Ensemble,
     model: ModelDescription,
     cases: Sequence[FolderCase],
-    folder: FolderDescription,
+    folder: StatedDataSet,
     threads: int,
 ) -> TrainingOverlap:
     """Compare cases with an ensemble's list of patients, and with the samples of its study.
@@ -79,7 +79,7 @@ def find_overlap(
     Args:
         ensemble: The trained runs.
         model: Their description. The cases are prepared for it, as the samples were.
-        cases: From `fit_to_model`.
+        cases: Those of the folder.
         folder: The folder that they are from.
         threads: Number of training images to read at a time.
     """
@@ -110,7 +110,7 @@ def find_overlap(
     compared = "only their resampled copies were" if known else "they weren't"
 
     known = _file_hashes(training, source, results, threads)
-    new = {name: survey.perceptual_hash for name, survey in folder.surveys.items()}
+    new = {name: image.perceptual_hash for name, image in folder.images.items()}
     duplicates |= _with_same_content(new, known)
     duplicates |= _with_same_uid(cases, training.values())
     duplicates = _with_whole_patients(cases, duplicates)
@@ -274,7 +274,7 @@ def _series_of(uid: str) -> str:
 
 def _with_same_patient_id(
     cases: Sequence[FolderCase],
-    folder: FolderDescription,
+    folder: StatedDataSet,
     ids: Iterable[str],
     digests: Set[str],
     duplicates: Collection[str],
@@ -337,7 +337,7 @@ def _file_hashes(
         if not case.is_series:
             case = replace(case, images=tuple(str(start / path) for path in case.images))
         try:
-            return {name: ImageSurveyor(start / root).survey(case).perceptual_hash}
+            return {name: case_hash(case, start / root)}
         except Dropped, InputError, OSError:
             return {}
 

@@ -57,7 +57,6 @@ class CollectionSource(CaseSource):
         """Return one sample per series, from the index or from downloaded files."""
         from quorum.data.datasets.collection.index import list_index
         from quorum.data.datasets.folder.samples import list_folder
-        from quorum.folders.description import describe_folder
 
         if self.downloaded_collection:
             return list_index(tables[INDEX_TABLE])
@@ -66,13 +65,13 @@ class CollectionSource(CaseSource):
             segments=(self.segments,) if self.segments else None,
             structures=None if self.structures is None else dict(self.structures),
         )
-        description = describe_folder(self.require_root(), settings, trusts_patient_ids=True)
-        self._check_readers(description.readers)
+        data_set = self.state_folder(self.require_root(), settings, is_curated=True)
+        self._check_readers(data_set.legend.readers)
         if self.readers:
-            legend = replace(description.legend, readers=self.readers)
-            cases = tuple(replace(case, legend=legend) for case in description.cases)
-            description = replace(description, cases=cases)
-        return list_folder(description)
+            legend = replace(data_set.legend, readers=self.readers)
+            cases = tuple(replace(case, legend=legend) for case in data_set.cases)
+            data_set = replace(data_set, cases=cases)
+        return list_folder(data_set)
 
     def legend(self) -> Legend:
         """Return the `readers` and the `structures`, whose names say which are lesions."""

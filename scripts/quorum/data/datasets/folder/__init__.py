@@ -1,4 +1,4 @@
-"""A folder of your own images. Its files decide how it is read; see `quorum.folders`."""
+"""A folder of your own images. Its files decide how it is read; see `quorum.folders.door`."""
 
 import functools
 import os
@@ -7,14 +7,13 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from quorum.cases.settings import FolderSettings, read_settings
+from quorum.cases.settings import SETTINGS_FILE, FolderSettings, read_settings
 from quorum.cases.shortcut_baseline import ShortcutBaseline
 from quorum.config.samples import LesionSelectionConfig, SamplesConfig
 from quorum.config.types import Shape, expand_path
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.saved_listings import saved_for_jobs
-from quorum.core.walking import unreadable_warning
 from quorum.core.yaml_files import Block
 from quorum.data.samples.fields import LESION_FIELDS, TEXT, SampleField
 from quorum.data.samples.sample import ImageSize, ListedSample, Sample
@@ -23,16 +22,26 @@ from quorum.images.legend import Channel, Legend, Structure
 
 if TYPE_CHECKING:
     from quorum.cases.case import FolderCase
+    from quorum.cases.data_set import StatedDataSet
     from quorum.data.datasets.folder.lesions import LesionReader
     from quorum.data.datasets.folder.splits_file import SplitsFile
     from quorum.data.datasets.folder.study import UsedFiles
     from quorum.data.samples.context import ReadContext
     from quorum.data.samples.lesion import AnnotatedLesion
-    from quorum.folders.described import FolderDescription
 
 
 class CaseSource(SourceConfig):
     """A data set whose samples are listed as `cases.Case`. It only has to add `list_samples`."""
+
+    @staticmethod
+    def state_folder(
+        root: Path, settings: FolderSettings | None = None, *, is_curated: bool = False
+    ) -> StatedDataSet:
+        """Return the cases in a folder. `is_curated` is as in `ForTraining`."""
+        from quorum.folders.door import state
+        from quorum.folders.purposes.training import ForTraining
+
+        return state(root, ForTraining(is_curated=is_curated), settings)
 
     def read_sample(self, listed: ListedSample, context: ReadContext) -> Sample:
         """Return an image with every reader's structures."""
@@ -51,11 +60,11 @@ class CaseSource(SourceConfig):
     def measure(self, listed: ListedSample) -> ImageSize:
         """Return an image's size and spacing, from its headers."""
         from quorum.cases.case import FolderCase
-        from quorum.cases.reading import open_scans, read_grid
+        from quorum.cases.loading import load_case
         from quorum.images.orientation import find_orientation
 
         case = listed.recipe_as(FolderCase)
-        stored = read_grid(case, open_scans(case, self._series_root)).as_acquired
+        stored = load_case(case, self._series_root).grid.as_acquired
         grid = find_orientation(stored, self.legend().planes).apply_to_geometry(stored)
         return ImageSize(grid.shape, grid.spacing_mm)
 
@@ -108,6 +117,11 @@ class FolderSource(FolderSettings, CaseSource):
         else:
             path = expand_path(self.splits, "source.splits") if self.splits else None
         return SplitsFile.read(path) if path else None
+
+    @functools.cached_property
+    def data_set(self) -> StatedDataSet:
+        """The folder's cases. All of its files are read for them."""
+        return self._state(threads=1)
 
     def check_samples(self, samples: SamplesConfig) -> None:
         """Refuse `cubes` without a cube's grid, and a cube's size without `cubes`."""
@@ -166,7 +180,7 @@ class FolderSource(FolderSettings, CaseSource):
     def prepare_listing(self, threads: int) -> None:
         """Read all images and masks, `threads` cases at a time."""
         # This fills the cached properties.
-        vars(self)["_description"] = self._describe(threads)
+        vars(self)["data_set"] = self._state(threads)
         vars(self)["_samples"] = self._list(threads)
 
     def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
@@ -185,13 +199,8 @@ class FolderSource(FolderSettings, CaseSource):
         return self._lesion_reader.read(listed, context.grid)
 
     def unlabelled_cases(self) -> list[FolderCase]:
-        """Return the folder's images that have no mask. Their voxels aren't read."""
-        from quorum.folders.file_table import FolderQuery
-        from quorum.folders.files.grouping import unlabelled_cases
-        from quorum.folders.files.listing import list_files
-
-        query = FolderQuery(self.require_root(), read_settings(self.require_root(), self))
-        return unlabelled_cases(list_files(query), query)
+        """Return the folder's images that have no mask."""
+        return list(self.data_set.unlabelled)
 
     def editable_files(self, listed: ListedSample) -> list[Path]:
         """Return the files of a sample's images and masks."""
@@ -211,33 +220,21 @@ class FolderSource(FolderSettings, CaseSource):
         """Return an image's size and spacing."""
         from quorum.cases.case import FolderCase
 
-        survey = self._description.surveys[listed.recipe_as(FolderCase).name]
-        return ImageSize(survey.shape_vox, survey.spacing_mm)
+        image = self.data_set.images[listed.recipe_as(FolderCase).name]
+        return ImageSize(image.shape_vox, image.spacing_mm)
 
     def structure_names(self) -> tuple[str, ...]:
         """Return the names of the segmented structures."""
         # A shard names only the structures of whole images. That of a cube is in its legend.
-        return () if self.cubes else tuple(each.name for each in self._description.structures)
+        return () if self.cubes else tuple(each.name for each in self.data_set.legend.structures)
 
     def summary(self) -> str:
         """Return the folder's description as the text of a quorum.yaml."""
-        from quorum.folders.summary import to_yaml
-
-        return to_yaml(self._description)
+        return self.data_set.explanation.documents[SETTINGS_FILE]
 
     def role_warnings(self) -> tuple[str, ...]:
-        """Return the description's warnings, without their examples."""
-        from quorum.core.facts import without_example
-        from quorum.folders.summary import channel_offers, label_warnings
-
-        description = self._description
-        warnings = [*description.warnings, *description.outside_warnings]
-        warnings += [fact.value for fact in label_warnings(description)]
-        for fact in channel_offers(description):
-            warnings.append(f"{fact.value}; `quorum inspect` shows how to join them")
-        if description.unreadable:
-            warnings.append(unreadable_warning(description.unreadable))
-        return tuple(map(without_example, warnings))
+        """Return the signs that some files have the wrong role, without their examples."""
+        return self.data_set.explanation.warnings
 
     def shortcuts(self, listed: Sequence[ListedSample]) -> ShortcutBaseline | None:
         """Return how well the labels can be predicted from the files' size, site and the like."""
@@ -257,14 +254,14 @@ class FolderSource(FolderSettings, CaseSource):
         """Return the folder's channels, structures and readers."""
         from quorum.data.datasets.folder.lesions import cube_legend
 
-        legend = self._description.legend
+        legend = self.data_set.legend
         return cube_legend(legend, self._cube_structure, self._samples) if self.cubes else legend
 
     def sample_fields(self) -> tuple[SampleField, ...]:
         """Return a field for each label of the folder's images, such as a class or an age."""
         from quorum.data.datasets.folder.samples import case_fields
 
-        fields = case_fields(self._description.cases[0])
+        fields = case_fields(self.data_set.cases[0])
         if not self.cubes:
             return fields
         names = SampleField("reader_names", TEXT, (), "", "those who marked it, in their order")
@@ -279,7 +276,7 @@ class FolderSource(FolderSettings, CaseSource):
         from quorum.data.datasets.folder.lesions import list_lesions
         from quorum.data.datasets.folder.samples import list_folder
 
-        samples = list_folder(self._description)
+        samples = list_folder(self.data_set)
         if self.splits_file:
             samples = self.splits_file.assign(samples)
         if not self.cubes:
@@ -292,7 +289,7 @@ class FolderSource(FolderSettings, CaseSource):
         from quorum.data.datasets.folder.lesions import choose_structure
 
         assert self.cubes
-        return choose_structure(self._description.legend, self.cubes.structure)
+        return choose_structure(self.data_set.legend, self.cubes.structure)
 
     @functools.cached_property
     def _lesion_reader(self) -> LesionReader:
@@ -309,15 +306,11 @@ class FolderSource(FolderSettings, CaseSource):
         )
         return UsedFiles(FolderSize(*size), elsewhere)
 
-    @functools.cached_property
-    def _description(self) -> FolderDescription:
-        return self._describe(threads=1)
+    def _state(self, threads: int) -> StatedDataSet:
+        from quorum.folders.door import state
+        from quorum.folders.purposes.training import ForCubes, ForTraining
 
-    def _describe(self, threads: int) -> FolderDescription:
-        from quorum.data.datasets.folder.lesions import describe_cts
-        from quorum.folders.description import describe_folder
-
-        if self.cubes:
-            return describe_cts(self.require_root(), self, self.cubes.structure, threads)
-        description = describe_folder(self.require_root(), self, threads=threads)
-        return description.scaled_like(self.inherited_channels)
+        purpose = (
+            ForCubes(self.cubes.structure) if self.cubes else ForTraining(self.inherited_channels)
+        )
+        return state(self.require_root(), purpose, self, threads)

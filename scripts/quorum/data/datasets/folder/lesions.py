@@ -1,6 +1,6 @@
 """List the lesions in a folder of CTs, and read each for its cube."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -11,13 +11,10 @@ import numpy as np
 from quorum.agreement.voting import votes_for_majority
 from quorum.cases.as_scan import to_scan
 from quorum.cases.case import FolderCase
-from quorum.cases.reading import CaseMasks, open_scans, read_channels, read_masks, repairs_of
+from quorum.cases.loading import LoadedCase, load_case
+from quorum.cases.reading import CaseMasks
 from quorum.cases.settings import (
     SETTINGS_FILE,
-    FolderSettings,
-    OpenQuestionError,
-    UnclearRolesError,
-    read_settings,
 )
 from quorum.config.samples import MAX_CUBE_SIDE_VOX, LesionSelectionConfig, SamplesConfig
 from quorum.config.types import Shape
@@ -27,13 +24,9 @@ from quorum.core.errors import Dropped, DropReason, InputError, check_name
 from quorum.core.logs import LOG, progress
 from quorum.data.samples.lesion import AnnotatedLesion
 from quorum.data.samples.sample import MAX_READERS, WHOLE_SCAN, ListedSample
-from quorum.folders.described import FolderDescription
-from quorum.folders.description import describe_folder
-from quorum.folders.masks.numbered_lesions import are_labels_numbers, numbered_names
-from quorum.folders.parsers.declarations import read_declaration
 from quorum.images.geometry import Geometry
 from quorum.images.instances import Instance, match_instances
-from quorum.images.legend import HU, UNNAMED_STRUCTURE, Legend, Structure
+from quorum.images.legend import Legend, Structure
 from quorum.images.lesions import MarkedLesion, match_readers
 from quorum.images.mask import Mask
 from quorum.images.scans import Scan
@@ -44,8 +37,6 @@ from quorum.images.whole_series import axial_array
 _CUBE_MARGIN_MM = 12
 _MIN_CUBE_SIDE_VOX = 40
 _CUBE_SIDE_STEP_VOX = 8
-
-_WHOLE_IMAGES = "train on whole images instead: leave out --study cubes"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -67,60 +58,6 @@ class ScanLesions(NamedTuple):
     """Those who read the scan, also if they marked nothing."""
     lesions: list[MarkedLesion]
     masks: CaseMasks
-
-
-def describe_cts(
-    root: Path, settings: FolderSettings, structure: str | None, threads: int
-) -> FolderDescription:
-    """Describe a folder to cut cubes from. Labels or names that only number lesions are joined.
-
-    Args:
-        root: The folder.
-        settings: What overrides its files, and its quorum.yaml.
-        structure: The lesions' structure, if the user has named it.
-        threads: Number of cases to read at a time.
-
-    Raises:
-        InputError: If its files leave something open, or aren't CT volumes with masks.
-    """
-
-    def describe_joined(rules: Mapping[str, str | None]) -> FolderDescription:
-        joined = settings.overridden_by(FolderSettings(structures=dict(rules)))
-        description = describe_folder(root, joined, threads=threads)
-        origin = "a guess that the masks number the lesions; to correct it, list `structures`"
-        return replace(description, origins={**description.origins, "structures": origin})
-
-    given = read_settings(root, settings)
-    declared = read_declaration(root)
-    if given.instances is None:
-        # Either way, there is a cube for each lesion, so the question isn't asked.
-        settings = settings.replace(instances=declared.has_instances)
-    are_declared = given.instances or given.structures or declared.structures
-    try:
-        description = describe_folder(root, settings, threads=threads)
-    except (OpenQuestionError, UnclearRolesError) as question:
-        # Both can come from labels that seem swapped, or that seem to count objects.
-        if are_declared:
-            raise
-        try:
-            description = describe_joined({UNNAMED_STRUCTURE: None})
-        except InputError:
-            raise question from None
-        _require_cts(description)
-        if not are_labels_numbers(description.cases, root):
-            raise
-        return description
-
-    _require_cts(description)
-    structures = description.structures
-    if are_declared or len(structures) == 1 or structure in [each.name for each in structures]:
-        return description
-    if rules := numbered_names(structures):
-        return describe_joined(rules)
-    are_unnamed = not any(each.has_own_name for each in structures)
-    if are_unnamed and are_labels_numbers(description.cases, root):
-        return describe_joined({UNNAMED_STRUCTURE: None})
-    return description
 
 
 def choose_structure(legend: Legend, name: str | None) -> Structure:
@@ -221,16 +158,15 @@ def choose_cube(listed: Sequence[ListedSample], spacing_mm: float) -> Shape:
     return z, y, x
 
 
-def find_case_lesions(
-    case: FolderCase, structure: str, root: Path, series: Sequence[Scan] = ()
-) -> ScanLesions:
+def find_case_lesions(loaded: LoadedCase, structure: str) -> ScanLesions:
     """Return a case's matched lesions; raise `Dropped` if it has none that could be cut out."""
+    case = loaded.case
     if not case.masks:
         raise Dropped(
             "no mask",
             "the case has only a class label, and no mask that shows where its lesions are",
         )
-    masks = read_masks(case, root, series)
+    masks = loaded.masks
     if 1 in masks.geometry.shape:
         raise Dropped(
             "2D image",
@@ -304,16 +240,15 @@ class LesionReader:
         case = listed.recipe_as(LesionCase)
         if self._last is None or self._last[0] != case.name:
             self._last = None  # Memory holds one scan.
-            series = open_scans(case, self._root)
-            if repairs := repairs_of(series):
+            loaded = load_case(case, self._root)
+            if repairs := loaded.repairs:
                 LOG.warning(
                     "warning: the DICOM series of %s is used, but has irregularities: %s",
                     listed.sample_id,
                     repairs,
                 )
-            found = find_case_lesions(case, case.structure, self._root, series)
-            image = read_channels(case, self._root, series)
-            scan = to_scan(case, image, repairs)
+            found = find_case_lesions(loaded, case.structure)
+            scan = to_scan(case, loaded.image, repairs)
             self._last = case.name, scan, found
         _, scan, found = self._last
 
@@ -341,52 +276,19 @@ def _match_objects(readers: Sequence[Sequence[Instance]], structure: str) -> lis
     return lesions
 
 
-def _require_cts(description: FolderDescription) -> None:
-    description.require_cases()
-    channels = description.channels
-    expected = (
-        "3D CT volumes with masks, because --study cubes trains on small volumes (cubes) that it "
-        "cuts around each lesion in a CT"
-    )
-    if description.legend.object_kind == "boxes":
-        raise InputError(
-            "your data folder has boxes as its annotations, and no masks", expected, _WHOLE_IMAGES
-        )
-    if all(survey.shape_vox[0] == 1 for survey in description.surveys.values()):
-        raise InputError("your data folder has 2D images", expected, _WHOLE_IMAGES)
-    if len(channels) != 1:
-        raise InputError(
-            f"the images have {len(channels)} channels (such as MR sequences or colours), but a CT "
-            "has one",
-            expected,
-            _WHOLE_IMAGES,
-        )
-    if channels[0].unit != HU:
-        raise InputError(
-            f"the images don't seem to be CT: their values are {channels[0].unit}, and not HU",
-            expected,
-            f"{_WHOLE_IMAGES}. If they are CT, add `channels: {{CT: HU}}` to {SETTINGS_FILE} in "
-            "your data folder",
-        )
-    if not description.has_spacing:
-        raise InputError("the images have no voxel size in their files", expected, _WHOLE_IMAGES)
-    if not description.structures:
-        raise InputError("your data folder has no masks", expected, _WHOLE_IMAGES)
-
-
 def _list_scan(
     scan: ListedSample, structure: str, selection: LesionSelectionConfig, root: Path
 ) -> list[ListedSample]:
     if scan.dropped:
         raise Dropped(*scan.dropped)
     case = scan.recipe_as(FolderCase)
-    readers, lesions, masks = find_case_lesions(case, structure, root)
+    readers, lesions, masks = find_case_lesions(load_case(case, root), structure)
     if len(readers) > MAX_READERS:
         raise InputError(
             f"a scan has masks of {len(readers)} readers",
             f"at most {MAX_READERS} readers per scan with --study cubes",
-            f"{_WHOLE_IMAGES}. Or use only some readers, by naming them in the path pattern of "
-            "your masks: --masks '{reader,ann|bob}/{case}.nii.gz' selects ann and bob",
+            f"{advice.WHOLE_IMAGES}. Or use only some readers, by naming them in the path pattern "
+            "of your masks: --masks '{reader,ann|bob}/{case}.nii.gz' selects ann and bob",
         )
     samples = []
     for number, lesion in enumerate(lesions):

@@ -1,4 +1,4 @@
-"""Turn the cases of a described folder into samples."""
+"""Turn the cases of a stated data set into samples."""
 
 from collections.abc import Iterable
 from dataclasses import replace
@@ -9,22 +9,17 @@ import pandas as pd
 from numpy.typing import ArrayLike
 
 from quorum.cases.case import FolderCase
+from quorum.cases.data_set import StatedDataSet
+from quorum.cases.loading import LoadedCase, load_case
 from quorum.cases.reading import (
     CaseImage,
     CaseMasks,
-    open_scans,
-    read_channels,
-    read_masks,
-    repairs_of,
 )
-from quorum.cases.targets import read_target
 from quorum.core.arrays import MAX_NAMED_READERS, Array, BoolArray, reader_dtype
 from quorum.core.errors import Dropped, InputError
 from quorum.core.logs import LOG
 from quorum.data.samples.fields import CT_IMAGE, TARGET, TEXT, SampleField, target_fields
 from quorum.data.samples.sample import ListedSample, Sample
-from quorum.folders.described import FolderDescription
-from quorum.folders.issues.acquisition import with_acquisition
 from quorum.images.intensities import (
     channel_scales,
     loses_values,
@@ -40,13 +35,13 @@ from quorum.spreadsheets.personal_columns import identifying_columns
 _MAX_SHARE_WITHOUT_IMAGE = 0.01
 
 
-def list_folder(description: FolderDescription) -> list[ListedSample]:
+def list_folder(data_set: StatedDataSet) -> list[ListedSample]:
     """Return one sample per case, including the excluded ones.
 
     Raises:
         InputError: If there are more readers than a sample can have.
     """
-    readers = description.readers
+    readers = data_set.legend.readers
     if len(readers) > MAX_NAMED_READERS:
         raise InputError(
             f"the masks come from {len(readers)} readers",
@@ -54,12 +49,10 @@ def list_folder(description: FolderDescription) -> list[ListedSample]:
             "use only some readers, by naming them in the path pattern of your masks: for example, "
             "--masks '{reader,ann|bob}/{case}.nii.gz' selects ann and bob",
         )
+    cases, issues = data_set.cases, data_set.issues
     rarest_first = sorted(
-        description.legend.findings,
-        key=lambda name: sum(case.labels[name] == 1 for case in description.cases),
+        data_set.legend.findings, key=lambda name: sum(case.labels[name] == 1 for case in cases)
     )
-    cases = description.without_disputes(description.cases)
-    cases = [with_acquisition(case, description.surveys[case.name]) for case in cases]
     # A subgroup of one patient would be named after them.
     personal = identifying_columns(
         pd.DataFrame([case.labels for case in cases]), pd.Series([case.patient for case in cases])
@@ -68,13 +61,13 @@ def list_folder(description: FolderDescription) -> list[ListedSample]:
         replace(
             to_listed(case),
             strata=next((name for name in rarest_first if case.labels[name] == 1), None),
-            duplicate_group=description.duplicate_groups.get(case.name),
+            duplicate_group=issues.duplicate_groups.get(case.name),
             covariates={name: value for name, value in case.labels.items() if name not in personal},
-            is_private=description.is_private,
-            is_sparse=case.name in description.sparse_cases,
-            dropped=description.left_out.get(case.name, case.dropped),
+            is_private=data_set.is_private,
+            is_sparse=case.name in issues.sparse_cases,
+            dropped=issues.left_out.get(case.name, case.dropped),
         )
-        for case in (*cases, *description.excluded)
+        for case in (*cases, *data_set.excluded)
     ]
 
 
@@ -117,9 +110,8 @@ def read_case(case: FolderCase, root: Path, checked_series: ScanIndex) -> Sample
     Raises:
         Dropped: If a file is unusable, or the files don't fit together.
     """
-    scans = open_scans(case, root, checked_series)
-    image = read_channels(case, root, scans)
-    masks = read_masks(case, root, scans)
+    loaded = load_case(case, root, checked_series)
+    image, masks = loaded.image, loaded.masks
     label_map = to_label_map(masks, case.legend)
     _require_values(image.values, label_map.values > 0)
     if masks.ignored is not None:
@@ -161,9 +153,9 @@ def read_case(case: FolderCase, root: Path, checked_series: ScanIndex) -> Sample
             for channel, read, stored in channels
             if loses_values(read, stored, is_segmented)
         ),
-        repairs=repairs_of(scans),
+        repairs=loaded.repairs,
     )
-    return _with_target(sample, case, image, root) if case.target_image else sample
+    return _with_target(sample, loaded) if case.target_image else sample
 
 
 def to_label_map(masks: CaseMasks, legend: Legend) -> LabelMap:
@@ -195,15 +187,15 @@ def _image_sample(case: FolderCase, image: CaseImage) -> Sample:
     )
 
 
-def _with_target(sample: Sample, case: FolderCase, image: CaseImage, root: Path) -> Sample:
+def _with_target(sample: Sample, loaded: LoadedCase) -> Sample:
     """Return a sample with the `target_fields`. Where the target has no value, it is `ignored`.
 
     Raises:
         Dropped: If the target is unusable, or has another grid or other channels than it should.
     """
+    case, image, target = loaded.case, loaded.image, loaded.target
     assert case.target_image
     channels = case.target_image.channels
-    target = read_target(case, root, image.geometry)
     if len(target.values) != len(channels):
         detail = f"the target has {len(target.values)} channels, but most have {len(channels)}"
         raise Dropped("other channels", detail)

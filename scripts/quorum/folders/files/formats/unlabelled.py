@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from pathlib import Path, PurePosixPath
 from typing import NamedTuple
 
+from quorum.cases.model_input import UNNAMED_CHANNEL
 from quorum.core.errors import InputError
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery
 from quorum.folders.files.formats.nnunet import CHANNEL_NUMBER
@@ -15,9 +16,6 @@ from quorum.folders.files.series_channels import OTHER_CHANNELS
 from quorum.images.dicom.series_info import VOLUME_MARK
 from quorum.images.image_files import read_header
 from quorum.names.files import SEPARATORS, image_stem, shared_folders, unique_plain_names
-
-UNNAMED_CHANNEL = "image"
-"""What training calls the only channel of images that don't name it."""
 
 _FIRST_CHANNEL = "_0000"
 # ASSUME: a channel's name has at most this many words, as `T1_post_fs` does (choice).

@@ -11,9 +11,9 @@ from typing import IO, NamedTuple
 import numpy as np
 from markupsafe import Markup
 
-from quorum.cases import reading as folder_reading
 from quorum.cases.as_scan import mask_on_grid
 from quorum.cases.case import FolderCase
+from quorum.cases.loading import load_case
 from quorum.cases.reading import CaseImage
 from quorum.cases.writing import NewMask
 from quorum.chest.positions import position_in_scan
@@ -188,8 +188,8 @@ class _ReadScan(ImageResult):
 
     def _write_masks(self, folder: Path, name: str, outputs: Outputs) -> None:
         """Write the findings on the grid of the image's files, with their numbers as labels."""
-        scans = folder_reading.open_scans(self.case, self.root)
-        grid = folder_reading.read_grid(self.case, scans).geometry
+        loaded = load_case(self.case, self.root)
+        grid = loaded.grid.geometry
         if grid.nifti and grid.nifti.is_sheared:
             # The findings are placed on the upright grid, which the sform doesn't describe.
             grid = grid.with_nifti(None)
@@ -199,7 +199,7 @@ class _ReadScan(ImageResult):
                 structure = Structure(f"finding {finding.rank}", (finding.rank,), finding.rank)
                 mask = mask_on_grid(nodule.mask, nodule.geometry, grid)
                 masks.append(NewMask.of(structure, mask))
-        scan = scans[0] if scans else None
+        scan = loaded.scans[0] if loaded.scans else None
         files = MaskFiles(name, grid, ".nii.gz", scan, outputs.dicom)
         files.write(folder, Legend(structures=tuple(mask.structure for mask in masks)), masks)
 

@@ -51,12 +51,11 @@ class PraNetSource(CaseSource):
     def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
         """Return the training images."""
         from quorum.data.datasets.folder.samples import list_folder
-        from quorum.folders.description import describe_folder
 
         settings = FolderSettings.parse(_LAYOUT, "the layout of PraNet's bundle")
-        description = describe_folder(self._training_folder(), settings)
-        self._legend = description.legend
-        return list_folder(description)
+        data_set = self.state_folder(self._training_folder(), settings)
+        self._legend = data_set.legend
+        return list_folder(data_set)
 
     def editable_files(self, listed: ListedSample) -> list[Path]:
         """Return the files of a sample's image and mask."""

@@ -2,7 +2,7 @@
 
 import re
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
@@ -10,12 +10,10 @@ from typing import NamedTuple
 import pandas as pd
 
 from quorum.cases.case import ONLY_READER, FolderCase, MaskSource
+from quorum.cases.patterns import names_match
 from quorum.core.errors import DropReason, InputError
-from quorum.folders.file_table import FolderQuery
-from quorum.folders.files.dicom_index import DicomIndex, index_folder
-from quorum.folders.files.dicom_masks import segment_rows
-from quorum.folders.files.grouping import mask_source
-from quorum.folders.masks.segments import fill_absent, match_segment
+from quorum.folders.door import state
+from quorum.folders.purposes.series import ForSeries
 from quorum.images.legend import RELATIVE, Channel, Legend, Structure
 from quorum.names.files import plain_name
 from quorum_other_modalities.datasets.brain.regions import REGIONS
@@ -47,7 +45,6 @@ _LEGEND = Legend(
     structures=tuple(Structure(region.name, region.labels) for region in REGIONS),
     readers=(ONLY_READER,),
 )
-_SEGMENT_PATTERNS = {region.name: region.segment_pattern for region in REGIONS}
 
 
 class _Examination(NamedTuple):
@@ -115,15 +112,14 @@ def _nifti_case(examination: _Examination, files_by_ending: Mapping[str, str]) -
 
 def _dicom_cases(root: Path) -> list[FolderCase]:
     """Return a case for each examination among UPENN-GBM's DICOM series in a folder."""
-    index = index_folder(FolderQuery(root))
-    files_by_series = index.images.groupby("series_uid")["path"].agg(tuple).to_dict()
     cases = []
-    for examination, series_by_channel in _series_by_examination(index).items():
-        uids = [series_by_channel[name][0] for name in _CHANNELS if name in series_by_channel]
+    stated = state(root, ForSeries())
+    for examination, series_by_channel in _series_by_examination(stated.cases).items():
+        series = [series_by_channel[name][0] for name in _CHANNELS if name in series_by_channel]
         # The mask belongs to the t1 series, which is the first of `_CHANNELS`.
-        segments = _best_segments(index, uids[0], root) if "t1" in series_by_channel else []
+        segments = _best_segments(series[0]) if "t1" in series_by_channel else []
         dropped: DropReason | None
-        if any(len(channel_uids) > 1 for channel_uids in series_by_channel.values()):
+        if any(len(of_channel) > 1 for of_channel in series_by_channel.values()):
             dropped = DropReason(
                 "unclear channels",
                 "the examination has several series with the same MR contrast",
@@ -134,26 +130,26 @@ def _dicom_cases(root: Path) -> list[FolderCase]:
         case = FolderCase(
             name=examination.name,
             patient=examination.patient,
-            images=tuple(uids),
-            series_files=tuple(files_by_series[uid] for uid in uids),
+            images=tuple(each.images[0] for each in series),
+            series_files=tuple(each.series_files[0] for each in series),
             masks=tuple(segments),
             legend=_LEGEND,
             dropped=dropped,
         )
-        # A tumour without an enhancing part has no such segment.
-        cases.append(fill_absent(case, _LEGEND.structures))
+        cases.append(case)
     return cases
 
 
-def _series_by_examination(index: DicomIndex) -> dict[_Examination, dict[str, list[str]]]:
-    """Return the UIDs of each examination's series, by the channel that they show."""
-    series: defaultdict[_Examination, dict[str, list[str]]] = defaultdict(dict)
-    for row in index.images.drop_duplicates("series_uid").sort_values("series_uid").itertuples():
-        if channel := _channel_of(str(row.description)):
-            name = plain_name(f"{row.patient_id}_{row.study_date}")
-            series_by_channel = series[_Examination(name, row.patient_id)]
-            series_by_channel.setdefault(channel, []).append(row.series_uid)
-    return series
+def _series_by_examination(
+    all_series: Iterable[FolderCase],
+) -> dict[_Examination, dict[str, list[FolderCase]]]:
+    """Return each examination's series, by the channel that they show."""
+    grouped: defaultdict[_Examination, dict[str, list[FolderCase]]] = defaultdict(dict)
+    for series in all_series:
+        if channel := _channel_of(str(series.labels["description"])):
+            name = plain_name(f"{series.patient}_{series.labels['study_date']}")
+            grouped[_Examination(name, series.patient)].setdefault(channel, []).append(series)
+    return grouped
 
 
 def _channel_of(description: str) -> str | None:
@@ -166,17 +162,24 @@ def _channel_of(description: str) -> str | None:
     return None
 
 
-def _best_segments(index: DicomIndex, series_uid: str, root: Path) -> list[MaskSource]:
-    """Return the segments in a series' best mask file: a radiologist's rather than a network's."""
-    masks = index.masks[index.masks["series_uid"] == series_uid]
-    is_by_network = ~masks["description"].fillna("").str.contains("radiologist", case=False)
-    ranked = masks.assign(is_by_network=is_by_network).sort_values(["is_by_network", "path"])
-    return [
-        replace(match, reader=ONLY_READER)
-        for path in ranked["path"].head(1)
-        for row in segment_rows(index.files[path], root)
-        for match in match_segment(mask_source(row, root), _SEGMENT_PATTERNS)
+def _best_segments(series: FolderCase) -> list[MaskSource]:
+    """Return the regions in a series' best mask file: a radiologist's rather than a network's."""
+    if not series.masks:
+        return []
+    best = min(series.masks, key=lambda mask: ("radiologist" not in mask.reader.lower(), mask.path))
+    segments = [
+        replace(mask, reader=ONLY_READER) for mask in series.masks if mask.path == best.path
     ]
+    regions = [
+        replace(segment, structure=region.name)
+        for segment in segments
+        for region in REGIONS
+        if names_match(region.segment_pattern, segment.structure)
+    ]
+    # A tumour without an enhancing part has no such segment.
+    present = {mask.structure for mask in regions}
+    absent = [region.name for region in REGIONS if present and region.name not in present]
+    return regions + [replace(regions[-1], structure=name, values=()) for name in absent]
 
 
 def _why_incomplete(present: set[str]) -> DropReason | None:

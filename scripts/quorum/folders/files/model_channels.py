@@ -25,7 +25,7 @@ def with_known_order(
     """Return a case, which is `dropped` if the order of its channels would have to be assumed.
 
     Args:
-        case: From `list_images`.
+        case: A new image.
         legend: The model's.
         declared: What the case's folder calls its channels, in their order; empty if it doesn't.
         is_numbered: Whether only the numbers of its files have paired them with the channels.

@@ -2,22 +2,20 @@
 
 import math
 from collections import defaultdict
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from quorum.cases.case import FolderCase
-from quorum.cases.settings import read_settings
+from quorum.cases.case import NO_POINTS, FolderCase
 from quorum.core.errors import DropReason, InputError
 from quorum.core.facts import joined
 from quorum.core.logs import LOG
+from quorum.folders.file_table import FolderQuery
+from quorum.folders.tables.given_tables import case_rows, cases_named
 from quorum.images.points import Point
 from quorum.pages.formatting import format_count
 from quorum.spreadsheets.columns import IMAGE_COLUMNS, find_column
-from quorum.spreadsheets.reading import StatedEncoding, sniff_csv
-
-NO_POINTS = "no points"
-"""Why a scan is excluded that a table of points doesn't name."""
+from quorum.spreadsheets.reading import sniff_csv
 
 _LPS_COLUMNS = ("x_lps_mm", "y_lps_mm", "z_lps_mm")
 _RAS_COLUMNS = ("x_ras_mm", "y_ras_mm", "z_ras_mm")
@@ -26,15 +24,18 @@ _EXPECTED = f"a CSV with the columns image, {', '.join(_LPS_COLUMNS)}, and a row
 
 
 def with_points(
-    cases: Sequence[FolderCase], root: Path, table: Path | None, clicks_lps_mm: Sequence[Point]
+    cases: Sequence[FolderCase],
+    query: FolderQuery,
+    table: Path | None,
+    clicks_lps_mm: Sequence[Point],
 ) -> list[FolderCase]:
     """Return the cases with their points, if any are given. A case that gets none is excluded.
 
     Rows that can't be used are logged, each with its line and the reason.
 
     Args:
-        cases: From `list_images`.
-        root: From `root_of`.
+        cases: The new images.
+        query: Their folder.
         table: A CSV with a row per point. Its column `image` has a scan's name, path or UID.
         clicks_lps_mm: Instead of a table, the points of a single scan.
 
@@ -53,7 +54,7 @@ def with_points(
         )
     if table is None:
         return [replace(case, points_lps_mm=tuple(clicks_lps_mm)) for case in cases]
-    points_of = _read_points(table, cases, root)
+    points_of = _read_points(table, cases, query)
     no_points = DropReason(
         NO_POINTS, f"the table of lesion positions, {table.name}, has no usable row for this image"
     )
@@ -65,8 +66,10 @@ def with_points(
     ]
 
 
-def _read_points(path: Path, cases: Sequence[FolderCase], root: Path) -> dict[str, list[Point]]:
-    file = sniff_csv(path, StatedEncoding.of_folder(read_settings(root).encoding))
+def _read_points(
+    path: Path, cases: Sequence[FolderCase], query: FolderQuery
+) -> dict[str, list[Point]]:
+    file = sniff_csv(path, query.encoding)
     if file is None:
         raise InputError(
             f"{path} can't be read as a CSV",
@@ -78,12 +81,14 @@ def _read_points(path: Path, cases: Sequence[FolderCase], root: Path) -> dict[st
         what = f"{path} has the columns {joined(file.columns)}, and none names the scan"
         raise InputError(what, _EXPECTED, "rename the column with the scans' names to `image`")
     axes, signs = _coordinate_columns(path, file.columns)
-    names_of = _names_by_alias(cases, root)
+    table = file.read()[[image_column, *axes]]
+    scans = case_rows(cases, query.root, has_patients=False)
+    names_of = cases_named(scans, table[image_column], query.root)
 
     points_of: dict[str, list[Point]] = defaultdict(list)
     left_out: dict[str, list[str]] = defaultdict(list)
-    for line, image, *cells in file.read()[[image_column, *axes]].itertuples():
-        names = names_of.get(image.replace("\\", "/").removeprefix("./").rstrip("/"), [])
+    for line, image, *cells in table.itertuples():
+        names = names_of.get(line, [])
         if len(names) > 1:
             what = (
                 f"line {line} of {path} has the image {image}, which may be any of {joined(names)}"
@@ -103,10 +108,9 @@ def _read_points(path: Path, cases: Sequence[FolderCase], root: Path) -> dict[st
 
     if not points_of:
         faults = "".join(f"; {reason}: {joined(rows)}" for reason, rows in left_out.items())
-        scans = joined(case.name for case in cases)
         raise InputError(
             f"the table of lesion positions {path} has no usable point{faults}",
-            f"rows with three coordinates in mm, and the name of an image such as {scans}",
+            f"rows with three coordinates in mm, and the name of an image such as {joined(scans)}",
             "correct these rows in the CSV that you passed as --points",
         )
     for reason, rows in left_out.items():
@@ -135,20 +139,6 @@ def _coordinate_columns(path: Path, columns: Collection[str]) -> tuple[Sequence[
         f"DICOM and ITK, or to {', '.join(_RAS_COLUMNS)} if they are those of NIfTI and 3D "
         "Slicer's display",
     )
-
-
-def _names_by_alias(cases: Sequence[FolderCase], root: Path) -> Mapping[str, list[str]]:
-    """Return the cases that each name, UID, or end of the path of a file or series may mean."""
-    names_of: dict[str, list[str]] = defaultdict(list)
-    for case in cases:
-        aliases = set(case.images)
-        if case.images:
-            path = (root / case.series_files[0][0]).parent if case.is_series else case.images[0]
-            parts = Path(path).absolute().parts
-            aliases |= {Path(*parts[start:]).as_posix() for start in range(len(parts))}
-        for alias in aliases:
-            names_of[alias].append(case.name)
-    return names_of | {case.name: [case.name] for case in cases}
 
 
 def _parse_point(cells: Sequence[str], signs: Point) -> Point | None:

@@ -1,0 +1,48 @@
+"""The one way in: from whatever a user gives to a stated data set."""
+
+from pathlib import Path
+from typing import NamedTuple, Protocol
+
+from quorum.cases.data_set import StatedDataSet
+from quorum.cases.settings import FolderSettings, read_settings
+
+
+class Given(NamedTuple):
+    """What a user gives.
+
+    Attributes:
+        location: A folder, an image's file, or a table.
+        root: That folder, or the one that holds the file.
+        settings: Its quorum.yaml, with what overrides that.
+        threads: Number of cases to read at a time.
+    """
+
+    location: Path
+    root: Path
+    settings: FolderSettings
+    threads: int
+
+
+class Purpose(Protocol):
+    """What a command needs of a user's files. Each module of `purposes` has one."""
+
+    def state(self, given: Given) -> StatedDataSet:
+        """Decide all that the files leave open for this purpose, or ask."""
+
+
+def state(
+    location: Path, purpose: Purpose, settings: FolderSettings | None = None, threads: int = 2
+) -> StatedDataSet:
+    """Return what a user's files mean. Whoever gets the result has nothing left to guess.
+
+    Args:
+        location: A folder, an image's file, or a table.
+        purpose: What the files are for.
+        settings: What overrides the files, and the quorum.yaml in their folder.
+        threads: Number of cases to read at a time.
+
+    Raises:
+        InputError: If the files leave something open. The message has the lines that settle it.
+    """
+    root = location.parent if location.is_file() else location
+    return purpose.state(Given(location, root, read_settings(root, settings), threads))
