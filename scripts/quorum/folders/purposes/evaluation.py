@@ -16,7 +16,9 @@ from quorum.folders.files.model_cases import image_cases
 from quorum.folders.files.series_channels import OTHER_CHANNELS
 from quorum.folders.issues.checks import SCATTERED_OBJECTS
 from quorum.folders.lesion_scans import describe_cts
+from quorum.folders.parsers.declarations import read_declaration
 from quorum.folders.summary import label_warnings, list_facts, shared_warnings
+from quorum.folders.trained_labels import describe_as_trained
 from quorum.images.duplicates import join_duplicates
 from quorum.images.legend import Legend
 
@@ -28,11 +30,13 @@ class ForEvaluation:
     Attributes:
         model: What the model takes.
         mask_legend: That of the segmenter of whole images, if there is one.
+        model_name: That segmenter's, as in the setting `structures_of`.
         cube_structure: What the model segments, if it is one of cubes.
     """
 
     model: ModelInput
     mask_legend: Legend | None = None
+    model_name: str = ""
     cube_structure: str | None = None
 
     def state(self, given: Given) -> StatedDataSet:
@@ -73,7 +77,22 @@ class ForEvaluation:
             # Otherwise they are plain masks, in which all objects would count as one.
             if SCATTERED_OBJECTS not in description.warnings:
                 return description
+        if self.mask_legend and self._may_have_trained_labels(given):
+            return describe_as_trained(describe, settings, self.mask_legend)
         return describe(settings)
+
+    def _may_have_trained_labels(self, given: Given) -> bool:
+        """Return whether the model knows its labels' values, and nothing says what these mean."""
+        assert self.mask_legend
+        structures = self.mask_legend.structures
+        has_values = bool(structures) and all(structure.values for structure in structures)
+        return has_values and not (
+            self.mask_legend.object_kind
+            or given.settings.instances
+            or given.settings.structures
+            or self.model_name in (given.settings.structures_of or {})
+            or read_declaration(given.root).structures
+        )
 
 
 def _fit_to_model(folder: FolderDescription, model: ModelInput) -> list[FolderCase]:

@@ -84,6 +84,8 @@ def match_structures(
     matches = matching.match_by_names(folder.settings.structures or dict.fromkeys(names), known)
     if len(known) == len(names) == 1 and UNNAMED_STRUCTURE in (*known, *names):
         matches = {names[0]: (known[0],)}
+    elif not any(output.has_own_name for output in outputs):
+        matches = _match_by_labels(folder.legend.structures, outputs) or matches
     user_rules = (folder.settings.structures_of or {}).get(model.name)
     matches = matching.overridden(matches, _match_user_rules(user_rules or {}, names, outputs))
     matches = {name: keys for name, keys in matches.items() if keys and name in names}
@@ -141,6 +143,14 @@ def match_object_kind(folder: StatedDataSet, model: SegmenterDescription) -> Obj
             f"{SETTINGS_FILE}",
         )
     return of_folder if of_model == "instances" else of_model
+
+
+def _match_by_labels(structures: Sequence[Structure], outputs: Sequence[Structure]) -> Matches:
+    """Return the output of each structure, if both have the very same labels."""
+    output_of = {output.values: output.name for output in outputs}
+    if sorted(output_of) != sorted(structure.values for structure in structures):
+        return {}
+    return {structure.name: (output_of[structure.values],) for structure in structures}
 
 
 def _match_user_rules(

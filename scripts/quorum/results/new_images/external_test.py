@@ -102,9 +102,11 @@ def state_for(
         InputError: If its files leave something open, or it has no usable case.
     """
     predictor, at_points = models.predictor, models.at_points
+    segmenter = predictor.segmenter.model if predictor.segmenter else None
     purpose = ForEvaluation(
         model_input(predictor.models[0]),
-        mask_legend=predictor.segmenter.model.legend if predictor.segmenter else None,
+        mask_legend=segmenter.legend if segmenter else None,
+        model_name=segmenter.name if segmenter else "",
         cube_structure=at_points.model.structures[0] if at_points else None,
     )
     return state(root, purpose, with_registration_of(predictor.models, settings), threads)
