@@ -9,6 +9,7 @@ from collections.abc import Iterable, Sequence
 import pandas as pd
 
 from quorum.names.files import published_part
+from quorum.spreadsheets.cells import is_missing
 from quorum.spreadsheets.reading import column_name
 
 _ID = "(id|uid|no|nr|num|number|nummer|code|key|identifier)"
@@ -78,6 +79,18 @@ _NO_PATIENT_COLUMNS = (
     f"\\d*{_ID}?",
     "age.*|.*date|year",
 )
+# The last word of a header such as `diameter_mm`, `ldh (U/l)` or `area [µm²]`.
+_UNIT = (
+    "[cmµμun]?m[23²³]?|[mµμud]?l|cc|[kmµμunp]?g|lbs?|[mµμun]?mol|mmhg|k?pa|hu|[cm]?gy|[km]?bq|m?s"
+    "|sec(ond)?s?|min(ute)?s?|h|hours|days|weeks|months|years|yrs|px|pixels|voxels|bpm|deg(rees)?"
+    "|%|pct|percent"
+)
+# Any word of a header, such as `bmi`, `tumorsize` or `diametermm`.
+_QUANTITY = re.compile(
+    "([a-z]*(size|diameter|volume|length|width|height|depth|thickness|weight|score|density)"
+    "|diam|vol|radius|area|perimeter|bmi|dose|count|duration|survival|intensity|mean|median|ratio"
+    f"|fraction|distance|pressure|temperature|concentration|psa|suv(max|mean)?)({_UNIT})?"
+)
 _MIN_UNNAMED_IDS = 6
 _PART = re.compile(r"train|test|fold\d+")
 
@@ -134,6 +147,8 @@ def repeats_like_an_id(column: pd.Series) -> bool:
     header = [str(column.name)]
     if num_values == len(cells) or find_column(header, _NO_PATIENT_COLUMNS):
         return False
+    if _is_measurement(header[0], cells):
+        return False
     are_many = num_values >= _MIN_UNNAMED_IDS
     are_few_each = num_values > min(len(cells) // 4, MAX_CATEGORIES)
     if find_column(header, _RECORD_COLUMNS):
@@ -146,6 +161,19 @@ def repeats_like_an_id(column: pd.Series) -> bool:
     return are_few_each and bool(
         (are_codes and are_many) or (are_numbered and num_values > MAX_CATEGORIES)
     )
+
+
+def _is_measurement(header: str, cells: pd.Series) -> bool:
+    """Return whether cells are numbers under a header that names a unit or a quantity."""
+    words = re.findall(r"[^\W_]+|%", header)
+    are_numbers = pd.to_numeric(cells[~cells.map(is_missing)], errors="coerce").notna().all()
+    if not (words and are_numbers) or re.fullmatch(_ID, words[-1]):
+        return False
+    if words == ["volume"]:
+        # It may be the scan that each slice is from.
+        return bool(2 * cells.nunique() > len(cells))
+    has_unit = len(words) > 1 and re.fullmatch(_UNIT, words[-1])
+    return bool(has_unit or any(map(_QUANTITY.fullmatch, words)))
 
 
 def _site_column(table: pd.DataFrame, patient: str | None) -> str | None:
