@@ -6,7 +6,7 @@ from quorum.cases.case import FolderCase
 from quorum.core.arrays import Array
 from quorum.core.errors import Dropped
 from quorum.inference.description import ModelDescription
-from quorum.names.spellings import plain_number
+from quorum.names.spellings import plain_number, spelled_as
 from quorum.spreadsheets.cells import is_missing
 
 
@@ -18,7 +18,7 @@ def clinical_columns(case: FolderCase, model: ModelDescription) -> dict[str, Arr
     """
     columns: dict[str, Array] = {}
     for name, categories in model.clinical.items():
-        text = str(case.labels[name])
+        text = spelled_as(str(case.labels[name]), categories)
         if text not in categories:
             text = "" if is_missing(text) else plain_number(text)
         if categories:

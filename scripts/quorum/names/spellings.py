@@ -3,7 +3,7 @@
 import re
 import unicodedata
 from collections import Counter
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 
 # The soft hyphen, and characters without a width, which come with text that was pasted.
 _INVISIBLE = re.compile("[\u00ad\u200b-\u200f\u2060\ufeff]")
@@ -70,6 +70,14 @@ def common_spellings(name: str) -> set[str]:
             spellings.update(separator.join(padded) for separator in ("", "_", "-", " ", "."))
     same = [text for text in spellings if person_key(text) == key]
     return {case for text in same for case in (text, text.lower(), text.upper(), text.title())}
+
+
+def spelled_as(name: str, known: Collection[str]) -> str:
+    """Return the one of the `known` names that a name is a spelling of, or else the name itself."""
+    if name in known:
+        return name
+    key = spelling_key(name)
+    return next((other for other in known if spelling_key(other) == key), name)
 
 
 def usual_spellings(

@@ -14,7 +14,7 @@ from quorum.core.tables import Row
 from quorum.metrics.bootstrap import SIGNIFICANCE_LEVEL
 from quorum.metrics.groups import MIN_GROUP_PATIENTS, difference_of_means, p_of_any_difference
 from quorum.names.files import natural_order
-from quorum.names.spellings import spelling_key
+from quorum.names.spellings import spelled_as
 from quorum.pages.formatting import digits_for, format_count, format_number
 
 GROUP_DIFFERENCES = "group_differences"
@@ -87,8 +87,7 @@ def choose_controls(
         InputError: If no column has one of the stated groups.
     """
     known = [group for groups in columns.values() for group in groups]
-    by_key = {spelling_key(group): group for group in known}
-    stated = [by_key.get(spelling_key(name), name) for name in stated]
+    stated = [spelled_as(name, known) for name in stated]
     for name in stated:
         check_name(name, known, "group", "after --control, name a group of your --subgroups file")
     groupings = []

@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 import numpy as np
+import pandas as pd
 import torch
 from torch import Tensor
 
@@ -22,6 +23,8 @@ from quorum.learning.training.batches import BatchSpec
 from quorum.learning.training.copies import to_device
 from quorum.learning.training.run_spec import CategoricalColumn, ClinicalColumn, NumericColumn
 from quorum.learning.training.store import Store
+from quorum.names.spellings import spelled_as
+from quorum.spreadsheets.cells import known_cells
 
 
 def add_positions(samples: SampleSet, settings: TrainingConfig, slices: Path | None) -> None:
@@ -142,7 +145,7 @@ def _fit_column(values: Array) -> ClinicalColumn:
     """Return the categories of a column (n,) of text, or the mean and spread of its numbers."""
     is_numeric = values.dtype.kind in "biuf"  # bool, int, unsigned or float
     if not is_numeric:
-        categories = {str(value) for value in values} - {""}
+        categories = set(known_cells(pd.Series(values)).dropna())
         return CategoricalColumn(values=tuple(sorted(categories)))
     numbers = values.astype(float)
     mean = float(np.nan_to_num(np.nanmean(numbers)))
@@ -153,7 +156,9 @@ def _fit_column(values: Array) -> ClinicalColumn:
 def _encode_column(values: Array, encoding: ClinicalColumn) -> Array:
     """Return a column (n,) as channels (n, channel): one-hot, or "is known" and the z-score."""
     if isinstance(encoding, CategoricalColumn):
-        one_hot: Array = values.astype(str)[:, None] == np.array(encoding.values, str)
+        texts, indices = np.unique(values.astype(str), return_inverse=True)
+        categories = np.array([spelled_as(text, encoding.values) for text in texts], str)
+        one_hot: Array = categories[indices, None] == np.array(encoding.values, str)
         return one_hot
     z_scores = (values.astype(float) - encoding.mean) / encoding.spread
     return np.stack([np.isfinite(z_scores), np.nan_to_num(z_scores)], 1)
