@@ -7,11 +7,14 @@ Example:
         --out-preview out/preview
 """
 
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Annotated
 
 from quorum.core.command_line import json_flag, run_step
 
+from quorum.cases.case import FolderCase
+from quorum.cases.statement_file import read_statement
 from quorum.core.errors import DiskError, InputError
 from quorum.core.logs import LOG
 from quorum.core.output_folders import atomic_folder
@@ -29,6 +32,7 @@ _NUM_IMAGES = 4
 def preview_masks(
     *,
     models: list[Path],
+    statement: Path | None = None,
     out_preview: Path,
     source: Annotated[SourceConfig, json_flag(DATASETS.parse)],
     threads: int = 1,
@@ -40,15 +44,16 @@ def preview_masks(
 
     Args:
         models: The `model.pt` of each run of one experiment.
+        statement: The JSON file of list_samples. Without it, the whole folder is read.
         out_preview: The folder to write, as `quorum predict` does. It is empty if no unlabelled
             image can be used.
         source: The configuration's block `source`.
         threads: Number of threads.
     """
     # A model of cubes needs a point in each lesion, which unlabelled images lack.
-    unlabelled = []
+    unlabelled: Sequence[FolderCase] = ()
     if isinstance(source, FolderSource) and not source.cubes:
-        unlabelled = source.unlabelled_cases()
+        unlabelled = (read_statement(statement) if statement else source.data_set).unlabelled
     LOG.info("%d images are unlabelled", len(unlabelled))
     if unlabelled:
         try:

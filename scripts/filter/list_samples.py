@@ -21,6 +21,8 @@ from quorum.core.command_line import json_flag, run_step
 
 import pandas as pd
 
+from quorum.cases.data_set import StatedDataSet
+from quorum.cases.statement_file import write_statement
 from quorum.config.samples import SamplesConfig
 from quorum.core.content_digests import DigestCache
 from quorum.core.errors import Dropped, InputError
@@ -56,6 +58,7 @@ def list_samples(
     out_description: Path,
     out_names: Path,
     out_summary: Path | None = None,
+    out_statement: Path | None = None,
     out_data_size: Path | None = None,
     source: Annotated[SourceConfig, json_flag(DATASETS.parse)],
     config: SamplesConfig,
@@ -80,6 +83,7 @@ def list_samples(
         out_description: JSON to write: the source, its structures and fields, and the voxel size.
         out_names: Table `names` to write, which says whose each pseudonym is.
         out_summary: YAML to write: how your own files were understood.
+        out_statement: JSON to write: each case of your own folder, with its files and grid.
         out_data_size: JSON to write: the data set's size, from which later jobs' requests follow.
         source: The configuration's block `source`.
         config: The samples' voxel size.
@@ -142,10 +146,18 @@ def list_samples(
         classes = {name for sample in usable for name in split_findings(sample.category or "")}
         size = DataSetSize.of(sizes.values(), description, len(classes))
         write_text(out_data_size, size.model_dump_json(indent=1))
+    if out_statement:
+        with as_private_as(PROJECT_KEY_FILE, out_statement) if name_rows else nullcontext():
+            write_statement(_statement_of(source), out_statement)
     if out_summary:
         summary = source.summary()
         with private_files() if has_identifiers(summary) else nullcontext():
             write_text(out_summary, summary)
+
+
+def _statement_of(source: SourceConfig) -> StatedDataSet:
+    """Return a folder's cases. Any other data set states its samples in its own class."""
+    return source.data_set if isinstance(source, FolderSource) else StatedDataSet(Path(), ())
 
 
 def _require_unique_ids(listed: Sequence[ListedSample], source: SourceConfig) -> None:

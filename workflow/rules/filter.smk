@@ -212,6 +212,7 @@ rule list_samples:
         description="<results>/list_samples/description.json",
         names="<results>/list_samples/names.csv",
         summary="<results>/list_samples/quorum.yaml",
+        statement="<results>/list_samples/statement.json",
         data_size="<results>/list_samples/size.json",
     log:
         "<logs>/list_samples/list_samples.log",

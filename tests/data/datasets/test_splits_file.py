@@ -82,7 +82,7 @@ def test_dicom_patients_are_counted_and_unlabelled_series_are_found(tmp_path, mo
     (tmp_path / "mine/0.dcm").unlink()
     config = Study.from_config({"source": {"kind": "folder", "root": "mine"}}).config
     assert config.run_folds == ()
-    (unlabelled,) = config.source.unlabelled_cases()
+    (unlabelled,) = config.source.data_set.unlabelled
     assert unlabelled.images == (f"{HOSPITAL_ID_PREFIX}.1",)
 
 

@@ -8,6 +8,7 @@ from few_cases import study_of, train_on_all
 from labelled_folders import LABELS, SLICE, ct, photo, save
 
 from quorum.cases.reading import read_masks
+from quorum.cases.statement_file import write_statement
 from quorum.core.tables import read_table
 from quorum.folders.description import describe_folder
 from quorum.inference.predictor import Predictor
@@ -51,7 +52,9 @@ def test_one_patients_model_shows_unlabelled_images_whose_masks_count_as_labelle
         return read_case(*args, **kwargs)
 
     monkeypatch.setattr(Predictor, "read_case", watched)
-    preview_masks(models=models, out_preview=preview, source=study.config.source)
+    source, statement = study.config.source, tmp_path / "statement.json"
+    write_statement(source.data_set, statement)
+    preview_masks(models=models, statement=statement, out_preview=preview, source=source)
     assert set(existed) == {False}, "Snakemake would take an unfinished folder for done"
     shown = set(read_table(preview / "cases.csv", "predicted_cases")["image"])
     assert len(shown - {"c0"}) == 4

@@ -66,6 +66,7 @@ rule preview_masks:
     """Show the masks of a model without a score on a few unlabelled images."""
     input:
         models=RUNS.previewed_models(),
+        statement="<results>/list_samples/statement.json",
     output:
         preview=directory("<results>/preview_masks"),
     log:

@@ -21,7 +21,6 @@ from quorum.data.samples.source import DATASETS, FolderSize, SourceConfig
 from quorum.images.legend import Channel, Legend, Structure
 
 if TYPE_CHECKING:
-    from quorum.cases.case import FolderCase
     from quorum.cases.data_set import StatedDataSet
     from quorum.data.datasets.folder.lesions import LesionReader
     from quorum.data.datasets.folder.splits_file import SplitsFile
@@ -197,10 +196,6 @@ class FolderSource(FolderSettings, CaseSource):
     def read_lesion(self, listed: ListedSample, context: ReadContext) -> AnnotatedLesion:
         """Return a lesion in its scan, with the masks of those who marked it."""
         return self._lesion_reader.read(listed, context.grid)
-
-    def unlabelled_cases(self) -> list[FolderCase]:
-        """Return the folder's images that have no mask."""
-        return list(self.data_set.unlabelled)
 
     def editable_files(self, listed: ListedSample) -> list[Path]:
         """Return the files of a sample's images and masks."""
