@@ -485,6 +485,26 @@ def test_sides_are_matched_by_name_whatever_their_labels(tmp_path, kidney_model)
     assert "by lesion" not in page
 
 
+def test_labels_without_names_are_those_of_the_training(tmp_path, kidney_model, capsys):
+    save_pairs(tmp_path / "other", [(RIGHT + 2 * LEFT).astype(np.uint8)], kidney_ct)
+    scores = dice_by_structure(tmp_path / "other", kidney_model)
+    assert scores == {"kidney_right": 1, "kidney_left": 1}
+    assert "the ones that the model was trained on" in capsys.readouterr().out
+
+
+def test_a_folders_names_fit_a_model_that_only_knows_their_labels(tmp_path, kidney_model):
+    model = save_segmenter(tmp_path / "unnamed.pt", ["label 1", "label 2"])
+    save_pairs(tmp_path / "other", [(RIGHT + 2 * LEFT).astype(np.uint8)], kidney_ct)
+    (tmp_path / "other/quorum.yaml").write_text("structures: {right: 1, left: 2}")
+    assert list(dice_by_structure(tmp_path / "other", model).values()) == [1, 1]
+
+
+def test_other_labels_than_those_of_the_training_are_asked_about(tmp_path, kidney_model):
+    save_pairs(tmp_path / "other", [(RIGHT + 3 * LEFT).astype(np.uint8)], kidney_ct)
+    with pytest.raises(InputError, match="don't match the model's"):
+        score(tmp_path / "other", kidney_model)
+
+
 @pytest.mark.parametrize("method", ["majority", "shape"])
 def test_two_readers_adjacent_labels_have_the_reference_that_compare_writes(
     tmp_path, kidney_model, method

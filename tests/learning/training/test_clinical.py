@@ -13,7 +13,7 @@ from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.data.samples.shards import open_shards
 from quorum.learning.networks.blocks.added_inputs import add_clinical_branch
-from quorum.learning.training.added_inputs import add_clinical, fit_clinical
+from quorum.learning.training.added_inputs import add_clinical, encode_clinical, fit_clinical
 from quorum.learning.training.model_files import load_model
 from quorum.learning.training.run_spec import CategoricalColumn, NumericColumn
 from quorum.results.report.inputs import ReportInputs
@@ -60,6 +60,15 @@ def test_clinical_columns_are_encoded_with_the_statistics_of_the_training_sample
     assert channels[1].tolist() == [1, 1, 0, 0, 1]
     assert channels[2].tolist() == [1, 1, 0, 0, 0], "the sex is unknown"
     assert channels[-1].tolist() == [1, 1, -40, 0, 0]
+
+
+def test_the_spellings_of_a_category_are_one_and_a_missing_value_is_none(cohort):
+    samples = open_shards(cohort.shards)
+    samples.columns["sex"] = np.array(["f", "f", "F", "m", "NA", "M"])
+    clinical = fit_clinical(samples, ["sex"], indices=range(5))
+    assert clinical == {"sex": CategoricalColumn(values=("f", "m"))}
+    channels = encode_clinical(samples.columns, clinical)[:, 1:]
+    assert channels.tolist() == [[1, 0]] * 3 + [[0, 1], [0, 0], [0, 1]]
 
 
 def test_an_unknown_clinical_column_is_refused(cohort):

@@ -54,7 +54,7 @@ class Names[OwnerT: (str, int)]:
 
     @functools.cached_property
     def by_spelling(self) -> dict[str, list[str]]:
-        """The names by their `case_key`."""
+        """The names by the `person_key` of their `words_in`."""
         names = defaultdict(list)
         for name in self.owners:
             names[_spelling(name)].append(name)
@@ -155,7 +155,7 @@ def date_keys(cases: Cases, table: pd.DataFrame) -> Iterator[Key]:
 
 def case_key(name: str) -> str:
     """Return what all spellings of a case share: its `person_key`, without a file's extension."""
-    return _spelling(_folded(name))
+    return person_key(_folded(name))
 
 
 def words_in(text: str) -> tuple[str, ...]:

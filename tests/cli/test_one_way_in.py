@@ -1,0 +1,160 @@
+"""The same odd tables and masks give one answer in every command that takes them."""
+
+import numpy as np
+import pandas as pd
+import pytest
+import torch
+from labelled_folders import made, save
+from model_factory import tiny_run_spec
+from PIL import Image
+from sample_steps import make_single_shard
+from scipy import ndimage
+
+import quorum
+from quorum.cli.evaluate import evaluate
+from quorum.cli.inspect_folder import inspect_folder
+from quorum.cli.register import register_images
+from quorum.data.samples.listing import read_listing
+from quorum.images.legend import Channel, Legend, Structure
+from quorum.inference.description import ModelDescription
+from quorum.inference.listing import list_images
+from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
+from quorum.learning.training.model_files import TrainedModel
+from quorum.learning.training.task import create_task
+from quorum.results.prediction.networks import TorchNetworks
+
+GROUPS = {f"p{number}": "control" if number <= 3 else "drug" for number in range(1, 7)} | {"p7": ""}
+NAMES = ("p{}", "P{}", "p{}.png", "P00{}", "p-{}", "P_0{}.PNG", " p{} ", "p\u200b{}")
+CELLS = {
+    "control": ("Control", "CONTROL ", "control."),
+    "drug": ("Drug", "DRUG"),
+    "": ("NA", "n/a", "#N/A", "?", ""),
+}
+# A mask's suffix, its values, and the quorum.yaml that it needs.
+ENCODINGS = (
+    (".png", lambda mask: mask.astype(np.uint8), ""),
+    (".jpg", lambda mask: np.uint8(255) * mask, ""),
+    (".png", lambda mask: np.uint8(255) * np.dstack([mask] * 3), ""),
+    (".tif", lambda mask: np.float32(0.7 * mask + 0.3 * ndimage.uniform_filter(1.0 * mask)), ""),
+    (".png", lambda mask: np.where(mask, 80, 10).astype(np.uint8), "scale_of: {reader: 100}"),
+)
+
+
+def square(number):
+    mask = np.zeros((32, 32), bool)
+    mask[8 : 15 + number, 6:20] = True
+    return mask
+
+
+def odd_table(path, random, header, cells_of):
+    """Write a row per case, in any order. All but the first name are misspelled."""
+    names = ["p1", *(random.choice(NAMES).format(number) for number in range(2, len(GROUPS) + 1))]
+    rows = [[name, *cells_of(case)] for name, case in zip(names, GROUPS, strict=True)]
+    lines = [header, *random.permutation(rows).tolist(), []]
+    path.write_text("\n".join(map(random.choice(list(",;\t")).join, lines)), encoding="utf-8")
+    return path
+
+
+@pytest.fixture(params=range(len(ENCODINGS)))
+def odd(request, tmp_path, monkeypatch):
+    """A folder whose masks are bright in their images, and its random generator."""
+    monkeypatch.chdir(tmp_path)
+    random = np.random.default_rng(request.param)
+    suffix, encode, settings = ENCODINGS[request.param]
+    for number, case in enumerate(GROUPS):
+        image = random.integers(0, 40, (32, 32)) + 200 * square(number)
+        save(tmp_path / f"data/images/{case}.png", image.astype(np.uint8))
+        Image.fromarray(encode(square(number))).save(made(tmp_path / f"data/masks/{case}{suffix}"))
+    (tmp_path / "data/quorum.yaml").write_text(settings)
+
+    def group(case):
+        is_odd = case in ("p3", "p6", "p7")
+        return [random.choice(CELLS[GROUPS[case]]) if is_odd else GROUPS[case]]
+
+    odd_table(tmp_path / "data/labels.csv", random, ["Case", "Class"], group)
+    odd_table(tmp_path / "groups.csv", random, ["Case", "Arm"], group)
+    return tmp_path / "data", random
+
+
+def save_segmenter(path, monkeypatch):
+    """Write a model that marks whatever is bright."""
+    monkeypatch.setattr(
+        TorchNetworks, "predict", lambda _, crops: iter([(torch.as_tensor(crops) > 120).float()])
+    )
+    run = tiny_run_spec(
+        network={"name": "compact_unet", "dimensions": 2},
+        crop_vox=(1, 32, 32),
+        max_shift_vox=(0, 0, 0),
+        target="consensus",
+    )
+    legend = Legend((Channel("image", "8-bit"),), (Structure("square"),), has_spacing=False)
+    run = run.replace(structures=["square"], data_kind="scan", image_unit="", legend=legend)
+    weights = create_task(run).build_network(seed=0).state_dict()
+    TrainedModel(run, weights, WholeImageCalibration(thresholds=[0.5])).save(path)
+    return path
+
+
+@pytest.mark.slow
+def test_every_command_reads_the_same_masks(odd, tmp_path, monkeypatch, capsys):
+    data, _ = odd
+    areas = {case: square(number).sum() for number, case in enumerate(GROUPS)}
+
+    inspect_folder(folder=data, out_folder=tmp_path / "inspected", max_cases=1)
+    assert "cases: 7 " in capsys.readouterr().out
+
+    samples = make_single_shard(tmp_path / "study", kind="folder", root=data)
+    maps = (samples.native_masks(index).consensus_map("majority") for index in range(len(areas)))
+    in_samples = [label_map.mask(0).num_voxels for label_map in maps]
+    assert dict(zip(samples.sample_id, in_samples, strict=True)) == areas
+
+    measured = quorum.compare(data).measurements
+    assert measured.groupby("image")["total_size"].first().to_dict() == areas
+
+    model = save_segmenter(tmp_path / "model.pt", monkeypatch)
+    evaluate(folder=data, models=[model], has_new_patients=True, max_cases=0, threads=1)
+    scores = pd.read_csv("external/structure_scores.csv")
+    assert scores.set_index("image")["dice"].to_dict() == dict.fromkeys(GROUPS, 1)
+
+    image = data / "images/p1.png"
+    register_images(image, image, masks=(data / "masks",), method="rigid")
+    warped = {path.stem: Image.open(path) for path in tmp_path.glob("registered/masks/*")}
+    assert {case: np.count_nonzero(mask) for case, mask in warped.items()} == areas
+
+
+def test_every_command_joins_the_same_rows(odd, tmp_path):
+    data, random = odd
+    known = {case: group for case, group in GROUPS.items() if group}
+
+    inspect_folder(folder=data, out_folder=tmp_path / "inspected", max_cases=1)
+    files = pd.read_csv(tmp_path / "inspected/files.csv").dropna(subset="class")
+    assert dict(zip(files["case"], files["class"], strict=True)) == known
+
+    make_single_shard(tmp_path / "study", kind="folder", root=data)
+    listed = read_listing(tmp_path / "study/listed.parquet")
+    assert {each.sample_id: each.category for each in listed if each.category} == known
+
+    def readings(readers):
+        path = tmp_path / "part.csv"
+        header = ["case", "reader", "grade"]
+        odd_table(path, random, header, lambda case: [random.choice(readers), case[1]])
+        return pd.read_csv(path, sep=None, engine="python", dtype=str)
+
+    ratings = pd.concat([readings(["Ann", "ann", "ANN"]), readings(["bob", "Bob "])])
+    ratings.to_csv("ratings.csv", index=False)
+    compared = quorum.compare(data, ratings="ratings.csv", subgroups="groups.csv")
+    agreement = compared.ratings.query("statistic == 'observed_agreement'")
+    by_group = agreement.fillna({"subgroup": "all"}).set_index("subgroup")
+    labels = ["Arm: control", "Arm: drug", "class: control", "class: drug"]
+    assert by_group["num_cases"].to_dict() == {"all": 7} | dict.fromkeys(labels, 3)
+    assert set(zip(agreement["value"], agreement["num_readers"], strict=True)) == {(1, 2)}
+    row = compared.group_differences.query("measure == 'total_size'").iloc[0]
+    assert [row["control"], row["group"], row["difference"]] == ["control", "drug", 3 * 14]
+
+    header = ["image", "x_lps_mm", "y_lps_mm", "z_lps_mm"]
+    points = odd_table(tmp_path / "points.csv", random, header, lambda case: [case[1], "0", "0"])
+    odd_table(data / "images/ages.csv", random, ["case", "age"], lambda case: [f"6{case[1]}"])
+    model = ModelDescription.model_construct(legend=Legend(), num_channels=1, crop_vox=(8, 8, 8))
+    new = list_images(data / "images", model, clinical=["age"], points=points)
+    assert {case.name: (case.labels["age"], case.points_lps_mm) for case in new} == {
+        case: (f"6{case[1]}", ((int(case[1]), 0, 0),)) for case in GROUPS
+    }
