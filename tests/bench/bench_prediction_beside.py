@@ -102,7 +102,6 @@ def write_inputs(folder: Path, case: Case, shape: tuple[int, ...]) -> None:
         target="consensus",
         activation="softmax",
         intensity_window=WINDOW_HU,
-        largest_component=organs[::2],
     ).replace(
         structures=[each.name for each in structures],
         data_kind="scan",
@@ -110,10 +109,9 @@ def write_inputs(folder: Path, case: Case, shape: tuple[int, ...]) -> None:
         legend=Legend((Channel("CT", "HU"),), structures, has_spacing=True),
     )
     weights = create_task(run).build_network(seed=0).state_dict()
+    calibration = WholeImageCalibration(thresholds=None, largest_component=organs[::2])
     for fold in range(case.num_runs):
-        model = TrainedModel(
-            run.replace(fold=fold), weights, WholeImageCalibration(thresholds=None)
-        )
+        model = TrainedModel(run.replace(fold=fold), weights, calibration)
         model.save(folder / f"train_model/tiny/fold{fold}_seed0/model.pt")
 
 

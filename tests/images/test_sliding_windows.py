@@ -6,7 +6,7 @@ import torch
 from monai.inferers import sliding_window_inference
 from scipy.signal.windows import gaussian
 
-from quorum.images import sliding_windows
+from quorum.images import sliding_windows, tiles
 from quorum.images.geometry import Geometry
 from quorum.images.resampling import grid_weights, interpolate
 from quorum.images.sliding_windows import even_starts, stitch, stitch_volume
@@ -44,7 +44,7 @@ def stitched(weights, window_vox, predict=network):
         predict_windows, weights, window_vox, 3, starts=starts, backend=TorchBackend()
     ):
         assert np.isnan(result[:, *tile.box]).all()
-        assert result[0, *tile.box].size <= sliding_windows.MAX_TILE_VOX
+        assert result[0, *tile.box].size <= tiles.MAX_TILE_VOX
         result[:, *tile.box] = interpolate(tile.probabilities, tile.weights)
     return result, seen
 
@@ -97,7 +97,7 @@ def test_with_little_memory_more_windows_give_the_same_result(monkeypatch):
 @pytest.mark.parametrize("window_vox", [SHAPE, (5, 7, 6)])
 def test_a_large_tile_comes_in_parts_with_the_same_result(monkeypatch, window_vox):
     expected, all_windows = stitched(OTHER_GRID, window_vox)
-    monkeypatch.setattr(sliding_windows, "MAX_TILE_VOX", 50)
+    monkeypatch.setattr(tiles, "MAX_TILE_VOX", 50)
     result, seen = stitched(OTHER_GRID, window_vox)
     assert seen == all_windows
     np.testing.assert_array_equal(result, expected)

@@ -204,8 +204,9 @@ def _readers_in(bits: ReaderBits) -> list[int]:
 
 
 def _count_values(values: Array, num_values: int) -> IntArray:
-    # Slice by slice, because bincount copies its input as int64.
+    # Slice by slice, because bincount copies its input as int64. Most voxels are background.
     counts = np.zeros(num_values, np.int64)
     for plane in values:
-        counts += np.bincount(plane.ravel(), minlength=num_values)
+        counts += np.bincount(plane[plane != 0], minlength=num_values)
+    counts[0] = values.size - counts.sum()
     return counts

@@ -121,9 +121,6 @@ class Mask:
 
         An axis of length 1, such as z in a 2D image, has no border.
         """
-        # The Snakefile imports this module, and may have no SciPy.
-        from scipy import ndimage
-
         if not self.num_voxels:
             return False
         box = [
@@ -133,7 +130,12 @@ class Mask:
         has_data = Mask(self.shape, tuple(slice(0, n) for n in self.shape), coverage).within(box)
         if has_data.all():
             return False
-        return bool((ndimage.binary_dilation(self.within(box)) & ~has_data).any())
+        inside, is_missing = self.within(box), ~has_data
+        for axis in range(3):
+            planes, missing = inside.swapaxes(0, axis), is_missing.swapaxes(0, axis)
+            if (planes[1:] & missing[:-1]).any() or (planes[:-1] & missing[1:]).any():
+                return True
+        return bool((inside & is_missing).any())
 
     def dice(self, other: Mask) -> float:
         """Return the Dice coefficient with another mask; 0 if both are empty."""

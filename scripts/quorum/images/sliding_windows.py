@@ -19,7 +19,7 @@ import numpy as np
 
 from quorum.core.array_backend import NUMPY, ArrayBackend, DeviceArray
 from quorum.core.arrays import Array, FloatArray
-from quorum.images.tiles import MAX_TILE_VOX, Box, Tile, outer
+from quorum.images.tiles import Box, Tile, outer
 
 # ASSUME: windows overlap by half and are weighted less towards their edges (as in nnU-Net,
 # doi 10.1038/s41592-020-01008-z).
@@ -36,11 +36,6 @@ stitched in bands along y, and the windows between two bands are predicted twice
 # As in MONAI.
 _SIGMA_PER_WINDOW = 0.125
 _BYTES_PER_VALUE = 4
-# Turning a tile into masks takes a few copies of its channels, and of two more.
-_TILE_BYTES_PER_VALUE = 16
-_TILE_EXTRA_CHANNELS = 2
-# Interpolating a larger tile multiplies more zeros, and a GPU is busy with this size.
-_MAX_GPU_TILE_VOX = 1 << 24
 
 
 class SlidingWindow(NamedTuple):
@@ -51,11 +46,11 @@ class SlidingWindow(NamedTuple):
     core: Box
     """The image's voxels that are nearer to its centre than to any other window's."""
 
-    @property
-    def own_core(self) -> Box:
-        """Its `core`, counted from its own first voxel."""
+    def core_tile(self, values: DeviceArray) -> Tile:
+        """Return its values (channel, z, y, x) in its `core`, as a tile on the image's own grid."""
         sides = zip(self.core, self.start, strict=True)
-        return tuple(slice(side.start - start, side.stop - start) for side, start in sides)
+        core = values[:, *(slice(side.start - start, side.stop - start) for side, start in sides)]
+        return Tile(self.core, core, [np.eye(side, dtype=np.float32) for side in core.shape[1:]])
 
 
 def stitch(
@@ -81,15 +76,8 @@ def stitch(
         backend: The operations on the values.
     """
     axes = [_Axis(*axis, backend) for axis in zip(weights, window_vox, starts, strict=True)]
-    max_tile_vox = MAX_TILE_VOX
-    if backend.gpu_bytes:
-        voxel_bytes = (num_channels + _TILE_EXTRA_CHANNELS) * _TILE_BYTES_PER_VALUE
-        max_tile_vox = min(backend.gpu_bytes // voxel_bytes, _MAX_GPU_TILE_VOX)
     for spans in _plan_tiles(axes, num_channels * _BYTES_PER_VALUE, backend.gpu_bytes):
-        for tile in _stitch_spans(predict, axes, spans, backend):
-            yield from tile.split(max_tile_vox)
-            # Otherwise, it would still take memory while the next window is predicted.
-            del tile
+        yield from _stitch_spans(predict, axes, spans, backend)
 
 
 def even_starts(shape_vox: Sequence[int], window_vox: Sequence[int]) -> list[list[int]]:
@@ -283,7 +271,7 @@ def _stitch_spans(
                 waiting[tile] = backend.zeros_like(values, [len(span.source) for span in tile])
             _add_window(waiting[tile], values, axes, tile, numbers, backend)
             if numbers == tuple(span.windows[-1] for span in tile):
-                yield _finished(waiting.pop(tile), axes, tile)
+                yield from _finished(waiting.pop(tile), axes, tile).split(backend.gpu_bytes)
         # Otherwise, they would still take memory while the next window is predicted.
         del values
 

@@ -13,6 +13,12 @@ from quorum.images.mask import relative_box
 MAX_TILE_VOX = 1 << 20
 """The most voxels in a tile on the CPU. One window of coarse voxels may cover all of a large CT."""
 
+# Turning a tile into masks takes a few copies of its channels, and of two more.
+_BYTES_PER_VALUE = 16
+_NUM_EXTRA_CHANNELS = 2
+# Interpolating a larger tile multiplies more zeros, and a GPU is busy with this size.
+_MAX_GPU_TILE_VOX = 1 << 24
+
 Box: TypeAlias = tuple[slice, ...]
 
 
@@ -45,8 +51,12 @@ class Tile(NamedTuple):
             weights.append(matrix[rows, source[-1]])
         return Tile(box, self.probabilities[:, *source], weights)
 
-    def split(self, max_vox: int = MAX_TILE_VOX) -> Iterator[Tile]:
-        """Yield it in parts of at most so many voxels on both grids, by halving its long side."""
+    def split(self, gpu_bytes: int = 0) -> Iterator[Tile]:
+        """Yield it in parts that suit the CPU or, unless it is 0, this memory of a GPU."""
+        max_vox = MAX_TILE_VOX
+        if gpu_bytes:
+            voxel_bytes = (len(self.probabilities) + _NUM_EXTRA_CHANNELS) * _BYTES_PER_VALUE
+            max_vox = min(gpu_bytes // voxel_bytes, _MAX_GPU_TILE_VOX)
         target_vox = math.prod(self.shape_vox)
         source_vox = math.prod(self.probabilities.shape[1:])
         if max(target_vox, source_vox) <= max_vox or target_vox == 1:
@@ -56,7 +66,7 @@ class Tile(NamedTuple):
         side = self.box[axis]
         middle = (side.start + side.stop + 1) // 2
         for half in (slice(side.start, middle), slice(middle, side.stop)):
-            yield from self.part((*self.box[:axis], half, *self.box[axis + 1 :])).split(max_vox)
+            yield from self.part((*self.box[:axis], half, *self.box[axis + 1 :])).split(gpu_bytes)
 
     def interpolator(self, backend: ArrayBackend) -> Callable[[DeviceArray], DeviceArray]:
         """Return what takes a channel (z, y, x) to the box, on the device.

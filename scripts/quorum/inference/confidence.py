@@ -7,32 +7,22 @@ Source: Borges 2024 (arXiv 2402.10665).
 """
 
 from quorum.core.array_backend import ArrayBackend, DeviceArray, Tally
+from quorum.images.tiles import Tile
 from quorum.inference.mask_rule import Candidates
 from quorum.metrics.overlap import dice_of_counts
 
 
 class SoftDiceConfidence:
-    """Adds up one image's confidence part by part, on the network's grid and device."""
+    """Adds up one image's confidence tile by tile, on the network's grid and device."""
 
     def __init__(self, num_structures: int, backend: ArrayBackend) -> None:
+        self._backend = backend
         self._shared = Tally(num_structures, backend)
         self._total = Tally(num_structures, backend)
 
-    def add(
-        self,
-        probabilities: DeviceArray,
-        candidates: Candidates,
-        masks: DeviceArray,
-        weights: DeviceArray,
-    ) -> None:
-        """Add a part of the image.
-
-        Args:
-            probabilities: (structure, z, y, x).
-            candidates: The structures that may have a voxel there.
-            masks: Theirs: (candidate, z, y, x).
-            weights: How much each voxel (z, y, x) counts.
-        """
+    def add(self, tile: Tile, candidates: Candidates, masks: DeviceArray) -> None:
+        """Add a tile, with its candidates and their `MaskRule.masks_on_device`."""
+        probabilities, weights = tile.probabilities, tile.voxel_weights(self._backend)
         by_voxel = probabilities.reshape(len(probabilities), -1)
         self._total.add(range(len(probabilities)), by_voxel @ weights.reshape(-1))
         if candidates.numbers:

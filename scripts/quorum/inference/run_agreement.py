@@ -8,7 +8,7 @@ import numpy as np
 
 from quorum.core.array_backend import ArrayBackend, DeviceArray, Tally
 from quorum.core.arrays import BoolArray
-from quorum.images.tiles import Box
+from quorum.images.tiles import Tile
 from quorum.inference.confidence import SoftDiceConfidence
 from quorum.inference.description import SegmenterDescription
 from quorum.inference.mask_rule import MaskRule
@@ -16,7 +16,7 @@ from quorum.metrics.overlap import dice_of_counts
 
 
 class RunMasks(NamedTuple):
-    """One run's masks in a part of an image."""
+    """One run's masks in a tile."""
 
     numbers: list[int]
     """The structures that may have a voxel."""
@@ -25,7 +25,7 @@ class RunMasks(NamedTuple):
 
 
 class RunAgreement:
-    """Counts the voxels that the runs' masks share, part by part, without waiting for a GPU.
+    """Counts the voxels that the runs' masks share, tile by tile, without waiting for a GPU.
 
     Args:
         model: An ensemble of several runs.
@@ -48,9 +48,9 @@ class RunAgreement:
             pair: Tally(num_structures, backend) for pair in itertools.combinations(runs, 2)
         }
 
-    def add_run(self, run: int, box: Box, probabilities: DeviceArray) -> RunMasks:
-        """Add a run's probabilities (structure, z, y, x) in a box, and return its masks there."""
-        backend, rule = self._backend, self._rules[run]
+    def add_run(self, run: int, tile: Tile) -> RunMasks:
+        """Add a run's probabilities in a tile on the networks' grid, and return its masks there."""
+        backend, rule, probabilities = self._backend, self._rules[run], tile.probabilities
         # On a GPU, treating all structures takes less time than waiting to learn which are absent.
         if backend.gpu_bytes:
             candidates = rule.all_structures(probabilities)
@@ -58,15 +58,14 @@ class RunAgreement:
             candidates = rule.candidates(probabilities, backend)
         masks = rule.masks_on_device(candidates, backend)
         if any(self._model.min_confidences.values()):
-            ones = backend.zeros(probabilities.shape[1:]) + 1
-            self._confidences[run].add(probabilities, candidates, masks, ones)
+            self._confidences[run].add(tile, candidates, masks)
             self._peaks[run].add(range(len(probabilities)), backend.highest(probabilities))
-        masks &= self._coverage[box]
+        masks &= self._coverage[tile.box]
         self._sizes[run].add(candidates.numbers, backend.count(masks))
         return RunMasks(candidates.numbers, masks)
 
     def compare(self, by_run: Sequence[RunMasks]) -> None:
-        """Add what the runs' masks in one box share."""
+        """Add what the runs' masks in one tile share."""
         for (first, second), shared in self._shared.items():
             numbers = sorted({*by_run[first].numbers} & {*by_run[second].numbers})
             is_shared = self._only(numbers, by_run[first]) & self._only(numbers, by_run[second])

@@ -7,6 +7,7 @@ import math
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from itertools import compress
 from typing import IO, NamedTuple
 
 import numpy as np
@@ -29,7 +30,7 @@ from quorum.inference.networks import Networks
 from quorum.inference.objects import numbered
 from quorum.inference.postprocessing import Removal, keep_largest_components
 from quorum.inference.probabilities import ProbabilityMaps
-from quorum.inference.run_agreement import RunAgreement, RunMasks
+from quorum.inference.run_agreement import RunAgreement
 from quorum.inference.watershed import Foreground
 
 # The background's probability is 1 minus the others', so below this it is only a rounding error.
@@ -237,8 +238,7 @@ class Segmenter(NamedTuple):
         """Yield the number and the mask of each structure in a tile, and add to the confidence."""
         backend, rule = self.networks.backend, MaskRule.of(self.model)
         candidates = rule.candidates(tile.probabilities, backend)
-        own_masks = rule.masks_on_device(candidates, backend)
-        confidence.add(tile.probabilities, candidates, own_masks, tile.voxel_weights(backend))
+        confidence.add(tile, candidates, rule.masks_on_device(candidates, backend))
         for number, inside in rule.masks(tile, candidates, backend):
             if inside.any():
                 yield number, Mask(shape, tile.box, inside).tightened()
@@ -329,23 +329,26 @@ class _RunsOnImage:
             return next(by_run)
 
         # A window is predicted again in a second pass, and at the edge of a band.
-        masks: dict[int, list[RunMasks]] = {
-            row: [] for row, start in enumerate(starts) if start not in self._compared_starts
-        }
+        is_new = [start not in self._compared_starts for start in starts]
         self._compared_starts.update(starts)
         total: DeviceArray = 0
+        masks_by_run = []
         for run, probabilities in enumerate(by_run):
-            for row, of_window in masks.items():
-                window = windows[row]
-                core = _by_structure(probabilities[row, :, *window.own_core], self._model)
-                of_window.append(self._agreement.add_run(run, window.core, core))
+            tiles = self._core_tiles(compress(zip(windows, probabilities, strict=True), is_new))
+            masks_by_run.append([self._agreement.add_run(run, tile) for tile in tiles])
             # This run's array takes the sum, so that no third one is needed.
             probabilities += total
             total = probabilities
-        for of_window in masks.values():
-            self._agreement.compare(of_window)
+        for masks in zip(*masks_by_run, strict=True):
+            self._agreement.compare(masks)
         total /= self._model.num_runs
         return total
+
+    def _core_tiles(self, outputs: Iterable[tuple[SlidingWindow, DeviceArray]]) -> Iterator[Tile]:
+        """Yield the structures' probabilities in the cores of some windows, given their outputs."""
+        for window, output in outputs:
+            core = window.core_tile(_by_structure(output, self._model))
+            yield from core.split(self._networks.backend.gpu_bytes)
 
 
 def _by_structure(outputs: DeviceArray, model: SegmenterDescription) -> DeviceArray:

@@ -96,7 +96,9 @@ class ImageMeasurer:
 
     def _intensities(self, image: CaseImage, mask: Mask) -> Row:
         channels = self.legend.channels_or_numbered(len(image.values), RELATIVE)
-        values = image.values[:, *mask.box][:, mask.inside & image.coverage[mask.box]]
+        is_measured = mask.inside & image.coverage[mask.box]
+        # Indexing all channels at once takes several times as long.
+        values = [channel[mask.box][is_measured] for channel in image.values]
         units = [channel.unit for channel in channels]
         row: Row = {"intensity_unit": units[0] if len(set(units)) == 1 else "; ".join(units)}
         num_suv = sum(channel.is_suv for channel in channels)
