@@ -377,7 +377,7 @@
   tests: [tests/results/export/test_onnx.py::test_pooling_to_a_grid_that_divides_no_side_is_pytorchs]
 
 - name: "Studies: predictions fail on a GPU"
-  file: scripts/quorum/results/prediction/networks.py
-  old: return values.numpy(force=True)
+  file: scripts/quorum/results/prediction/torch_backend.py
+  old: return values.cpu().numpy(force=True)
   new: return values.numpy()
   tests: [tests/learning/training/test_gpu_jobs.py::test_a_gpu_trains_and_predicts_like_the_cpu]

@@ -21,6 +21,7 @@ import torch
 from dicom_factory import write_series
 from failing_disk import assert_survives_failing_writes, content_of
 from model_factory import tiny_run_spec
+from simulated_gpu import simulated_gpu
 from workflow_copy import ROOT
 
 import quorum
@@ -28,6 +29,7 @@ from quorum.cases.reading import open_scans, read_grid
 from quorum.cases.writing import NewMask
 from quorum.cli.evaluate import evaluate
 from quorum.cli.predict import predict
+from quorum.core.array_backend import NUMPY
 from quorum.core.errors import InputError
 from quorum.core.onnx_sessions import open_session
 from quorum.core.tables import read_table
@@ -54,6 +56,7 @@ from quorum.learning.training.task import create_task
 from quorum.results.export.ensembles import export_ensemble
 from quorum.results.prediction.describing import describe_runs
 from quorum.results.prediction.ensembles import load_ensembles
+from quorum.results.prediction.torch_backend import TorchBackend
 
 SPACING_MM = (2.5, 0.8, 1.2)
 HU = np.kron(
@@ -150,6 +153,20 @@ def test_a_crop_is_that_of_training():
     np.testing.assert_allclose(
         np.interp(crop, RUN.settings.intensity_window, (-1, 1)), trained_on[0], atol=1e-6
     )
+
+
+@pytest.mark.parametrize("backend", [NUMPY, TorchBackend()], ids=["numpy", "torch"])
+def test_a_crop_repeats_the_nearest_covered_voxel_wherever_it_is(backend):
+    coverage = np.zeros(HU.shape, bool)
+    coverage[1:7, 3:, :15] = True
+    values = np.arange(HU.size, dtype=np.uint16).reshape(HU.shape)
+    padded = np.pad(values[1:7, 3:, :15], 40, mode="edge")
+    starts = np.random.default_rng(0).integers(-20, 30, (50, 3))
+    image = NetworkImage(values[None], coverage).on_device(backend)
+    crops = backend.to_numpy(image.crops(starts.tolist(), (8, 5, 16), constants=[np.nan]))
+    for crop, start in zip(crops, starts + 40 - (1, 3, 0), strict=True):
+        assert np.array_equal(crop[0], padded[*map(slice, start, np.add(start, (8, 5, 16)))])
+        assert np.isnan(crop[1]).all()
 
 
 def test_an_exported_model_gives_each_channel_its_window_as_in_training(tmp_path):
@@ -584,6 +601,17 @@ assert not {{"torch", "monai", "h5py", "onnx", "sklearn", "statsmodels"}} & sys.
     scores = read_table(tmp_path / "external/structure_scores.csv", "evaluated_structures")
     assert scores["dice"].tolist() == pytest.approx([1, 1], abs=0.01)
     assert "rests on your statement" in (tmp_path / "external/index.html").read_text()
+
+
+def test_an_ensemble_predicts_on_a_gpu_in_batches_that_fit_its_memory(results, expected):
+    batch_sizes = []
+    for free_mb in (500, 16_000):
+        with simulated_gpu(free_mb):
+            predictor = quorum.load_predictor(results)
+            batch_sizes.append(predictor.segmenter.networks.batch_size)
+    assert batch_sizes[0] < batch_sizes[1]
+    with simulated_gpu():
+        assert (predictor.predict(HU, SPACING_MM).labels == expected.labels).mean() > 0.999
 
 
 def test_models_with_another_order_of_channels_are_not_applied_together():

@@ -15,6 +15,8 @@ from quorum.learning.training.memory import MEGABYTE, device_memory
 
 # A batch of windows, the tiles that they add to, those that wait, and a reserve.
 _NUM_STAGES = 4
+# With less, most windows would be predicted several times, to save less than the network takes.
+_MIN_STAGE_MB = 128
 
 
 class TorchBackend(ArrayBackend):
@@ -23,7 +25,10 @@ class TorchBackend(ArrayBackend):
     def __init__(self, device: torch.device = CPU) -> None:
         self._device = device
         if device != CPU:
-            self.gpu_bytes = max(device_memory(device.type).free_mb, 1) * MEGABYTE // _NUM_STAGES
+            # After a training, torch's cache still holds most of the memory.
+            torch.cuda.empty_cache()
+            stage_mb = max(device_memory(device.type).free_mb // _NUM_STAGES, _MIN_STAGE_MB)
+            self.gpu_bytes = stage_mb * MEGABYTE
 
     def from_numpy(self, array: Array) -> Tensor:
         """Return an array on the device, without waiting for it."""
