@@ -63,7 +63,8 @@ class StandIn(torch.nn.Module):
     def __init__(self, model: TrainedModel, device: torch.device) -> None:
         super().__init__()
         self.labels = torch.arange(model.run.num_labels + 1, device=device).view(-1, 1, 1, 1)
-        self.offset = 0.1 * model.run.fold
+        # Never 0, so that no two labels are equally probable.
+        self.offset = 0.03 + 0.1 * model.run.fold
 
     def forward(self, crops: torch.Tensor) -> torch.Tensor:
         began = time.process_time()

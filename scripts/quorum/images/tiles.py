@@ -10,7 +10,7 @@ from quorum.core.array_backend import ArrayBackend, DeviceArray
 from quorum.core.arrays import FloatArray
 from quorum.images.mask import relative_box
 
-MAX_TILE_VOX = 1 << 20
+MAX_TILE_VOX = 1 << 19
 """The most voxels in a tile on the CPU. One window of coarse voxels may cover all of a large CT."""
 
 # Turning a tile into masks takes a few copies of its channels, and of two more.

@@ -5,7 +5,9 @@ from unittest import mock
 import numpy as np
 import pytest
 import torch
+from gpu_costs import counting_gpu_costs
 from model_factory import history_of, make_images, tiny_run_spec
+from simulated_gpu import simulated_gpu
 
 from quorum.data.samples.grid import LOCATIONS_PER_STRUCTURE
 from quorum.data.samples.shards import open_shards
@@ -39,6 +41,18 @@ def test_each_structure_has_a_threshold_of_its_own(store):
     assert len(calibration.thresholds) == 2
     assert calibration.validation_dice > 0.9
     assert not calibration.poorly_segmented
+
+
+def test_validation_reads_only_its_counts_from_a_gpu_and_only_once_per_sample(tmp_path):
+    run = tiny_run_spec(crop_vox=[8, 16, 16], intensity_window=[0.0, 255.0])
+    run = run.replace(structures=("liver", "tumour"))
+    samples = open_shards(make_images(tmp_path).shards)
+    with simulated_gpu() as gpu:
+        store = load_store(samples, range(2), columns=("places",), device=gpu)
+        with counting_gpu_costs() as costs:
+            dice = whole_images.validation_dice(see_liver_and_tumour, store, run, [0.3, 0.5, 0.7])
+    assert dice[..., 1].min() > 0.8
+    assert sum(wait.startswith("whole_images.py") for wait in costs.waits) == len(store)
 
 
 @pytest.mark.parametrize("activation", ["sigmoid", "softmax"])
