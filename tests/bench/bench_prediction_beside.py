@@ -1,7 +1,7 @@
 """The CPU time and the memory of `quorum predict` for one large CT, beside another version's.
 
     git worktree add ../quorum-3.2 <its commit>
-    python tests/bench/bench_prediction_beside.py ../quorum-3.2 build/beside    # 5 CPU minutes
+    python tests/bench/bench_prediction_beside.py ../quorum-3.2 build/beside    # 15 CPU minutes
 
 Each version runs in a new process, on one thread. Starting Python doesn't count. A stand-in for the
 network reads the labels from the CT's values, so that the masks look like a trained model's. Its
