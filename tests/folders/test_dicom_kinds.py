@@ -591,6 +591,32 @@ def test_a_mask_file_needs_the_name_of_its_volume(tmp_path, dimension, patterns)
     assert np.array_equal(mask_of(description.cases[0], tmp_path), MASKS[1])
 
 
+@pytest.mark.parametrize("has_pattern", [False, True])
+@pytest.mark.parametrize("mask_step_mm", [STEP_MM, 2 * STEP_MM])
+def test_among_channels_only_the_masks_series_needs_it(tmp_path, has_pattern, mask_step_mm):
+    for number in (1, 2):
+        tags = {"FrameOfReferenceUID": f"1.9.{number}"}
+        write_volumes(tmp_path / "images", number, DIMENSIONS["echo"][0], lambda _: "DCE", **tags)
+        save_slices(
+            tmp_path / f"images/p{number}/T2",
+            showing(MASKS[1], 500, number)[::2],
+            per_slice=lambda k: {"ImagePositionPatient": [0, 0, 2 * STEP_MM * k]},
+            **series(number, **tags),
+        )
+        mask = np.uint8(MASKS[1])[:: mask_step_mm // STEP_MM]
+        write(tmp_path / f"masks/p{number}.nii.gz", mask, (2, 2, mask_step_mm))
+    patterns = "images: 'images/{case}/{channel}/*'\nmasks: 'masks/{case}.nii.gz'\n" * has_pattern
+    (tmp_path / "quorum.yaml").write_text(f"{patterns}channels: [T2, DCE]")
+    if mask_step_mm != STEP_MM:
+        assert len(describe_folder(tmp_path).cases) == 2
+        return
+    with pytest.raises(InputError, match="several volumes") as question:
+        describe_folder(tmp_path)
+    (tmp_path / "quorum.yaml").write_text(patterns + question.value.answers[0])
+    levels = levels_in(describe_folder(tmp_path).cases, tmp_path)
+    assert [dce for _, dce in levels] == [LEVELS[1]] * 2
+
+
 def test_a_mask_file_lies_on_the_magnitude_without_a_question(tmp_path):
     write_with_mask_files(tmp_path, lambda t, _: {"ImageType": ["ORIGINAL", "PRIMARY", "MPR"[t]]})
     assert levels_in(describe_folder(tmp_path).cases, tmp_path) == [[LEVELS[0]]] * 2

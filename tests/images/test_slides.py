@@ -76,6 +76,14 @@ def test_slides_are_paired_with_pyramids_of_masks(tmp_path, labels, options):
     assert np.array_equal(by_reader["reader"].to_array()[0], TUMOUR)
 
 
+def test_slides_that_are_not_read_are_named(tmp_path):
+    for name in "ab":
+        write_pyramid(tmp_path / f"images/{name}.ndpi", SLIDE)
+        write_pyramid(tmp_path / f"masks/{name}.tif", np.uint8(TUMOUR), compression="zlib")
+    with pytest.raises(InputError, match=r"\.ndpi files, which Quorum doesn't read"):
+        describe_folder(tmp_path)
+
+
 def write_png_header(path, side):
     """Write a small PNG whose header gives it another size."""
     Image.new("L", (8, 8)).save(path)

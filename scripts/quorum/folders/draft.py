@@ -22,7 +22,7 @@ from quorum.folders.files.formats import case_table
 from quorum.folders.files.formats.annotated_images import AnnotatedImages
 from quorum.folders.files.grouping import NO_MASK, to_cases
 from quorum.folders.files.listing import list_files
-from quorum.folders.files.mask_channel import require_mask_channel
+from quorum.folders.files.mask_images import require_mask_channel, require_mask_volume
 from quorum.folders.files.unreadable import exclude_unreadable
 from quorum.folders.issues import folder_faults
 from quorum.folders.issues.checks import sample_evenly
@@ -117,6 +117,7 @@ class FolderDraft:
     def decide(self, threads: int, *, seeks_skipped_slices: bool) -> None:
         """Read the files, and make the decisions that don't depend on the masks' checks."""
         self.survey(threads, seeks_skipped_slices=seeks_skipped_slices)
+        self._require_images_of_masks()
         self.decide_channels()
         if self.table.has_boxes:
             self.read_boxes()
@@ -267,8 +268,6 @@ class FolderDraft:
         labelled = [
             case for case in self.cases if case.masks and len(case.images) == len(names) > 1
         ]
-        if self.legend.registers_channels:
-            self._require_mask_channel()
         sampled = labelled[:: max(1, len(labelled) // _NUM_CASES_FOR_GRID)]
         number = statistics.mode(list(map(self._grid_number, sampled)) or [0])
         if number:
@@ -416,11 +415,15 @@ class FolderDraft:
             origins=self.origins,
         )
 
-    def _require_mask_channel(self) -> None:
+    def _require_images_of_masks(self) -> None:
+        choices = self.table.volume_choices
         for case in self.described_cases():
-            if case.masks and case.images[1:] and not any(mask.is_dicom for mask in case.masks):
+            may_move = self.legend.registers_channels and len(case.images) > 1
+            has_only_files = case.masks and not any(mask.is_dicom for mask in case.masks)
+            if has_only_files and (may_move or choices.keys() & case.images):
                 image = self.images.survey(case)
                 candidates = list(possible_grid_files(case, image.scans, image.headers))
+                require_mask_volume(case, candidates, choices, self.settings)
                 require_mask_channel(case, candidates, self.query.root, self.settings)
 
     def _grid_number(self, case: FolderCase) -> int:

@@ -4,7 +4,7 @@ import pandas as pd
 
 from quorum.core.errors import InputError
 from quorum.core.walking import ACCESS_ADVICE
-from quorum.images.limits import MAKE_SMALLER, TOO_LARGE
+from quorum.images.limits import TOO_LARGE
 
 _SAME_GRID = (
     "save each mask on the grid of its image, with the same size, voxel spacing, origin and "
@@ -33,6 +33,7 @@ REMEDY_BY_REASON = {
         "add masks or class labels; if they exist already, say where they are with --images and "
         f"--masks, or {_NAME_STRUCTURES}"
     ),
+    "no decoder": "install that package, or save the files with another compression",
     "not in source.root": (
         "set source.root in your config file to a folder that contains these series"
     ),
@@ -49,7 +50,7 @@ REMEDY_BY_REASON = {
     "series excluded": (
         "use complete series, or relax the limits under `check_images` in your config file"
     ),
-    TOO_LARGE: MAKE_SMALLER,
+    TOO_LARGE: "replace the images that are too large by smaller ones",
     "skipped slices": "label each object on all of its slices",
     "time series": "save each time point as an image and a mask of its own",
     "unclear mask": (

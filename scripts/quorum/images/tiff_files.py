@@ -10,7 +10,7 @@ from typing import BinaryIO
 
 import numpy as np
 import tifffile
-from PIL import Image
+from PIL import Image, TiffImagePlugin
 
 from quorum.core.arrays import Array
 from quorum.images.geometry import Geometry
@@ -215,8 +215,9 @@ def _read_series(path: Path, series: tifffile.TiffPageSeries) -> Array:
     layout = (series.dtype.name, page.bitspersample, page.samplesperpixel)
     # Pillow swaps the bytes of these twice.
     is_swapped = page.parent.byteorder == ">" and series.dtype.kind in "if"
-    if layout not in _PILLOW_LAYOUTS or is_swapped or page.extrasamples:
-        raise BadFile("unreadable", "its compression needs a package: pip install imagecodecs")
+    is_unknown = page.compression not in TiffImagePlugin.COMPRESSION_INFO
+    if layout not in _PILLOW_LAYOUTS or is_swapped or is_unknown or page.extrasamples:
+        raise BadFile("no decoder", "its compression needs a package: pip install imagecodecs")
     planes = []
     with unreadable(Image.DecompressionBombError), Image.open(path, formats=["TIFF"]) as image:
         for member in series.pages:

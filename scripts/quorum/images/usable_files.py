@@ -10,7 +10,7 @@ from quorum.core.arrays import Array
 from quorum.core.errors import Dropped, InputError
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import read_header, read_image
-from quorum.images.limits import BadFile
+from quorum.images.limits import MAKE_SMALLER, TOO_LARGE, BadFile
 
 # ASSUME: two grids are equal if their corners are less than a tenth of a voxel apart (rounding in
 # headers is far smaller, a shift by one voxel far larger).
@@ -89,7 +89,8 @@ def _dropping_if_unusable(path: str | Path) -> Iterator[None]:
     except InputError as error:
         cause = error.__cause__
         if isinstance(cause, BadFile):
-            raise Dropped(cause.reason, f"{path}: {cause.detail}") from error
+            remedy = f"; {MAKE_SMALLER}" if cause.reason == TOO_LARGE else ""
+            raise Dropped(cause.reason, f"{path}: {cause.detail}{remedy}") from error
         raise Dropped("unusable file", f"{path}: {error.what}") from error
 
 

@@ -13,7 +13,7 @@ from quorum.cases.settings import OpenQuestionError, pattern_line
 from quorum.core.errors import DropReason, InputError
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery, Role
 from quorum.folders.files.channel_order import in_declared_order
-from quorum.folders.files.mask_channel import stated_mask_image
+from quorum.folders.files.mask_images import stated_mask_image
 from quorum.folders.files.series_channels import UNCLEAR_CHANNELS, why_not_overlaid
 from quorum.folders.parsers.declarations import read_declaration
 from quorum.folders.sides import are_opposite

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from dataclasses import replace
+from pathlib import Path
 
 from quorum.cases.outlines import file_of
 from quorum.cases.settings import UnclearJoinError, UnclearRolesError
@@ -17,7 +18,7 @@ from quorum.folders.file_table import (
     may_be_dicom,
     unsupported_format_error,
 )
-from quorum.folders.files import grouping, layouts, patients, series_volumes
+from quorum.folders.files import grouping, layouts, patients
 from quorum.folders.files.formats import (
     annotated_images,
     bids,
@@ -125,6 +126,8 @@ def list_files(query: FolderQuery, table: FileTable | None = None) -> FileTable:
 
 def _group_labelled_images(table: FileTable, query: FolderQuery) -> None:
     if (query.needs_images or table.has_boxes) and not table.with_role("image"):
+        if others := _unsupported_paths(query):
+            raise unsupported_format_error(others[0])
         raise InputError(
             f"{query.root} has masks, but no images ({table.origin})",
             "images to learn from",
@@ -136,7 +139,6 @@ def _group_labelled_images(table: FileTable, query: FolderQuery) -> None:
         for row in table.with_role("mask"):
             row.merge = True
     rows_by_case = grouping.assign_cases(table)
-    series_volumes.require_named_volumes(rows_by_case.values(), table)
     patients.assign_patients(rows_by_case, table, query)
     grouping.mark_incomplete(rows_by_case, table, query)
     patients.separate_parts(rows_by_case, table, query.settings)
@@ -225,10 +227,18 @@ def _why_unused(path: str) -> str:
     return UNSUPPORTED if path.lower().endswith(UNSUPPORTED_SUFFIXES) else NOT_AN_IMAGE
 
 
+def _unsupported_paths(query: FolderQuery) -> list[str]:
+    return [path for path in query.paths if path.lower().endswith(UNSUPPORTED_SUFFIXES)]
+
+
 def _no_layout_error(query: FolderQuery) -> InputError:
+    others = _unsupported_paths(query)
     if query.image_paths:
-        return UnclearRolesError(f"it is unclear which files in {query.root} are images or masks")
-    if others := [path for path in query.paths if path.lower().endswith(UNSUPPORTED_SUFFIXES)]:
+        what = f"it is unclear which files in {query.root} are images or masks"
+        if len(others) >= len(query.image_paths):
+            what += f", and it has {Path(others[0]).suffix} files, which Quorum doesn't read"
+        return UnclearRolesError(what)
+    if others:
         return unsupported_format_error(others[0])
     if query.unreadable:
         what = f"the folder {query.root} has no images that can be opened"

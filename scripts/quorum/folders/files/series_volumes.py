@@ -2,10 +2,9 @@
 
 import re
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 
-from quorum.cases.settings import OpenQuestionError
-from quorum.folders.file_table import FileRow, FileTable, FolderQuery, may_be_dicom
+from quorum.folders.file_table import FolderQuery
 from quorum.folders.files.dicom_images import DicomImage, group_images
 from quorum.images.dicom.frame_sets import equal_choices, first_choice
 
@@ -13,7 +12,6 @@ OTHER_VOLUME = "another volume of its series is used"
 MISSING_VOLUME = "missing volume"
 
 _MAX_NAMED = 6
-_MAX_OFFERED = 4
 
 
 def choose_volumes(images: Sequence[DicomImage], query: FolderQuery) -> None:
@@ -28,8 +26,8 @@ def choose_volumes(images: Sequence[DicomImage], query: FolderQuery) -> None:
     in_channels = [image for image in images if image.first.channel]
     for siblings in group_images(in_channels, lambda image: image.series):
         channel = siblings[0].first.channel
-        is_named = any(image.frame_set.is_called(channel) for image in siblings)
-        _keep_one(siblings, channel if is_named else volume_of.get(channel.casefold(), ""))
+        named = _volume_of_channel(siblings, channel, list(query.settings.channels or ()))
+        _keep_one(siblings, named or volume_of.get(channel.casefold(), ""))
 
     others = [image for image in images if not image.first.channel]
     if wanted := _wanted_volume(others, query):
@@ -39,40 +37,13 @@ def choose_volumes(images: Sequence[DicomImage], query: FolderQuery) -> None:
         _keep_labelled(others)
 
 
-def require_named_volumes(cases: Iterable[Sequence[FileRow]], table: FileTable) -> None:
-    """Check that no mask file lies on a volume that was only taken by default.
-
-    Unlike a SEG, such a file can't say which of a series' volumes it was drawn on.
-
-    Raises:
-        OpenQuestionError: If one does.
-    """
-    unclear = [
-        table.volume_choices[rows[0].series]
-        for rows in cases
-        if rows[0].series in table.volume_choices
-        and any(row.role == "mask" and not may_be_dicom(row.path) for row in rows)
-    ]
-    if not unclear:
-        return
-    first, *others = names = Counter(unclear).most_common(1)[0][0]
-    # The first one, as before a contrast agent or without diffusion weighting, is least drawn on.
-    offered = [*others[: _MAX_OFFERED - 1], first]
-    raise OpenQuestionError(
-        f"in {len(unclear)} of the cases, the DICOM series has several volumes ({_listed(names)}), "
-        "and the mask file doesn't say which of them it was drawn on",
-        "the name of the volume that the masks belong to, or the names of several volumes to use "
-        "as channels",
-        *(f"channels: [{name}]" for name in offered),
-    )
-
-
 def pick_volume(siblings: Sequence[DicomImage], name: str) -> DicomImage | None:
     """Return a series' volume of this name; without a name, one with a mask, or else its first.
 
     A series' only volume stands for any, unless its b-value says otherwise.
     """
     if not name:
+        _note_choices(siblings)
         candidates = [image for image in siblings if image.is_labelled] or siblings
         chosen = first_choice([image.frame_set for image in candidates])
         return next(image for image in candidates if image.frame_set is chosen)
@@ -98,6 +69,25 @@ def why_missing(siblings: Sequence[DicomImage], name: str) -> str:
 
 def _listed(names: Sequence[str]) -> str:
     return ", ".join(names[:_MAX_NAMED]) + (", ..." if len(names) > _MAX_NAMED else "")
+
+
+def _volume_of_channel(
+    siblings: Sequence[DicomImage], channel: str, declared: Sequence[str]
+) -> str:
+    """Return the volume that a pattern's channel is named or declared as, like `DCE phase 2`."""
+    prefix = f"{channel} ".casefold()
+    own = [name for name in declared if len(declared) == 1 or name.casefold().startswith(prefix)]
+    names = [channel, *(name.casefold().removeprefix(prefix) for name in own)]
+    called = (name for name in names if any(each.frame_set.is_called(name) for each in siblings))
+    return next(called, "")
+
+
+def _note_choices(siblings: Sequence[DicomImage]) -> None:
+    """Give the volumes of a series their `choices`, unless a SEG or an RTSTRUCT has chosen."""
+    choices = equal_choices([image.frame_set for image in siblings])
+    if len(choices) > 1 and not any(image.is_labelled for image in siblings):
+        for image in siblings:
+            image.choices = tuple(each.name for each in choices)
 
 
 def _wanted_volume(images: Sequence[DicomImage], query: FolderQuery) -> str:
@@ -139,9 +129,6 @@ def _keep_labelled(images: Sequence[DicomImage]) -> None:
                 if not image.is_labelled:
                     image.set_unused(OTHER_VOLUME)
         else:
-            choices = equal_choices([image.frame_set for image in siblings])
-            if len(choices) > 1 and siblings[0].first.series:
-                for image in siblings:
-                    image.choices = tuple(each.name for each in choices)
+            _note_choices(siblings)
             has_usual = any(image.frame_set.is_called(usual_name) for image in siblings)
             _keep_one(siblings, usual_name if has_usual else "")

@@ -308,7 +308,7 @@ def _choose_images(
     elif not has_channels:
         _offer_channels(volumes, table, query)
     series_volumes.choose_volumes(used, query)
-    table.volume_choices = {image.first.series: image.choices for image in used if image.choices}
+    table.volume_choices = {image.first.series: image.choices for image in volumes if image.choices}
 
     def is_split(image: DicomImage) -> bool:
         return query.splits_loops and image.is_used and image.frame_set.kind == "loop"

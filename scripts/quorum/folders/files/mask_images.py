@@ -1,11 +1,18 @@
-"""Decide which channel the masks lie on, before `register: rigid` moves the others."""
+"""Ask what a mask file was drawn on: which volume of a series, and which channel.
 
-from collections.abc import Sequence
+Unlike a SEG, such a file refers to no image. Only its grid can tell.
+"""
+
+import json
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from quorum.cases.case import FolderCase
 from quorum.cases.channel_registration import ChannelRegistration
 from quorum.cases.settings import FolderSettings, OpenQuestionError
+from quorum.core.facts import joined
+
+_MAX_OFFERED_VOLUMES = 4
 
 
 def stated_mask_image(
@@ -16,6 +23,48 @@ def stated_mask_image(
     names = _channel_names(len(images), names_in_files, settings)
     pairs = zip(images, names, strict=True)
     return next((image for image, name in pairs if name.casefold() == wanted), "")
+
+
+def require_mask_volume(
+    case: FolderCase,
+    candidates: Sequence[str],
+    choices: Mapping[str, Sequence[str]],
+    settings: FolderSettings,
+) -> None:
+    """Check that no image on which a case's masks may lie is a volume that was taken by default.
+
+    Args:
+        case: It has mask files.
+        candidates: Its `possible_grid_files`.
+        choices: The table's `volume_choices`.
+        settings: The folder's.
+
+    Raises:
+        OpenQuestionError: If one is.
+    """
+    image = next((image for image in candidates if image in choices), None)
+    if image is None:
+        return
+    names = _channel_names(len(case.images), case.channel_names, settings)
+    number = case.images.index(image)
+    units = [(settings.channels or {}).get(name, "") for name in names]
+
+    def answer(volume: str) -> str:
+        channels = list(names)
+        channels[number] = f"{names[number]} {volume}" if len(names) > 1 else volume
+        value = dict(zip(channels, units, strict=True)) if any(units) else channels
+        return f"channels: {json.dumps(value, ensure_ascii=False)}"
+
+    first, *others = choices[image]
+    # The first one, as before a contrast agent or without diffusion weighting, is least drawn on.
+    offered = [*others[: _MAX_OFFERED_VOLUMES - 1], first]
+    raise OpenQuestionError(
+        f"a DICOM series has several volumes ({joined(choices[image])}), and its mask file doesn't "
+        "say which of them it was drawn on",
+        "the name of the volume that the masks belong to, or the names of several volumes to use "
+        "as channels",
+        *map(answer, offered),
+    )
 
 
 def require_mask_channel(
