@@ -24,6 +24,7 @@ from quorum.core.provenance import current_provenance, step
 from quorum.core.pseudonyms import patient_digest
 from quorum.core.tables import read_table
 from quorum.data.samples.shards import SampleSet, open_shards
+from quorum.data.splits.keyed_digests import restored_patients
 from quorum.data.splits.seen_patients import find_seen
 from quorum.data.splits.split import ALL_PARTS
 from quorum.learning.training.model_files import TrainedModel, load_model
@@ -129,7 +130,8 @@ def _find_leakage(
     """
     seen_ids: set[str] = set()
     for model, path in zip(models, paths, strict=True):
-        digests = model.patients or list(map(patient_digest, _patients_of_study(path)))
+        listed = restored_patients(model.patients, path)
+        digests = listed or set(map(patient_digest, _patients_of_study(path)))
         seen = find_seen(patient_ids, digests)
         if seen.doubt:
             LOG.warning(

@@ -38,6 +38,7 @@ from quorum.data.splits.earlier_parts import (
     read_imported_parts,
     with_parts_of_others,
 )
+from quorum.data.splits.keyed_digests import restored_patients
 from quorum.data.splits.stratification import (
     count_strata,
     patient_sites,
@@ -103,7 +104,11 @@ def split_patients(
         recorded = Assignments.read(out_assignments)
     binding = recorded.binding_under(config)
     ancestors = Assignments.read(earlier_assignments).lineage if earlier_assignments else []
-    learned = {digest for path in earlier_records for digest in load_record(path).patients}
+    learned = {
+        digest
+        for path in earlier_records
+        for digest in restored_patients(load_record(path).patients, path)
+    }
     seen = find_seen_patients(listed, learned, ancestors)
     imported_parts = read_imported_parts(listed, config)
     others = [Assignments.read(path) for path in other_assignments]

@@ -79,6 +79,7 @@ def train_model(
     experiment: Path,
     splits: Path,
     duplicates: Path | None = None,
+    names: Path | None = None,
     shards: list[Path],
     consensus_files: Sequence[Path] = (),
     slices: Path | None = None,
@@ -118,6 +119,8 @@ def train_model(
         experiment: The file of plan_experiment.
         splits: Table `splits`.
         duplicates: Table `duplicates`. Those of held-out images aren't trained on.
+        names: Table `names`, unless the data set is public. The model then lists its patients by
+            keyed hashes, from which their IDs can't be guessed.
         shards: The samples, from make_samples.
         consensus_files: Their consensus, from build_consensus.
         slices: Table `slices`; only needed if the position is an input.
@@ -169,6 +172,7 @@ def train_model(
             num_folds=num_folds,
             seed=seed,
             slices=slices,
+            names=names,
             starts_from_same_fold=planned.settings.start_from.experiment is not None,
             states_absence=states_absence,
             has_new_patients=has_new_patients,
@@ -209,6 +213,7 @@ def train_model(
             experiment=planned,
             duration_s=time.monotonic() - started_s,
             outputs=outputs,
+            names=names,
             digests=key.digests if key else None,
             study_digest=study_digest,
         )

@@ -26,6 +26,7 @@ from quorum.core.errors import InputError
 from quorum.core.pseudonyms import patient_digest
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import read_table, write_table
+from quorum.data.splits.keyed_digests import keyed_digests
 from quorum.folders.description import describe_folder
 from quorum.images.legend import Channel, Legend, Structure
 from quorum.inference.card import HeldOutScore
@@ -362,6 +363,26 @@ def test_a_model_outside_its_study_is_checked_against_it_or_stops(study_and_othe
     assert not Path("out").exists()
     by_id = {"c1": "patient seen in training"} if kind == "copy" else {}
     assert score(other, model, has_new_patients=True)[1] == by_id
+
+
+@pytest.mark.parametrize("has_names", [True, False])
+def test_keyed_patients_are_recognised_in_their_study(study_and_other, has_names):
+    results, other = study_and_other
+    names = results / "list_samples/names.csv"
+    path = next(results.rglob("model.pt"))
+    replace(load_model(path), patients=keyed_digests(["A10", "A11"], names)).save(path)
+    if not has_names:
+        names.unlink()
+        parts = {"A10": "fold0", "A11": "fold1", "A12": "test"}
+        rows = [
+            {"patient_id": patient, "part": part, "num_samples": 1}
+            for patient, part in parts.items()
+        ]
+        write_table(rows, results / "split_patients/splits.csv", "splits")
+    assert score(other, results)[1] == {
+        "c0": "learned in training",
+        "c1": "patient seen in training",
+    }
 
 
 def test_a_study_without_its_images_and_samples_needs_the_statement(tmp_path, study_and_other):

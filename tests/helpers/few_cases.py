@@ -1,5 +1,7 @@
 """A study of a small folder in one process, up to one model that learns from all patients."""
 
+import shutil
+
 from sample_steps import make_data_set
 
 from quorum.jobs.study import Study
@@ -19,6 +21,9 @@ def train_on_all(study: Study, results, **train_arguments):
     config = study.config
     source = config.source.model_dump(include={"kind", "root", "inherited_channels"})
     make_data_set(results, spacing_mm=config.make_samples.spacing_mm, **source)
+    names = results / "list_samples/names.csv"
+    names.parent.mkdir(exist_ok=True)
+    shutil.copy(results / "names.csv", names)
     splits = results / "split_patients/splits.csv"
     split_patients(
         samples=results / "listed.parquet",
@@ -38,6 +43,7 @@ def train_on_all(study: Study, results, **train_arguments):
     train_model(
         experiment=plan,
         splits=splits,
+        names=names,
         shards=[results / "shard00.h5"],
         out_model=run / "model.pt",
         out_history=run / "history.csv",

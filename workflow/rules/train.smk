@@ -70,6 +70,7 @@ rule train_model:
         experiment=rules.plan_experiment.output.experiment,
         splits=rules.split_patients.output.splits,
         duplicates=rules.check_samples.output.duplicates,
+        names=branch(SOURCE.has_private_names, rules.list_samples.output.names),
         slices=RUNS.position_slices,
         features=RUNS.features,
         start=RUNS.starting_model,

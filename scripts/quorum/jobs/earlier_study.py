@@ -100,9 +100,14 @@ class EarlierStudy:
         """Return the `patient_digest` of each patient whom it has learned from, or locked."""
         # These load pandas, which would slow every start of Snakemake.
         from quorum.data.splits.assignments import Assignments
+        from quorum.data.splits.keyed_digests import restored_patients
         from quorum.data.splits.split import TEST_PART
 
-        learned = [digest for path in self.records for digest in load_record(path).patients]
+        learned = [
+            digest
+            for path in self.records
+            for digest in restored_patients(load_record(path).patients, path)
+        ]
         lineage = Assignments.read(self.assignments).lineage if self.assignments else []
         locked = [
             patient_digest(patient)

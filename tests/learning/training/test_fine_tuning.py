@@ -17,6 +17,7 @@ from quorum.config.experiment import Experiment
 from quorum.core.errors import InputError
 from quorum.core.pseudonyms import Pseudonyms, patient_digest
 from quorum.core.tables import read_table
+from quorum.data.splits.keyed_digests import restored_patients
 from quorum.folders.masks.channels import inherit_scaling
 from quorum.images.legend import EIGHT_BIT, HU, RELATIVE, Channel
 from quorum.jobs.inputs.runs import RunInputs
@@ -62,6 +63,7 @@ def test_a_study_inherits_the_recipe_and_never_holds_out_the_earlier_patients(fi
     splits = read_table(tmp_path / "results/split_patients/splits.csv", "splits")
     assert set(splits.query("part == 'train'")["patient_id"]) == {"c0", "renamed"}
     assert len(model.patients) == 8, "the seven patients here, and c1 under its earlier name"
+    assert all(":" in digest for digest in model.patients), "each has a key"
 
 
 def test_a_label_that_the_earlier_cases_lack_gets_a_question(first, tmp_path, monkeypatch):
@@ -125,11 +127,26 @@ def test_a_window_that_hides_a_structure_gets_a_question_with_both_windows(first
 
 
 def test_held_out_patients_are_checked_against_the_earlier_models_own(first, caplog):
-    seen = load_model(first / "results/train_model/unet/fold5_seed0/model.pt").patients
+    path = first / "results/train_model/unet/fold5_seed0/model.pt"
+    seen = restored_patients(load_model(path).patients, path)
     check_unseen(["c7"], seen)
     assert not caplog.text
     with pytest.raises(InputError, match="1 of 2 held-out patients, such as c0"):
         check_unseen(["c0", "c7"], seen)
+
+
+def test_no_id_follows_from_a_run_without_its_study(first, tmp_path, monkeypatch):
+    run = shutil.copytree(first / "results/train_model/unet/fold5_seed0", tmp_path / "copy")
+    guesses = {patient_digest("c0"), patient_digest("c1")}
+    for path in (run / "model.pt", run / "record.json"):
+        assert not any(guess.encode() in path.read_bytes() for guess in guesses)
+    stored = load_model(run / "model.pt").patients
+
+    monkeypatch.chdir(tmp_path)
+    with pytest.raises(InputError, match="has_new_patients=true"):
+        check_unseen(["c0"], restored_patients(stored, run / "model.pt"))
+    monkeypatch.chdir(first)
+    assert restored_patients(stored, run / "model.pt") == guesses
 
 
 def test_weights_from_another_projects_pseudonyms_get_a_question(tmp_path, caplog):

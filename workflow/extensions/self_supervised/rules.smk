@@ -14,6 +14,7 @@ rule export_encoder:
             "<results>/train_model/{run}/model.pt", require_encoders(ENCODERS)
         ),
         splits=rules.split_patients.output.splits,
+        names=branch(SOURCE.has_private_names, rules.list_samples.output.names),
     output:
         weights="<results>/export_encoder/encoder.pt",
         card="<results>/export_encoder/encoder.md",

@@ -75,7 +75,7 @@ class TrainedModel:
     numbers: BaselineNumbers = field(default_factory=dict)
     """The parameters of a baseline; empty for a network."""
     patients: tuple[str, ...] = field(default=(), repr=False)
-    """The `patient_digest` of each patient whom it or its starting weights have learned from."""
+    """The `keyed_digests` of the patients whom it or its starting weights have learned from."""
     module_digests: dict[str, str] = field(default_factory=dict, repr=False)
     """The digest of each of the user's modules that its training ran, by their dotted names."""
     path: Path | None = field(default=None, compare=False)

@@ -22,6 +22,7 @@ from quorum.core.table_schemas import column_names
 from quorum.core.tables import write_table
 from quorum.data.samples.fields import TARGET
 from quorum.data.samples.shards import SampleSet
+from quorum.data.splits.keyed_digests import keyed_digests, restore_digests
 from quorum.data.splits.seen_patients import find_seen
 from quorum.data.splits.split import TEST_PART, fold_name, run_samples
 from quorum.inference.domain import Intensities, StructureDomain, TrainingDomain
@@ -34,7 +35,7 @@ from quorum.learning.training.records import RunDigests, RunRecord
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.saved_models import RunFiles
 from quorum.learning.training.task import AnyTask, create_task
-from quorum.learning.training.transfer import check_unseen, inspect_start
+from quorum.learning.training.transfer import check_unseen, find_start, inspect_start
 
 _NUM_MEASURED_IMAGES = 40
 _NUM_MEASURED_MASKS = 100
@@ -49,6 +50,7 @@ def prepare_run(
     num_folds: int,
     seed: int,
     slices: Path | None = None,
+    names: Path | None = None,
     starts_from_same_fold: bool = False,
     states_absence: bool = False,
     has_new_patients: bool = False,
@@ -63,6 +65,7 @@ def prepare_run(
         num_folds: Number of folds in `splits`.
         seed: Seed of the weights and batches.
         slices: Table `slices`; only needed if the position is an input.
+        names: Table `names`, if the patients' IDs are private.
         starts_from_same_fold: Whether `start_from.weights` held out the same patients.
         states_absence: Whether the user has said that a structure without a label is absent.
         has_new_patients: Whether the user has said that the starting weights saw none of them.
@@ -111,18 +114,22 @@ def prepare_run(
     parts = run_samples(
         samples, splits, settings, fold=fold, num_folds=num_folds, seed=seed, select=task.select
     )
+    earlier = restore_digests(start.patients, find_start(settings), names) if start.patients else {}
     if start.patients or (start.may_have_seen_patients and not starts_from_same_fold):
         is_held_out = splits["part"].isin([fold_name(fold), TEST_PART])
         held_out = splits.loc[is_held_out, "patient_id"]
-        check_unseen(held_out, start.patients, has_new_patients=has_new_patients)
+        check_unseen(held_out, earlier.values(), has_new_patients=has_new_patients)
     if settings.start_from.study and run.structures and not states_absence:
-        _check_new_structures(samples, parts.train, start.patients)
+        _check_new_structures(samples, parts.train, earlier.values())
 
     clinical = fit_clinical(samples, settings.clinical, parts.train)
     add_clinical(samples, clinical)
     domain = _measure_domain(samples, parts.for_calibration(settings).train, run.consensus)
     task.run = task.run.replace(clinical=clinical, domain=domain)
-    return task, TrainingData(samples, parts, start.patients)
+    # This study's patients will get its own key. The others keep theirs.
+    own = set(map(patient_digest, samples.patient_id))
+    inherited = tuple(plain if plain in own else stored for stored, plain in earlier.items())
+    return task, TrainingData(samples, parts, inherited)
 
 
 def _check_new_structures(
@@ -151,6 +158,7 @@ def write_run(
     experiment: Experiment,
     duration_s: float,
     outputs: RunFiles,
+    names: Path | None = None,
     digests: RunDigests | None = None,
     study_digest: str | None = None,
 ) -> None:
@@ -162,13 +170,14 @@ def write_run(
         experiment: What the files name as their experiment, whatever paths the job filled in.
         duration_s: Time of the job so far [s].
         outputs: The files to write.
+        names: Table `names`, if the patients' IDs are private.
         digests: Those of a network's key.
         study_digest: From `digest_study`.
     """
     run = result.model.run.replace(experiment=experiment)
     write_table(_history_table(result, run), outputs.history, "history")
     # A strategy may have to keep secret who took part.
-    patients = _seen_patients(data) if run.settings.strategy is None else ()
+    patients = _seen_patients(data, names) if run.settings.strategy is None else ()
     user_code = run.settings.user_code()
     record = RunRecord(
         run=run,
@@ -231,11 +240,10 @@ def _measure_structures(
     }
 
 
-def _seen_patients(data: TrainingData) -> tuple[str, ...]:
+def _seen_patients(data: TrainingData, names: Path | None) -> tuple[str, ...]:
     """Return the digests of all patients that a model or its starting weights have learned from."""
     patient_ids = set(data.samples.patient_id[data.parts.train + data.parts.validate])
-    digests = {patient_digest(str(patient_id)) for patient_id in patient_ids}
-    return tuple(sorted(digests.union(data.earlier_patients)))
+    return keyed_digests(set(map(str, patient_ids)), names, data.earlier_patients)
 
 
 def _history_table(result: TrainingResult, run: RunSpec) -> pd.DataFrame:

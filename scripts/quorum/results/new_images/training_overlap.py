@@ -29,6 +29,8 @@ from quorum.data.samples.listing import read_listing
 from quorum.data.samples.patient_ids import is_listed_under_any_id
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.samples.source import SourceConfig
+from quorum.data.splits.keyed_digests import restored_patients
+from quorum.data.splits.seen_patients import has_foreign_key
 from quorum.data.splits.split import TEST_PART
 from quorum.images.dicom.series_info import VOLUME_MARK
 from quorum.images.duplicates import PerceptualHash, find_duplicates, image_hash
@@ -195,14 +197,19 @@ def find_training_images(
 def _learned_patients(ensemble: Ensemble) -> set[str]:
     """Return the `patient_digest` of each patient whom an ensemble has learned from.
 
-    If it keeps them secret, all patients of its study count, except those of the test set.
+    If it keeps them secret, or their key can't be read, all patients of its study count, except
+    those of the test set.
     """
-    listed = {digest for run in ensemble.models for digest in run.patients}
+    stored = {digest for run in ensemble.models for digest in run.patients}
+    listed = restored_patients(stored, ensemble.files[0])
     results = ensemble.results_folder
-    if listed or not (results and (results / "split_patients" / "splits.csv").is_file()):
+    if not (results and (results / "split_patients" / "splits.csv").is_file()):
         return listed
     splits = read_table(results / "split_patients" / "splits.csv", "splits")
-    return set(map(patient_digest, splits.loc[splits["part"] != TEST_PART, "patient_id"]))
+    patient_ids = splits.loc[splits["part"] != TEST_PART, "patient_id"]
+    of_study = set(map(patient_digest, patient_ids))
+    is_unreadable = listed.isdisjoint(of_study) and has_foreign_key(patient_ids, listed)
+    return of_study if is_unreadable or not listed else listed
 
 
 def _image_files(case: FolderCase, start: Path = Path()) -> list[Path]:

@@ -20,8 +20,8 @@ import pandas as pd
 from quorum.core.files import sha256_file, write_text
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
-from quorum.core.pseudonyms import patient_digest
 from quorum.core.tables import read_table, read_tables
+from quorum.data.splits.keyed_digests import keyed_digests
 from quorum.data.splits.split import TRAINING_PART, run_parts
 from quorum.learning.training.model_files import TrainedModel, load_model
 from quorum.metrics.bootstrap import Difference, significant_signs
@@ -33,7 +33,13 @@ from quorum_self_supervised.tasks.features import GAIN, LEARNED
 
 @step
 def export_encoder(
-    *, summaries: list[Path], models: list[Path], splits: Path, out_weights: Path, out_card: Path
+    *,
+    summaries: list[Path],
+    models: list[Path],
+    splits: Path,
+    names: Path | None = None,
+    out_weights: Path,
+    out_card: Path,
 ) -> None:
     """Export the best of several encoders, with a card on its training data and its benefit.
 
@@ -46,6 +52,7 @@ def export_encoder(
         summaries: Each encoder's folder of score_other_tasks, with the table `probe_summary`.
         models: The model.pt of all their runs.
         splits: Table `splits`.
+        names: Table `names`, unless the data set is public; as in train_model.
         out_weights: The model to write, for `train_model.start_from`. It lists digests of the
             patients that it learned from.
         out_card: The card to write, in Markdown: how to start from the encoder, what it was trained
@@ -62,9 +69,7 @@ def export_encoder(
     parts = run_parts(run.fold, run.num_folds, has_validation=run.settings.has_validation_fold)
     training_parts = {*parts.train, TRAINING_PART}
     training_patients = split_table[split_table["part"].isin(training_parts)]
-    digests = tuple(
-        patient_digest(str(patient_id)) for patient_id in training_patients["patient_id"]
-    )
+    digests = keyed_digests(set(training_patients["patient_id"]), names)
     # The probes stay behind: they were fitted with patients' labels.
     TrainedModel(run, model.weights, patients=digests).save(out_weights)
 
