@@ -37,7 +37,7 @@ IDENTITY = {
 }
 
 
-def run_clean_dicom(folder, out) -> tuple[pd.DataFrame, pd.DataFrame]:
+def run_clean_dicom(folder, out, **flags) -> tuple[pd.DataFrame, pd.DataFrame]:
     """Return the tables of removed elements and of files held back."""
     # A random key could spell a name.
     (out / "pseudonyms.key").write_bytes(bytes(32))
@@ -46,6 +46,7 @@ def run_clean_dicom(folder, out) -> tuple[pd.DataFrame, pd.DataFrame]:
         out_folder=out / "clean",
         out_removed=out / "a.csv",
         out_held_back=out / "b.csv",
+        **flags,
     )
     return read_table(out / "a.csv", "removed_elements"), read_table(out / "b.csv", "unused_files")
 
@@ -53,6 +54,48 @@ def run_clean_dicom(folder, out) -> tuple[pd.DataFrame, pd.DataFrame]:
 def with_text(image, text: str, size: int = 16) -> np.ndarray:
     """Return an image (y, x) with white text in a corner."""
     return burn(image, letters(text, size, is_smooth=False), image.max() + 1)[0]
+
+
+def write_body(folder, widths_mm, **tags):
+    """Write a CT of 10 mm voxels with a table, and a body of the given width in each slice."""
+    y_mm, x_mm = np.mgrid[-200:200:10, -180:180:10]
+    hu = [
+        np.where((np.hypot(x_mm / width, y_mm / 200) < 0.5) | (y_mm == 150), 40, -1000)
+        for width in widths_mm
+    ]
+    tags |= {"PixelSpacing": [10, 10], "RescaleIntercept": 0, "RescaleSlope": 1}
+    write_series(folder, range(0, 10 * len(hu), 10), np.array(hu, np.int16), **tags)
+
+
+HEAD, TRUNK = [150] * 8, [330] * 8
+
+
+@pytest.mark.parametrize(
+    ("widths_mm", "tags", "is_held_back"),
+    [
+        (HEAD[:1], {"RecognizableVisualFeatures": "YES"}, True),
+        (TRUNK, {"SeriesDescription": "AX_Brain 5mm"}, True),
+        (HEAD, {}, True),
+        (TRUNK + HEAD, {"BodyPartExamined": "CHEST"}, True),
+        (TRUNK + HEAD[:3], {"BodyPartExamined": "CHEST"}, False),
+        (HEAD, {"BodyPartExamined": "KNEE"}, False),
+        (HEAD, {"BodyPartExamined": "HEAD", "RecognizableVisualFeatures": "NO"}, False),
+        (HEAD[:2], {"BodyPartExamined": "HEAD"}, False),
+    ],
+)
+def test_what_may_show_a_face_is_held_back(tmp_path, caplog, widths_mm, tags, is_held_back):
+    write_body(tmp_path / "scan", widths_mm, **tags)
+    _, held_back = run_clean_dicom(tmp_path / "scan", tmp_path)
+    assert len(held_back) == len(widths_mm) * is_held_back
+    assert len(list((tmp_path / "clean").rglob("*.dcm"))) == len(widths_mm) - len(held_back)
+    assert ("--allow-faces" in caplog.text) == is_held_back
+
+
+def test_an_allowed_face_keeps_its_mark(tmp_path):
+    write_body(tmp_path / "scan", HEAD, RecognizableVisualFeatures="YES")
+    run_clean_dicom(tmp_path / "scan", tmp_path, allow_faces=True)
+    copies = map(pydicom.dcmread, (tmp_path / "clean").rglob("*.dcm"))
+    assert [copy.RecognizableVisualFeatures for copy in copies] == ["YES"] * len(HEAD)
 
 
 def test_a_series_is_pseudonymised_and_the_changes_are_listed(tmp_path):

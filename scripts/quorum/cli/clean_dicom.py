@@ -1,7 +1,7 @@
 """The step of the command `quorum export dicom`."""
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Set
 from pathlib import Path
 
 import numpy as np
@@ -12,7 +12,7 @@ from quorum.cases.outside_files import warn_of_outside_files
 from quorum.core.arrays import Array
 from quorum.core.errors import InputError
 from quorum.core.files import remove
-from quorum.core.logs import log_counts, progress
+from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.output_folders import open_output
 from quorum.core.provenance import step
 from quorum.core.pseudonyms import Pseudonyms, as_private_as
@@ -23,12 +23,15 @@ from quorum.images.dicom.files import read_dicom
 from quorum.images.dicom.limits import check_bounds
 from quorum.images.limits import BadFile
 from quorum.images.parse_errors import PARSE_ERRORS, unreadable
+from quorum.results.export.faces import MIN_FRAMES, Region, has_shape_of_head, stated_region
 from quorum.results.export.identity import deidentify
 
 # Without these, patients or series would be mixed up.
 _REQUIRED_KEYWORDS = ("PatientID", "SeriesInstanceUID", "SOPClassUID", "SOPInstanceUID")
 _TEXT = "text in the image"
 _POSSIBLY_TEXT = "possibly text in the image"
+_FACE = "recognisable face"
+_POSSIBLY_FACE = "possibly a face"
 # How the SOP classes start whose images are often screenshots.
 _CLASSES_OFTEN_WITH_TEXT = (
     "1.2.840.10008.5.1.4.1.1.3.1.",  # Ultrasound, multi-frame
@@ -45,6 +48,7 @@ def clean_dicom(
     out_removed: Path,
     out_held_back: Path,
     key_file: Path | None = None,
+    allow_faces: bool = False,
 ) -> None:
     """Write copies of DICOM files without what identifies patients, so that they can be shared.
 
@@ -56,6 +60,9 @@ def clean_dicom(
     yourself. Text can be missed. So if most files of a series have text, the others are held back
     too, and so are ultrasound images and secondary captures, unless their header rules text out.
 
+    So are images whose header says that the patient can be recognised, and volumes that may show
+    a face: those whose header names the head, or that have a part as narrow as a head.
+
     Source: DICOM PS3.15, Annex E (confidentiality profiles).
 
     Args:
@@ -65,6 +72,8 @@ def clean_dicom(
         out_held_back: Table `unused_files` to write.
         key_file: The secret key of the pseudonyms; by default pseudonyms.key next to the table of
             removed elements. With the same key, later exports get the same pseudonyms and UIDs.
+        allow_faces: Export what may show a face too, if you have removed the faces or may share
+            them.
 
     Raises:
         InputError: If the folder has no files.
@@ -107,6 +116,8 @@ def clean_dicom(
     pseudonyms = Pseudonyms(key_file)
     originals_by_series: dict[str, list[str]] = defaultdict(list)
     num_with_text: Counter[str] = Counter()
+    num_frames: Counter[str] = Counter()
+    regions: dict[str, set[Region]] = defaultdict(set)
     removed: list[Row] = []
     held_back = [entry for entry in entries if isinstance(entry, UnusedFile)]
     with open_output(out_folder) as output:
@@ -114,7 +125,9 @@ def clean_dicom(
         for path in progress(paths, "files"):
             original_name = path.relative_to(images).as_posix()
             try:
-                dataset, shows_text = _read_image(path)
+                dataset, shows_text = _read_image(path, allow_faces=allow_faces)
+                with unreadable():
+                    region = stated_region(dataset)
                 changes = _remove_identity(dataset, pseudonyms)
             except BadFile as error:
                 held_back.append(UnusedFile(original_name, error.reason, error.detail))
@@ -125,15 +138,22 @@ def clean_dicom(
                 held_back.append(UnusedFile(original_name, _TEXT, "found by its letters"))
                 continue
             originals_by_series[series].append(original_name)
+            regions[series].add(region)
+            num_frames[series] += int(dataset.get("NumberOfFrames") or 1)
             name = f"{series}/{len(originals_by_series[series]):05d}.dcm"
             removed += [{"path": original_name, "file": name, **change} for change in changes]
             _save_with_new_file_meta(dataset, output.staging / name)
 
         for series, originals in originals_by_series.items():
             if num_with_text[series] > len(originals):
+                reason, detail = _POSSIBLY_TEXT, "most other files of its series have text"
+            elif not allow_faces and num_frames[series] >= MIN_FRAMES:
+                reason, detail = _POSSIBLY_FACE, _why_face(regions[series], output.staging / series)
+            else:
+                continue
+            if detail:
                 _withdraw(output.staging / series)
-                detail = "most other files of its series have text"
-                held_back += [UnusedFile(name, _POSSIBLY_TEXT, detail) for name in originals]
+                held_back += [UnusedFile(name, reason, detail) for name in originals]
         exported = set(names) - {file.path for file in held_back}
         removed = [row for row in removed if row["path"] in exported]
         # If the export is refused, the tables of the earlier one must stay too.
@@ -145,13 +165,29 @@ def clean_dicom(
 
     reasons = [file.reason for file in held_back]
     log_counts("files", came_in=len(entries), dropped=reasons, went_out=len(exported))
+    if num_with_face := sum(reason in (_FACE, _POSSIBLY_FACE) for reason in reasons):
+        LOG.warning(
+            "warning: %d files are held back because they may show a face, by which the patient "
+            "could be recognised. If they show none, or you may share it, add --allow-faces",
+            num_with_face,
+        )
 
 
-def _read_image(path: Path) -> tuple[FileDataset, bool]:
+def _why_face(regions: Set[Region], copies: Path) -> str:
+    """Return why a volume may show a face, given its headers' regions and its folder; or ""."""
+    if "head" in regions:
+        return "its header names the head"
+    if "unknown" in regions and has_shape_of_head(map(read_dicom, copies.iterdir())):
+        return "a part of the body in its series is as narrow as a head"
+    return ""
+
+
+def _read_image(path: Path, *, allow_faces: bool) -> tuple[FileDataset, bool]:
     """Return a DICOM file, and whether its pixels show text.
 
     Raises:
-        BadFile: If it has no image, lacks an ID, or if its header tells that it may show text.
+        BadFile: If it has no image, lacks an ID, or if its header tells that it may show text or a
+            face.
     """
     with unreadable():
         dataset = read_dicom(path)
@@ -159,6 +195,8 @@ def _read_image(path: Path) -> tuple[FileDataset, bool]:
             raise BadFile("no image", str(dataset.get("Modality", "")))
         if missing := [keyword for keyword in _REQUIRED_KEYWORDS if not dataset.get(keyword)]:
             raise BadFile("incomplete", f"no {' and no '.join(missing)}")
+        if dataset.get("RecognizableVisualFeatures") == "YES" and not allow_faces:
+            raise BadFile(_FACE, "as its header says")
         burned_in = dataset.get("BurnedInAnnotation")
         if burned_in == "YES":
             raise BadFile(_TEXT, "as its header says")

@@ -74,6 +74,7 @@ replaced:
 texts: >
   Modality ImageType FrameType PhotometricInterpretation PresentationLUTShape PresentationIntentType
   PixelIntensityRelationship RescaleType BurnedInAnnotation QualityControlImage LossyImageCompression
+  RecognizableVisualFeatures
   PatientPosition PatientOrientation BodyPartExamined Laterality ImageLaterality FrameLaterality
   ViewPosition ConversionType Manufacturer ConvolutionKernel SeriesDescription StackID
   ScanningSequence SequenceVariant ScanOptions MRAcquisitionType
