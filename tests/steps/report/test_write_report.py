@@ -16,6 +16,7 @@ from quorum.data.samples.sample import Sample
 from quorum.data.samples.shards import open_shards
 from quorum.images.label_map import LabelMap
 from quorum.pages.scores import format_score
+from quorum.results.report import RESULT_LINES
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.page import report_files
 from scripts.report.write_report import write_report
@@ -82,6 +83,15 @@ def test_the_first_sentence_says_which_model_how_good_and_on_how_many(phantom, p
     assert (
         f"Scored on {model['num_samples']} simulated nodules of {model['num_patients']} phantoms"
     ) in text
+
+
+def test_the_first_page_and_the_console_give_the_dice_against_the_consensus(phantom):
+    summary = pd.read_csv(table_path(phantom.inputs, "summary"))
+    rows = summary.query("experiment == 'unet' and reference == 'consensus' and subset == 'whole'")
+    dice = format_score(dict(rows.set_index("measure").loc["dice"]), digits=2)
+    sentence = f"(majority vote), as papers report it, the model has a Dice of {dice}; "
+    assert sentence in without_tags(read_pages(phantom.folder)["index"])
+    assert sentence in (phantom.folder / "assets" / RESULT_LINES).read_text(encoding="utf-8")
 
 
 def test_a_phantom_is_labelled_in_every_page_table_figure_and_picture(phantom, scan):

@@ -72,6 +72,8 @@ class MainResult:
         methods: The table that compares several methods, as a paper would.
         is_beside_reader: Whether the rows include a reader, so that `methods` can't replace them.
         has_classes: Whether an interval needs enough patients in each class.
+        second_answer: A sentence that gives the score by another usual reference; with its full
+            stop, and bold as in `answer`.
         remarks: Sentences that follow the answer, such as its comparison with a rival.
         weakness: Why the model is poor even if it beats its baseline, as a phrase.
     """
@@ -96,6 +98,7 @@ class MainResult:
     methods: Table | None = None
     is_beside_reader: bool = False
     has_classes: bool = False
+    second_answer: str = ""
     remarks: Sequence[str] = ()
     weakness: str = ""
 

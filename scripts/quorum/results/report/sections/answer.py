@@ -94,7 +94,8 @@ class RenderedResult:
         sentence = prefix + result.answer.replace("**", "") + counts
         note = why_no_interval(has_classes=result.has_classes) if _lacks_interval(result) else ""
         lines = result_lines(sentence, table, note)
-        remarks = filter(None, [*result.remarks, result.by_structure, *self.caveats])
+        second_answer = result.second_answer.replace("**", "")
+        remarks = filter(None, [second_answer, *result.remarks, result.by_structure, *self.caveats])
         return lines + [f"  {printable(remark)}" for remark in remarks]
 
 

@@ -74,6 +74,7 @@ class SegmentationSummary(Summary):
         others = [name for name in self.inputs.compared_methods if name != result.experiment]
         return replace(
             result,
+            second_answer=self._against_consensus(by_measure) if result.is_beside_reader else "",
             remarks=[
                 *self._test_set_failures(result.experiment),
                 *self._comparison(result, baseline),
@@ -97,6 +98,13 @@ class SegmentationSummary(Summary):
         text = " ".join([f"a Dice of **{value}**", *interval]) + beside
         failures = failures_in(row)
         return f"{text}; {describe_failures(failures, self.terms.patient)}" if failures else text
+
+    def _against_consensus(self, by_measure: pd.DataFrame) -> str:
+        """Return a sentence on the Dice that papers report, from a model's rows against it."""
+        if "dice" not in by_measure.index or pd.isna(by_measure.loc["dice", "value"]):
+            return ""
+        dice = self._dice_with_failures(by_measure.loc["dice"])
+        return f"Against {self._reference()}, as papers report it, the model has {dice}."
 
     def _test_set_failures(self, experiment: str) -> list[str]:
         """Return a sentence on its ensemble's failures, if the test set is open."""
@@ -256,7 +264,7 @@ class SegmentationSummary(Summary):
             return "the mask of one reader"
         if single_reader(consensus):
             return f"the mask of one reader ({consensus})"
-        return f"the consensus of the readers ({consensus})"
+        return f"the consensus of the readers ({self.inputs.consensus_method.title})"
 
     def _draw_distribution(self, experiment: str) -> RenderedChart | None:
         results = self.inputs.tables.get("sample_results")
