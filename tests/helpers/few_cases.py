@@ -23,7 +23,8 @@ def train_on_all(study: Study, results, **train_arguments):
     make_data_set(results, spacing_mm=config.make_samples.spacing_mm, **source)
     names = results / "list_samples/names.csv"
     names.parent.mkdir(exist_ok=True)
-    shutil.copy(results / "names.csv", names)
+    for name in ("names.csv", "names.key"):
+        shutil.copy(results / name, names.parent)
     splits = results / "split_patients/splits.csv"
     split_patients(
         samples=results / "listed.parquet",
