@@ -172,6 +172,13 @@ def test_a_classifier_is_scored_at_its_own_threshold_and_by_site(tmp_path, names
     assert "rests on your statement" in caplog.text
 
 
+def test_a_missing_site_is_no_site_of_its_own(tmp_path):
+    columns = {"class": ["malignant", "benign"] * 2, "site": ["a", "A", "n/a", ""]}
+    save_labelled(tmp_path / "other", columns, lambda k: image_2d(k, DARK if k % 2 else BRIGHT))
+    values, _ = score(tmp_path / "other", save_classifier(tmp_path / "model.pt"))
+    assert {site for site, _ in values} == {"all", "a", "unknown"}
+
+
 def save_levels(folder, levels_by_class):
     """Write an image for each grey level of each class."""
     pairs = [(name, level) for name, levels in levels_by_class.items() for level in levels]

@@ -86,7 +86,10 @@ def test_a_groups_spellings_are_one_group_and_a_missing_value_is_none():
     assert groups["er: -"] == [2, 3, 7]
     assert len(groups) == 2 + 3 + 2
     # A study's report divides its samples' columns.
-    assert divide(pd.Series(arms))["level"].tolist() == ["control"] * 3 + ["drug"] * 2
+    assert (
+        divide(pd.Series(arms, index=[*"aabbccdd"]))["level"].tolist()
+        == ["control"] * 3 + ["drug"] * 2
+    )
 
 
 @pytest.mark.parametrize(("first", "second"), [("day -1", "day 1"), ("1e-5", "1e5"), ("ER-", "ER")])

@@ -49,8 +49,8 @@ def known_cells(column: pd.Series) -> pd.Series:
     # Beside a plus, a minus is an answer.
     signs = {"-"} if (texts == "+").any() else set()
     missing = {text for text in texts.unique() if is_missing(text)} - signs
-    known = texts[~texts.isin(missing)]
-    return known.map(usual_spellings(known)).reindex(column.index)
+    usual = usual_spellings(texts[~texts.isin(missing)])
+    return column.astype(str).map(usual)
 
 
 def merge_cells(cells: Iterable[str]) -> str:

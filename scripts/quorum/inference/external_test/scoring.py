@@ -49,6 +49,7 @@ from quorum.inference.masks import SegmentedImage
 from quorum.inference.results import CasePredictions, Prediction
 from quorum.metrics.scale import MICROMETRE, is_microscopic, pixel_size_mm
 from quorum.pages.formatting import Record
+from quorum.spreadsheets.cells import is_missing
 
 CLASS_SCORES = "evaluated_classes"
 STRUCTURE_SCORES = "evaluated_structures"
@@ -371,7 +372,8 @@ def with_scores(
     results: CasePredictions, case: FolderCase, rows: Mapping[str, Sequence[Row]]
 ) -> CasePredictions:
     """Return a case's predictions with its scores, which are given by their tables' names."""
-    site = case.labels.get("site") or None
+    cell = str(case.labels.get("site", ""))
+    site = None if is_missing(cell) else cell
     key: Row = {"image": case.name, "patient_id": case.patient, "site": site}
     scores = [
         Prediction(table, [key | row for row in table_rows], None, [], {})
