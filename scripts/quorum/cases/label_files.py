@@ -202,7 +202,7 @@ def _slicer_segments(path: Path, num_layers: int) -> tuple[NamedLabel, ...]:
 
 
 def _slicer_fields(segments: Sequence[NamedLabel], shape: Sequence[int]) -> dict[str, str]:
-    fields = {}
+    fields: dict[str, str] = {}
     for index, segment in enumerate(segments):
         fields |= {
             f"Segment{index}_ID": f"Segment_{index + 1}",
