@@ -230,6 +230,8 @@ class Segmenter(NamedTuple):
                     lesions.add(number, mask, probability, self._runners_up(number, part))
             if maps:
                 maps.add(tile, backend)
+            # Otherwise, it would still take memory while the next window is predicted.
+            del tile
         return _Assembly(builder, lesions, sizes_vox, maps, confidence.by_structure())
 
     def _masks(
