@@ -22,6 +22,7 @@ import tyro
 
 from quorum.agreement.fifth_reader.endpoints import (
     ENDPOINTS,
+    PLANNED_BOOTSTRAP,
     QUESTIONS,
     CaseVotes,
     Criteria,
@@ -49,8 +50,9 @@ from quorum.results.evaluation.reader_overlap import AnnotatedNodule
 
 READERS = ("a", "b", "c", "d")
 DEFAULTS = ComparisonConfig()
-CRITERIA = Criteria(DEFAULTS.margin_dice, DEFAULTS.margin_volume)
-QUICK = replace(CRITERIA, bootstrap=replace(CRITERIA.bootstrap, resamples=500))
+BOOTSTRAP = replace(PLANNED_BOOTSTRAP, resamples=2000, seed=0)
+CRITERIA = Criteria(DEFAULTS.margin_dice, DEFAULTS.margin_volume, bootstrap=BOOTSTRAP)
+QUICK = replace(CRITERIA, bootstrap=replace(BOOTSTRAP, resamples=500))
 WITH_BOUNDARY = replace(QUICK, margin_boundary=DEFAULTS.margin_boundary)
 WITH_LESIONS = replace(QUICK, margin_lesions=DEFAULTS.margin_lesions)
 SIZES = STUDY_SIZES[:-1]
