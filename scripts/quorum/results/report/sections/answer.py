@@ -93,10 +93,10 @@ class RenderedResult:
         counts = f". Scored on {self.counts}" if self.counts else ""
         sentence = prefix + result.answer.replace("**", "") + counts
         note = why_no_interval(has_classes=result.has_classes) if _lacks_interval(result) else ""
-        lines = result_lines(sentence, table, note)
         second_answer = result.second_answer.replace("**", "")
-        remarks = filter(None, [second_answer, *result.remarks, result.by_structure, *self.caveats])
-        return lines + [f"  {printable(remark)}" for remark in remarks]
+        remarks = [second_answer, *result.remarks, note, result.by_structure, *self.caveats]
+        lines = result_lines(sentence, table)
+        return lines + [f"  {printable(remark)}" for remark in remarks if remark]
 
 
 @SECTIONS.register
