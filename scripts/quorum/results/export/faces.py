@@ -60,7 +60,7 @@ def has_shape_of_head(files: Iterable[Dataset]) -> bool:
 
     Frames without a position in the patient don't count.
     """
-    frames = []
+    frames: list[pd.Series] = []
     is_ct = False
     for file in files:
         frames += _cell_means(file)
