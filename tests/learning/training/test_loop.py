@@ -1,7 +1,7 @@
 """Single steps checked by hand, the schedule, divergence, and what happens between steps."""
 
 import re
-from itertools import pairwise
+from itertools import pairwise, product
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -21,6 +21,7 @@ from quorum.learning.training.checkpoints import save_checkpoint
 from quorum.learning.training.optimizers import learning_rate
 from quorum.learning.training.processes import ProcessGroup
 from quorum.learning.training.store import load_store
+from quorum.learning.training.task import create_task
 
 # No augmentation, dropout, schedule, averaging or post-processing: only the batches are random.
 WITHOUT_EXTRAS = {
@@ -255,3 +256,15 @@ def test_checkpoints_take_little_of_a_long_run_and_never_miss_its_end(
         trainer._save_and_validate()
     assert 0.005 < saving_s * len(saved_steps) / clock.monotonic() < 0.02
     assert saved_steps[-1] == last_step
+
+
+def test_no_two_runs_share_their_initial_weights_or_their_batches(cohort):
+    store = load_store(open_shards(cohort.shards), range(8))
+    weights, crops = set(), set()
+    for fold, seed in product(range(3), range(2)):
+        task = create_task(tiny_task().run.replace(fold=fold, seed=seed))
+        trainer = trainer_on("cpu", task, store)
+        spec = task.sample_batch(store, BatchKey(trainer.seed, number=0))
+        weights.add(float(next(trainer.network.parameters()).detach().sum()))
+        crops.add(spec.noise_seed)
+    assert len(weights) == len(crops) == 6

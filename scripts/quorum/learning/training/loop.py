@@ -90,7 +90,7 @@ class Trainer:
             speed: Overrides the block `speed`.
         """
         self.task = task
-        self.seed = task.run.seed
+        self.seed = task.run.training_seed
         self.group = group
         self.device = group.device
         self.checkpoint_folder = checkpoint_folder

@@ -27,6 +27,8 @@ from quorum.learning.networks import FeatureSourceConfig
 
 # More channels than any imaging modality has: the limit for model files of unknown origin.
 _MAX_CHANNELS = 64
+# Far more than a study has seeds, and yet small: torch's generator only reads 32 bits.
+_SEEDS_PER_FOLD = 1_000_003
 
 
 class NumericColumn(Settings):
@@ -75,7 +77,7 @@ class RunSpec(Settings):
     num_folds: PositiveInt = 5
     """Number of cross-validation folds."""
     seed: int = 0
-    """Seed of the initial weights and of the batches."""
+    """The study's seed, from which `training_seed` follows."""
 
     data_kind: DataKind = "scan"
     """The kind of images."""
@@ -115,6 +117,14 @@ class RunSpec(Settings):
     def id_columns(self) -> dict[str, object]:
         """The columns that identify this run in a table."""
         return {"experiment": self.experiment.name, "fold": self.fold, "seed": self.seed}
+
+    @property
+    def training_seed(self) -> int:
+        """The seed of the initial weights, the batches and the dropout. Each fold has its own.
+
+        If the folds shared one, its luck would pass for a property of the method.
+        """
+        return self.seed + _SEEDS_PER_FOLD * self.fold
 
     @property
     def settings(self) -> TrainingConfig:

@@ -63,8 +63,8 @@ class SupernetTask(NoduleTask):
         self.preferences = {skip: torch.zeros((), requires_grad=True) for skip in ALL_SKIPS}
         self.favourites: list[Skip] = []
         self.optional: list[Skip] = []
-        self.rng = np.random.default_rng([run.seed, _SEARCH_STREAM])
-        self._gumbel_generator = torch.Generator().manual_seed(run.seed)
+        self.rng = np.random.default_rng([run.training_seed, _SEARCH_STREAM])
+        self._gumbel_generator = torch.Generator().manual_seed(run.training_seed)
 
     def build_optimizers(self, network: nn.Module) -> list[Optimizer]:
         """Return one optimizer for the weights and the preferences."""
@@ -124,7 +124,7 @@ def search(task: SupernetTask, stores: Stores, config: SearchSkipsConfig) -> lis
     all the skips of its architecture that lead to the head.
     """
     trainer = Trainer(task, stores, launch())
-    steps = Steps(task, stores.train, task.run.seed)
+    steps = Steps(task, stores.train, trainer.seed)
     for number in progress(range(2 * config.num_steps), "steps"):
         if number == config.num_steps:
             task.narrow()
