@@ -13,7 +13,7 @@ from quorum.config.training import TrainingConfig
 from quorum.config.types import Windows, list_windows
 from quorum.core.errors import InputError
 from quorum.data.samples.shards import SampleSet
-from quorum.learning.networks.blocks.warping import affine_sources, warp
+from quorum.learning.networks.blocks.warping import affine_sources
 from quorum.learning.training.added_inputs import append_channels
 from quorum.learning.training.augmentation import by_channel, deform, normalize
 from quorum.learning.training.batches import BatchSpec, fixed_spec
@@ -127,14 +127,12 @@ def crop_batch(
     coordinates = _flipped_coordinates(crop_vox, spec.is_flipped, images.device)
 
     if spec.is_warped:
-        margin = _warp_margin(spec, crop_vox, store.shape_vox)
-        padded = _crops_with_margin(cropper, images, crop_vox, margin)
         warped = _sources(coordinates, spec, images.device)
-        hu = warp(padded, [source + width for source, width in zip(warped, margin, strict=True)])
+        hu = cropper.interpolate(images, warped)
         # Masks aren't interpolated: they take the nearest voxel.
-        coordinates = [coordinate.round().long() for coordinate in warped]
+        coordinates = [coordinate.round().int() for coordinate in warped]
     else:
-        hu = cropper.gather(images, cropper.flat_index(coordinates, cropper.visible)).float()
+        hu = cropper.gather(images, cropper.flat_index(coordinates, cropper.readable)).float()
 
     window = settings.intensity_window
     inputs = normalize(_change_intensity(hu, spec, window), window)
@@ -167,7 +165,7 @@ def crop_batch(
 
 
 class _Box(NamedTuple):
-    """One box per crop. Corners are int64 (3, batch, 1, 1, 1); `upper` is past the last voxel."""
+    """One box per crop. Corners are int32 (3, batch, 1, 1, 1); `upper` is past the last voxel."""
 
     lower: Tensor
     upper: Tensor
@@ -184,34 +182,47 @@ class _Box(NamedTuple):
         )
         return z & (y & x)
 
+    def clamp(self, coordinate: Tensor, axis: int) -> Tensor:
+        """Return coordinates along one axis, each moved to the nearest voxel inside the box."""
+        first, last = self.lower[axis], self.upper[axis] - 1
+        return coordinate.maximum(first.to(coordinate.dtype)).minimum(last.to(coordinate.dtype))
+
 
 class _Cropper:
     """Looks up voxels of a batch's samples by their coordinates within the crops.
 
     As all coordinates are relative to the crops, crops that were read alone give exactly the same
-    numbers as whole samples in memory.
+    numbers as whole samples in memory. No shape depends on where a crop lies, or how it is warped.
 
     Attributes:
         visible: The part of each sample that has data, and isn't hidden.
-        whole: All of each sample.
+        readable: As much of that as the store holds.
+        whole: All of each sample that the store holds.
     """
 
     def __init__(self, store: Store, spec: BatchSpec, device: torch.device) -> None:
         origin = torch.zeros_like(spec.start)
         end = store.columns["size_vox"][spec.sample].long()
         # Only a store from `read_boxes` has this column: where each box begins in its sample.
-        has_only_crops = "corner" in store.columns
-        stored_origin = store.columns["corner"][spec.sample] if has_only_crops else origin
-        corners = [*_visible_box(store, spec), origin, end, stored_origin]
-        # One copy to the device for all of them.
-        relative = torch.stack([_by_axis(corner - spec.start) for corner in corners])
-        relative = to_device(relative, device)
-
-        self.visible = _Box(lower=relative[0], upper=relative[1])
-        self.whole = _Box(lower=relative[2], upper=relative[3])
-        self._stored_origin = relative[4]
+        first = store.columns["corner"][spec.sample] if "corner" in store.columns else origin
         self._stored_vox = store.arrays["image"].shape[-3:]
+        last = first + torch.tensor(self._stored_vox) - 1
+
+        def stored_part(lower: Tensor, upper: Tensor) -> tuple[Tensor, Tensor]:
+            return lower.clamp(first, last), (upper - 1).clamp(first, last) + 1
+
+        visible = _visible_box(store, spec)
+        corners = [*visible, *stored_part(*visible), *stored_part(origin, end), first]
+        # One copy to the device for all of them. 32 bits take a quarter of the time of 64.
+        relative = _by_axis(torch.stack(corners) - spec.start).int()
+        relative = to_device(relative, device)
+        self.visible = _Box(lower=relative[0], upper=relative[1])
+        self.readable = _Box(lower=relative[2], upper=relative[3])
+        self.whole = _Box(lower=relative[4], upper=relative[5])
+        self._stored_origin = relative[6]
         self._rows = to_device(spec.sample, device)
+        _, height, width = self._stored_vox
+        self._strides = (height * width, width, 1)
 
     def flat_index(self, coordinates: Sequence[Tensor], box: _Box) -> Tensor:
         """Return where voxels are in a flattened stored volume: int32 (batch, z, y, x).
@@ -220,9 +231,8 @@ class _Cropper:
             coordinates: Within the crops, along z, y and x; the three broadcast to that shape.
             box: A voxel outside it is replaced by the nearest one inside.
         """
-        z, y, x = (self._stored_coordinate(coordinates[axis], box, axis) for axis in range(3))
-        _, height, width = self._stored_vox
-        return z * (height * width) + (y * width + x)
+        z, y, x = (self._offset(box.clamp(coordinates[axis], axis), axis) for axis in range(3))
+        return z + (y + x)
 
     def gather(self, array: Tensor, index: Tensor) -> Tensor:
         """Return the crops (batch, .., z, y, x) of one of the store's arrays.
@@ -231,6 +241,41 @@ class _Cropper:
             array: (sample, .., z, y, x), where `..` are any axes of channels.
             index: The result of `flat_index`.
         """
+        return _take(array, self._positions(array, index))
+
+    def interpolate(self, images: Tensor, sources: Sequence[Tensor]) -> Tensor:
+        """Return the store's images, interpolated linearly: float32 (batch, channel, z, y, x).
+
+        Args:
+            images: (sample, channel, z, y, x).
+            sources: Positions within the crops along z, y and x: float32 (batch, z, y, x) each.
+        """
+        offsets = []
+        neighbours = []
+        for axis, source in enumerate(sources):
+            inside = self.readable.clamp(source, axis)
+            below = inside.floor()
+            offsets.append(self._offset(below.int(), axis))
+            # Nothing is warped along an axis of one voxel, such as a slice's normal.
+            if source.shape[1 + axis] > 1:
+                weight = (inside - below)[:, None]
+                # A voxel at the border has no next one, and needs none.
+                neighbours.append((weight, weight.ceil().int() * self._strides[axis]))
+
+        def blend(positions: Tensor, remaining: Sequence[tuple[Tensor, Tensor]]) -> Tensor:
+            if not remaining:
+                return _take(images, positions).float()
+            (weight, step), *others = remaining
+            return blend(positions, others).lerp_(blend(positions + step, others), weight)
+
+        return blend(self._positions(images, sum(offsets[1:], start=offsets[0])), neighbours)
+
+    def _offset(self, coordinate: Tensor, axis: int) -> Tensor:
+        """Return what coordinates within the crops add to `flat_index`, along one axis."""
+        return (coordinate - self._stored_origin[axis]).mul_(self._strides[axis])
+
+    def _positions(self, array: Tensor, index: Tensor) -> Tensor:
+        """Return where a `flat_index` is in a whole flattened array: (batch, .., z, y, x)."""
         # In the flattened array, each channel of each sample is one contiguous volume. So a voxel
         # is at its volume's start, plus its `index` within the volume.
         channel_shape = array.shape[1:-3]
@@ -240,19 +285,13 @@ class _Cropper:
         volume_starts = volume_numbers * self._stored_vox.numel()
         # 32 bits are enough for 8,000 cubes.
         dtype = torch.int32 if array.numel() < 1 << 31 else torch.int64
-        flat = volume_starts.to(dtype)[:, :, None, None, None] + index[:, None].to(dtype)
-        values = array.reshape(-1).index_select(0, flat.reshape(-1))
-        return values.view(len(self._rows), *channel_shape, *index.shape[1:])
+        positions = volume_starts.to(dtype)[:, :, None, None, None] + index[:, None].to(dtype)
+        return positions.view(len(self._rows), *channel_shape, *index.shape[1:])
 
-    def _stored_coordinate(self, coordinate: Tensor, box: _Box, axis: int) -> Tensor:
-        """Return coordinates within the crops as indices along one axis of the stored volumes.
 
-        They are moved into the box first. The result is int32, and broadcasts to (batch, z, y, x).
-        """
-        in_box = torch.minimum(torch.maximum(coordinate, box.lower[axis]), box.upper[axis] - 1)
-        stored = (in_box - self._stored_origin[axis]).clamp(0, self._stored_vox[axis] - 1)
-        # 32 bits take a quarter of the time.
-        return stored.to(torch.int32)
+def _take(array: Tensor, positions: Tensor) -> Tensor:
+    """Return `torch.take`, which itself refuses positions of 32 bits."""
+    return array.reshape(-1).index_select(0, positions.reshape(-1)).view(positions.shape)
 
 
 def _change_intensity(hu: Tensor, spec: BatchSpec, window: Windows) -> Tensor:
@@ -271,16 +310,6 @@ def _change_intensity(hu: Tensor, spec: BatchSpec, window: Windows) -> Tensor:
         noise = torch.randn(hu.shape, generator=generator, device=hu.device)
         hu = hu + by_channel(spec.noise_std, hu) * noise
     return hu
-
-
-def _crops_with_margin(
-    cropper: _Cropper, images: Tensor, crop_vox: Sequence[int], margin_vox: Sequence[int]
-) -> Tensor:
-    """Return the unflipped crops (batch, channel, z, y, x), larger by a margin on every side."""
-    padded_vox = [side + 2 * margin for side, margin in zip(crop_vox, margin_vox, strict=True)]
-    in_padded = _coordinates(padded_vox, images.device)
-    coordinates = [axis - margin for axis, margin in zip(in_padded, margin_vox, strict=True)]
-    return cropper.gather(images, cropper.flat_index(coordinates, cropper.visible))
 
 
 def _sources(coordinates: list[Tensor], spec: BatchSpec, device: torch.device) -> list[Tensor]:
@@ -329,13 +358,13 @@ def _visible_box(store: Store, spec: BatchSpec) -> tuple[Tensor, Tensor]:
 
 
 def _by_axis(values: Tensor) -> Tensor:
-    """Turn (batch, 3) into (3, batch, 1, 1, 1), which broadcasts with coordinates."""
-    return values.T[..., None, None, None]
+    """Turn (.., batch, 3) into (.., 3, batch, 1, 1, 1), which broadcasts with coordinates."""
+    return values.mT[..., None, None, None]
 
 
 def _coordinates(shape_vox: Sequence[int], device: torch.device) -> list[Tensor]:
-    """Return the voxels' coordinates along z, y and x: int64 (z, 1, 1), (y, 1) and (x,)."""
-    z, y, x = (torch.arange(side, device=device) for side in shape_vox)
+    """Return the voxels' coordinates along z, y and x: int32 (z, 1, 1), (y, 1) and (x,)."""
+    z, y, x = (torch.arange(side, dtype=torch.int32, device=device) for side in shape_vox)
     return [z[:, None, None], y[:, None], x]
 
 
