@@ -1,9 +1,10 @@
 """Train each task for some steps on the GPU, and compare it with the CPU: `make check-gpu`.
 
 Prints each task's loss on both, the GPU's time per step, and how much of its bf16 peak a step uses.
-Then each task is trained, resumed and scored there, with samples in memory and streamed, and each
-network is compared with the CPU's. Last, a tiny study runs to its report: it predicts, scores and
-explains. Ends with an error if anything differs or fails. The GPU is NVIDIA's or Apple's.
+Then each task is trained, resumed and scored there, with samples in memory and streamed, each
+network is compared with the CPU's, and steps in a CUDA graph with plain ones. Last, a tiny study
+runs to its report: it predicts, scores and explains. Ends with an error if anything differs or
+fails. The GPU is NVIDIA's or Apple's.
 
 If all is well on NVIDIA's, it times a step of `--study full`, and any installed nnU-Net's.
 """
@@ -21,6 +22,7 @@ import quorum  # noqa: F401 (before torch: on a Mac, it lets the CPU do what the
 
 # isort: split
 import torch
+from capturable_runs import CAPTURABLE_RUNS, capturable_run
 from full_training import full_training
 from needs import ROOT
 from network_factory import BUNDLED_NETWORKS, first_output, network_for_crop, small_crop
@@ -41,6 +43,9 @@ from quorum.learning.training.trial_steps import compile_if_faster, time_steps
 
 NUM_COMPARED = 3
 NUM_TIMED = 20
+NUM_REPLAYED = 12
+# A GPU adds in any order, so two trainings drift apart.
+GRAPH_TOLERANCE = 0.002
 # These draw numbers in every step, which differ between devices; so do the means of their losses.
 RANDOM_TASKS = ("generation", "adversarial", "features", "rating_features")
 PLAIN = {"batch_size": 2, "intensity": {"noise_std": 0.0}, "speed": {"precision": "fp32"}}
@@ -134,6 +139,22 @@ def check_streaming(device: str, folder: Path) -> list[str]:
     return wrong
 
 
+def is_replayed_rightly(name: str) -> bool:
+    """Return whether one of `CAPTURABLE_RUNS` has the same losses in a graph, also if resumed."""
+    task, store = capturable_run(name, speed={"precision": "fp32"}, max_steps=NUM_REPLAYED)
+    plain, replayed, stopped = (trainer_on("cuda", task, store) for _ in range(3))
+    plain.graph = None
+    stopped.fit(until_step=NUM_REPLAYED // 2)
+    resumed = trainer_on("cuda", task, store, checkpoint=stopped.state_dict())
+    losses = []
+    for trainer in (plain, replayed, resumed):
+        trainer.fit()
+        losses.append(torch.tensor([row["loss"] for row in trainer.state.history]))
+    error = float((torch.stack(losses[1:]) - losses[0]).abs().max() / losses[0].max())
+    print(f"{name:24} in a graph, the losses differ by {error:.1e}", flush=True)
+    return replayed.graph.is_captured and error <= GRAPH_TOLERANCE
+
+
 def try_network(name: str, device: str) -> torch.Tensor:
     """Run a network forward and backward on a device; return its first output, on the CPU.
 
@@ -189,7 +210,7 @@ def compare_with_nnunet(device: str, side_vox: int = FULL_SIDE_VOX) -> None:
     set_determinism(task.settings)
     trainer = trainer_on(device, task, store)
     compile_if_faster(trainer)
-    ours_s = time_steps(trainer, NUM_TIMED).median_s
+    ours_s = time_steps(trainer, num_reads=3).median_s
     batch = f"2 crops of {list(task.settings.train_crop_vox)} with {NUM_ORGANS} organs"
     print(f"--study full: {1000 * ours_s:.0f} ms a step on {batch}, with their augmentation")
     if not NNUNET_PYTHON.is_file():
@@ -221,6 +242,9 @@ def main() -> None:
             sys.exit(f"error: the losses of {', '.join(wrong)} differ if samples are streamed.")
         if wrong := [name for name in BUNDLED_NETWORKS if not is_like_on_cpu(name, device)]:
             sys.exit(f"error: the outputs of {', '.join(wrong)} differ between CPU and GPU.")
+        replayed = CAPTURABLE_RUNS if device == "cuda" else ()
+        if wrong := [name for name in replayed if not is_replayed_rightly(name)]:
+            sys.exit(f"error: the losses of {', '.join(wrong)} differ in a CUDA graph.")
         print("every network has the CPU's output; now a tiny study", flush=True)
         if wrong := check_study(Path(folder, "study"), {"QUORUM_DEVICE": device}):
             sys.exit(f"error: the jobs of {', '.join(wrong)} didn't use the GPU.")

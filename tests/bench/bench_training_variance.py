@@ -19,7 +19,7 @@ DESIGNS = [
     Design(FIVE_FOLDS, (3, 3), seed_sd=0.02),
     Design(ONE_FOLD, (3, 3), (0.02, 0)),
     Design(ONE_FOLD, (2, 5), (0.04, 0.02)),
-    # The limit: with one seed, nothing shows an effect that all folds share.
+    # Why each fold has a seed of its own: nothing shows an effect that all folds share.
     Design(FIVE_FOLDS, (1, 1), seed_sd=0.01),
     *(
         Design(folds, seeds, run_sds, gain=0.03)

@@ -60,6 +60,39 @@ class GpuCosts(TorchDispatchMode):
         return result
 
 
+class OperationLog(TorchDispatchMode):
+    """Records what a CUDA graph would, in a block inside `simulated_gpu`.
+
+    Attributes:
+        operations: Each one on the GPU, with its tensors' shapes and its other arguments.
+        with_host: Those that a replay gets wrong: they read values, or use the host's tensors.
+    """
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.operations: list[str] = []
+        self.with_host: list[str] = []
+
+    def __torch_dispatch__(self, operation, types, args=(), kwargs=None):
+        result = operation(*args, **(kwargs or {}))
+        leaves = tree_leaves((args, kwargs, result))
+        tensors = [leaf for leaf in leaves if isinstance(leaf, torch.Tensor)]
+        if any(isinstance(tensor, GpuTensor) for tensor in tensors):
+            self.operations.append(f"{operation} {[_describe(leaf) for leaf in leaves]}")
+            is_reading = operation.overloadpacket.__name__ in _READING
+            if is_reading or any(tensor.is_cpu and tensor.ndim for tensor in tensors):
+                self.with_host.append(self.operations[-1])
+        return result
+
+
+def _describe(argument: object) -> object:
+    """A graph keeps the values of the host's scalars, but only the shapes of the GPU's tensors."""
+    if isinstance(argument, torch.Tensor):
+        is_constant = argument.is_cpu and not argument.ndim
+        return argument.item() if is_constant else tuple(argument.shape)
+    return type(argument) if isinstance(argument, torch._C.Generator) else argument
+
+
 @contextlib.contextmanager
 def counting_gpu_costs() -> Iterator[GpuCosts]:
     """Count during a block, which must be inside `simulated_gpu`."""

@@ -263,6 +263,7 @@ def simulated_gpu(
         "quorum.learning.training.devices.inspect_machine": lambda: MAC if is_apple else MACHINE,
         "torch.cuda.mem_get_info": lambda: (memory_mb * 2**20, total_mb * 2**20),
         "torch.Generator": _Generator,
+        "torch.optim.optimizer._get_fused_kernels_supported_devices": lambda: ["cpu", DEVICE.type],
         "torch.inference_mode": _without_gradients,
         "torch.tensor": _made_on_cpu(torch.tensor),
         "torch.as_tensor": _made_on_cpu(torch.as_tensor),

@@ -32,6 +32,8 @@ class Loss(Settings, ABC):
 
     source: ClassVar[str]
     """The publication that defines it."""
+    is_capturable: ClassVar[bool] = False
+    """As in `NetworkConfig`: whether each call runs the same operations, all on the device."""
 
     weight: NonNegativeFloat = 1.0
     """The term's factor in the sum."""

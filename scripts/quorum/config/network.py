@@ -79,6 +79,8 @@ class NetworkConfig(Settings):
         output_weights: The weight in the loss of each map that a segmenter returns in training. If
             it is empty, each has half the weight of the previous one.
         presence_weight: The weight in the loss of a segmenter's logits of presence; see `kind`.
+        is_capturable: Whether each call runs the same operations, all on the device, so that a GPU
+            may replay them as a CUDA graph. A subclass doesn't inherit it.
     """
 
     title: ClassVar[str] = ""
@@ -101,6 +103,7 @@ class NetworkConfig(Settings):
     max_learning_rate: ClassVar[float] = math.inf
     output_weights: ClassVar[tuple[float, ...]] = ()
     presence_weight: ClassVar[float] = 1.0
+    is_capturable: ClassVar[bool] = False
 
     name: str
     """The network: a module of `quorum.learning.networks`, or of an extension."""

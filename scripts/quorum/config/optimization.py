@@ -69,7 +69,7 @@ class SpeedConfig(Settings):
     `auto`: on a CPU; and on an NVIDIA GPU in 16 bits, if the network's normalisation is by batch.
     """
     is_compiled: Literal["auto"] | bool = "auto"
-    """Whether to use `torch.compile` for the network and the loss's softmax. It takes a minute.
+    """Whether to use `torch.compile` for the network and a segmentation's loss. It takes a minute.
 
     `auto`: on a GPU, if `is_deterministic` is off, and the remaining steps are measured to save
     more time than the compiling takes.

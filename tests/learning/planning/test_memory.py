@@ -19,7 +19,8 @@ def loss_of(output: torch.Tensor, settings: TrainingConfig) -> torch.Tensor:
     if settings.activation == "sigmoid":
         return supervised_loss(settings.losses, output, torch.zeros(SHAPE), torch.ones(SHAPE)).total
     shares = torch.ones(2, 1, *SHAPE[2:])
-    labels = softmax.ClassLabels(shares.long(), shares, torch.ones(SHAPE[:2], dtype=torch.bool))
+    is_labelled = torch.ones(SHAPE[:2], dtype=torch.bool)
+    labels = softmax.ClassLabels(shares.long(), shares, is_labelled, has_unlabelled=False)
     return categorical_loss(settings.losses, output, labels, progress=0).total
 
 

@@ -9,9 +9,10 @@ from terminations import sigterm_in_validation
 from quorum.config.losses import parse_losses
 from quorum.core.errors import Preempted
 from quorum.learning.networks.blocks.tensors import resize_to
+from quorum.learning.tasks.segmentation.batch import CategoricalBatch
 from quorum.learning.tasks.segmentation.point_sampling import SampledPoints
 from quorum.learning.tasks.segmentation.softmax import ClassLabels
-from quorum.learning.tasks.segmentation.task import CategoricalBatch, WholeImageTask
+from quorum.learning.tasks.segmentation.task import WholeImageTask
 from quorum.learning.training.model_files import load_model
 from quorum.learning.training.records import load_record
 

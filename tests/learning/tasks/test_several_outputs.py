@@ -6,9 +6,9 @@ from loss_values import total_loss
 from torch.nn import functional
 
 from quorum.config.losses import parse_losses
+from quorum.learning.tasks.segmentation.batch import CategoricalBatch, SegmentationBatch
 from quorum.learning.tasks.segmentation.loss import output_levels, presence_logits, presence_loss
 from quorum.learning.tasks.segmentation.softmax import ClassLabels
-from quorum.learning.tasks.segmentation.task import CategoricalBatch, SegmentationBatch
 
 
 def test_the_structure_loss_follows_its_formula_with_a_square_window():

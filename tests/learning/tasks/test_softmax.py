@@ -1,7 +1,5 @@
 """The losses of structures that exclude each other, against PyTorch's and against one-hot masks."""
 
-from unittest import mock
-
 import pytest
 import torch
 from loss_values import softmax_loss, total_loss
@@ -9,8 +7,9 @@ from torch.nn import functional
 
 from quorum.config.losses import parse_losses
 from quorum.learning.tasks.segmentation import softmax
+from quorum.learning.tasks.segmentation import task as segmentation
+from quorum.learning.tasks.segmentation.batch import CategoricalBatch
 from quorum.learning.tasks.segmentation.softmax import ClassLabels, softmax_probabilities
-from quorum.learning.tasks.segmentation.task import CategoricalBatch
 from quorum.learning.training.store import LabelCrops
 
 RANDOM = torch.Generator().manual_seed(0)
@@ -102,22 +101,19 @@ def test_slabs_change_neither_the_loss_nor_its_gradient(monkeypatch, has_reader)
 
 
 @pytest.mark.slow
-def test_the_softmax_compiles_to_one_graph_with_the_same_loss_and_gradient(monkeypatch):
+def test_the_loss_compiles_to_one_graph_with_the_same_value_and_gradient():
     # This backend traces as the usual one does, but needs no compiler.
-    compiled = torch.compile(
-        softmax._summarize_logits, dynamic=True, fullgraph=True, backend="aot_eager"
-    )
-    spy = mock.Mock(wraps=compiled)
-    monkeypatch.setattr(softmax, "_compiled_summarize_logits", lambda: spy)
+    compiled = torch.compile(segmentation._measure, fullgraph=True, backend="aot_eager")
     classes = torch.randint(3, (2, 1, 2, 4, 4))
     is_labelled = torch.tensor([[True, True, False], [True] * 3])
     labels = ClassLabels(classes, torch.ones(classes.shape), is_labelled)
     logits = torch.randn(2, 3, 2, 4, 4, requires_grad=True)
 
-    def loss_and_gradient(**options):
-        losses = parse_losses(CROSS_ENTROPY | {"dice": 1})
-        loss = CategoricalBatch(logits, labels).loss(losses, [logits], 0.2, **options).total
-        return loss, torch.autograd.grad(loss, logits)
+    def results(measure):
+        losses = parse_losses(CROSS_ENTROPY | {"batch_dice": 1})
+        batch = CategoricalBatch(logits, labels)
+        levels = [logits, logits[..., ::2, ::2]]
+        loss, counts = measure(batch, losses, levels, torch.tensor(0.2), (), counts_dice=True)
+        return loss.total, torch.autograd.grad(loss.total, logits), counts
 
-    torch.testing.assert_close(loss_and_gradient(is_compiled=True), loss_and_gradient())
-    assert spy.call_count == 1
+    torch.testing.assert_close(results(compiled), results(segmentation._measure))

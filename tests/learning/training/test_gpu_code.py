@@ -6,6 +6,7 @@ Its tensors have no values: wherever a number is asked for, it is 1.
 import os
 import subprocess
 import sys
+from unittest import mock
 
 import check_gpu
 import pytest
@@ -31,7 +32,11 @@ def ones_for_missing_values(monkeypatch):
 
     for name in ("__float__", "__bool__", "item", "tolist"):
         monkeypatch.setattr(torch.Tensor, name, with_ones(getattr(torch.Tensor, name)))
-    with _config.patch(meta_nonzero_assume_all_nonzero=True):
+    # The fused optimizer has no kernel for such tensors. The simulated GPU's tests run it.
+    monkeypatch.setattr(torch, "_fused_adamw_", mock.Mock())
+    fused_devices = "torch.optim.optimizer._get_fused_kernels_supported_devices"
+    allowing_fused = mock.patch(fused_devices, return_value=["cpu", "meta"])
+    with _config.patch(meta_nonzero_assume_all_nonzero=True), allowing_fused:
         yield
 
 

@@ -139,7 +139,7 @@ def test_a_plan_that_runs_out_of_gpu_memory_names_a_smaller_one(cohort, tmp_path
     content = experiment.replace(plan=ExperimentPlan(choices=(choice,), memory_gb=7.9)).to_dict()
     content["settings"]["budget"] = 50_000
     (tmp_path / "planned.yaml").write_text(yaml.safe_dump(content))
-    failing = mock.patch.object(fit.Trainer, "training_step", side_effect=torch.OutOfMemoryError)
+    failing = mock.patch.object(fit.Trainer, "start_step", side_effect=torch.OutOfMemoryError)
     with simulated_gpu(total_mb=8192), failing, pytest.raises(InputError) as caught:
         cohort.train(tmp_path / "planned.yaml", tmp_path)
     assert caught.value.fix == "add --config 'train_model={gpu_memory_gb: 5}'"

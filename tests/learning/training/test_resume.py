@@ -80,7 +80,7 @@ def test_sigterm_after_the_last_step_repeats_no_step(cohort, tmp_path, monkeypat
         patch.setattr(owner, name, lambda _: signal.raise_signal(signal.SIGTERM))
         with pytest.raises(Preempted):
             cohort.train(experiment, tmp_path / "ended")
-    monkeypatch.delattr(loop.Trainer, "training_step")
+    monkeypatch.delattr(loop.Trainer, "start_step")
     cohort.train(experiment, tmp_path / "ended")
     assert_same_run(tmp_path / "calm", tmp_path / "ended")
 

@@ -1,6 +1,7 @@
 """Precision and compiling, the largest batch, and running out of memory."""
 
 import contextlib
+import copy
 import resource
 import sys
 from dataclasses import replace
@@ -15,7 +16,9 @@ from quorum.config.optimization import SpeedConfig
 from quorum.core.errors import InputError
 from quorum.core.memory import is_out_of_memory
 from quorum.data.samples.shards import open_shards
+from quorum.learning.tasks.segmentation import task as segmentation
 from quorum.learning.training import memory, precision, trial_steps
+from quorum.learning.training.fused_norm import fuse_instance_norms
 from quorum.learning.training.precision import choose_speed
 from quorum.learning.training.records import CompileTrial, load_record
 from quorum.learning.training.store import load_store
@@ -74,6 +77,39 @@ def test_channels_come_last_on_a_cpu_and_where_a_gpu_is_known_to_gain():
         assert choose_speed(fp32, "cpu", network).is_channels_last
     never = SpeedConfig(is_channels_last=False)
     assert choose_speed(never, "cpu").memory_format() == torch.contiguous_format
+
+
+def test_compiled_instance_normalisation_keeps_the_channels_last_and_its_values():
+    norm = torch.nn.InstanceNorm3d(4, affine=True)
+    torch.nn.init.normal_(norm.weight)
+    torch.nn.init.normal_(norm.bias)
+    compiled = SpeedConfig(precision="bf16", is_compiled=True)
+    assert choose_speed(compiled, "cuda", norm).is_channels_last
+    maps = (3 + 2 * torch.randn(2, 4, 3, 5, 6)).contiguous(memory_format=torch.channels_last_3d)
+    expected = norm(maps)
+    fuse_instance_norms(norm)
+    torch.testing.assert_close(norm(maps), expected)
+    assert norm(maps).is_contiguous(memory_format=torch.channels_last_3d)
+
+
+@pytest.mark.parametrize("optimizer", ["sgd", "adamw", "muon"])
+def test_a_run_resumes_in_another_memory_layout(cohort, optimizer):
+    """A fused optimizer would pair each weight with another one's momentum."""
+
+    def trainer_with(*, is_channels_last):
+        speed = {"is_channels_last": is_channels_last, "precision": "fp32"}
+        return make_trainer(cohort, optimizer={"name": optimizer}, speed=speed)
+
+    whole, resumed = trainer_with(is_channels_last=True), trainer_with(is_channels_last=False)
+    whole.fit(until_step=1)
+    resumed.load_state_dict(copy.deepcopy(whole.state_dict()))
+    for trainer in (whole, resumed):
+        trainer.fit(until_step=2)
+    kernels = (
+        [weight for weight in trainer.network.parameters() if weight.ndim == 5]
+        for trainer in (whole, resumed)
+    )
+    torch.testing.assert_close(*kernels, rtol=0, atol=1e-5)
 
 
 def test_a_network_is_not_compiled_until_the_gain_is_measured():
@@ -137,18 +173,22 @@ def test_a_network_is_compiled_only_if_that_was_faster_and_the_trial_is_recorded
 ):
     compiled = []
 
-    def note_compiling(network):
-        compiled.append(network)
-        return network
+    def note_compiling(function, **_):
+        compiled.append(function)
+        return function
 
     trial = CompileTrial(is_faster=is_faster, plain_step_s=2.0, compiled_step_s=1.0)
     monkeypatch.setattr(trial_steps, "measure_compiling", lambda _: trial)
     monkeypatch.setattr(torch, "compile", note_compiling)
+    # Without its cache, so that no other test gets this function.
+    monkeypatch.setattr(
+        segmentation, "_compiled_measure", segmentation._compiled_measure.__wrapped__
+    )
     cohort.train(cohort.write_experiment(max_steps=1, speed={"is_compiled": "auto"}), tmp_path)
     speed = load_record(tmp_path / "record.json").training.speed
     assert speed.is_compiled is is_faster
     assert speed.compiling == trial
-    assert len(compiled) == int(is_faster)
+    assert len(compiled) == 2 * is_faster, "the network and the loss"
 
 
 @pytest.mark.parametrize("limit", [0, 1, 2, 3, 5, 8, 13, 40])
@@ -257,7 +297,7 @@ def test_a_jobs_memory_counts_what_it_holds_already(cohort, monkeypatch):
     [
         pytest.param("quorum.learning.tasks.segmentation.task.crop_batch", id="in a step"),
         pytest.param(
-            "quorum.learning.training.loop.WeightAverage.update_parameters", id="beside the weights"
+            "quorum.learning.training.step.WeightAverage.update_parameters", id="beside the weights"
         ),
         pytest.param(
             "quorum.learning.tasks.segmentation.task.NoduleTask.validate", id="in a validation"
@@ -338,5 +378,5 @@ def test_a_timed_step_leaves_out_the_reading(cohort, monkeypatch):
         return lambda *_: setattr(clock, "now_s", clock.now_s + duration_s)
 
     monkeypatch.setattr(trainer.task, "read_batch", taking(100))
-    monkeypatch.setattr(trainer, "training_step", taking(1))
+    monkeypatch.setattr(trainer, "start_step", taking(1))
     assert trial_steps.time_steps(trainer, 2) == (1, 1)

@@ -290,3 +290,22 @@ def test_samples_of_several_sizes_give_the_same_crops_from_memory_as_alone(tmp_p
         expected = crop_batch(single_sample, fixed_spec([0], starts[row]), crop_vox, settings)
         assert torch.equal(crops.inputs[row], expected.inputs[0])
         assert torch.equal(crops.labels.readers[row], expected.labels.readers[0])
+
+
+def test_padded_samples_give_the_same_warped_crops_as_streamed_ones(tmp_path):
+    rng = np.random.default_rng(0)
+    with ShardWriter(tmp_path / "a.h5", spacing_mm=(1, 1, 1), structures=["a", "b"]) as writer:
+        for number, shape in enumerate([(6, 30, 12), (20, 9, 45), (18, 40, 40)]):
+            masks = LabelMap.from_readers(rng.integers(0, 4, (2, *shape), np.uint8))
+            image = rng.integers(-900, 300, (1, *shape), np.int16)
+            writer.add(Sample(f"case{number}", "p", image, masks, num_readers=2))
+    streamed = StreamedStore(open_shards(tmp_path / "a.h5"), range(3))
+    always = {"probability": 1.0}
+    task = tiny_task(rotation=always, scaling=always, elastic={"max_displacement_vox": 2})
+    crop_vox = task.settings.train_crop_vox
+    for number in range(5):
+        streamed_crops, padded_crops = (
+            crop_batch(*Steps(task, store, seed=0)[number].specs[0], crop_vox, task.settings)
+            for store in (streamed, streamed.padded("cpu"))
+        )
+        torch.testing.assert_close(padded_crops, streamed_crops, rtol=0, atol=0)

@@ -17,6 +17,7 @@ class MaxPoolUNetConfig(NetworkConfig):
 
     title = "U-Net with max-pooling"
     source = "Ronneberger 2015 (arXiv 1505.04597); in 3D: Cicek 2016 (arXiv 1606.06650)"
+    is_capturable = True
     published_sizes: ClassVar[Sizes] = {"channels": (64, 128, 256, 512, 1024, 64)}
     modifications = (
         "It is MONAI's version, with padded convolutions, instance normalisation and leaky ReLUs."

@@ -17,6 +17,7 @@ class SegResNetConfig(NetworkConfig):
 
     title = "SegResNet"
     source = "Myronenko 2018, 3D MRI brain tumor segmentation (arXiv 1810.11654)"
+    is_capturable = True
     published_sizes: ClassVar[Sizes] = {
         "channels": 32,
         "blocks_down": (1, 2, 2, 4),

@@ -27,6 +27,7 @@ class StridedUNetConfig(NetworkConfig):
 
     title = "U-Net"
     source = "Ronneberger 2015 (arXiv 1505.04597); Kerfoot 2018 (10.1007/978-3-030-12029-0_40)"
+    is_capturable = True
     published_sizes: ClassVar[Sizes] = {"channels": (64, 128, 256, 512, 1024)}
     modifications = (
         "It is MONAI's version, after Kerfoot 2018: normalised and padded convolutions, with "

@@ -20,6 +20,7 @@ from quorum.learning.planning.fingerprint import spread_out
 from quorum.learning.training import devices
 from quorum.learning.training.apple_trial import find_step_problem
 from quorum.learning.training.checkpoints import RunKey, find_checkpoint
+from quorum.learning.training.copies import copies_asynchronously
 from quorum.learning.training.crops import check_size
 from quorum.learning.training.determinism import set_determinism
 from quorum.learning.training.hardware import Hardware
@@ -133,6 +134,8 @@ def train(
         stores = open_stores(
             task, data, is_streamed=is_on_disk, may_stack=not is_streamed, workers=hardware.threads
         )
+        if copies_asynchronously(device) and not is_streamed:
+            stores = stores._replace(train=_pad_if_fitting(task, data, stores.train, group.device))
         is_on_apple_gpu = group.device == devices.APPLE_GPU
         if is_on_apple_gpu and (problem := find_step_problem(trainer_type(task, stores, group))):
             devices.give_up_apple_gpu(problem)
@@ -184,6 +187,8 @@ def finish_training(trainer: Trainer) -> TrainingResult:
                 "weights that are all finite numbers",
                 "lower optimizer.learning_rate in your training settings, and train again",
             )
+    if trainer.graph:
+        trainer.graph.release()
     network = trainer.average.module.eval()
     network.load_state_dict(state.best["weights"])
     with torch.inference_mode():
@@ -223,16 +228,13 @@ def must_stream(task: AnyTask, data: TrainingData, hardware: Hardware, device: s
     """Return whether a job reads each batch from the shards instead of keeping all in memory."""
     if hardware.loading != "auto":
         return hardware.loading == "workers"
-    samples = data.samples
-    first_sample = data.parts.train[0]
-    sample_bytes = sum(samples.array(name, first_sample).nbytes for name in task.arrays)
-    num_voxels = samples.size_vox.prod(axis=1, dtype=int)
+    num_voxels = data.samples.size_vox.prod(axis=1, dtype=int)
     return not fits_memory(
         int(num_voxels[[*data.parts.train, *data.parts.validate]].sum()),
         device=device,
         memory_mb=hardware.memory_mb,
         num_processes=hardware.devices,
-        bytes_per_vox=max(BYTES_PER_VOX, sample_bytes / num_voxels[first_sample]),
+        bytes_per_vox=_bytes_per_vox(task, data),
         step_mb=_planned_gpu_gb(task, device) * 1e9 / MEGABYTE,
     )
 
@@ -262,6 +264,29 @@ def open_stores(
         return store
 
     return Stores(open_store(data.parts.train), open_store(data.parts.validate))
+
+
+def _bytes_per_vox(task: AnyTask, data: TrainingData) -> float:
+    first = data.parts.train[0]
+    num_bytes = sum(data.samples.array(name, first).nbytes for name in task.arrays)
+    return max(BYTES_PER_VOX, num_bytes / math.prod(data.samples.size_vox[first].tolist()))
+
+
+def _pad_if_fitting(task: AnyTask, data: TrainingData, store: Store, device: torch.device) -> Store:
+    """Move training samples of several sizes to a GPU, if they fit there once they are padded.
+
+    The GPU then cuts out the crops itself. Worker processes can't keep up with a fast one.
+    """
+    if not isinstance(store, StreamedStore):
+        return store
+    largest_vox = data.samples.size_vox[data.parts.train].max(axis=0).tolist()
+    fits = fits_memory(
+        len(store) * math.prod(largest_vox),
+        device=device.type,
+        bytes_per_vox=_bytes_per_vox(task, data),
+        step_mb=_planned_gpu_gb(task, device.type) * 1e9 / MEGABYTE,
+    )
+    return store.padded(device) if fits else store
 
 
 def _held_out_to_show(task: AnyTask, data: TrainingData, device: torch.device) -> Store | None:

@@ -1,72 +1,65 @@
 """The training loop, shared by all tasks.
 
 Everything in a step depends only on its number: batches, dropout, learning rate. Therefore, a
-killed run resumes from its checkpoint exactly as if it had not been interrupted.
+killed run resumes from its checkpoint exactly as if it had not been interrupted. The step itself is
+in `step`.
 """
 
 import contextlib
-import functools
 import hashlib
 import math
-import sys
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
-import numpy as np
 import torch
 from torch import Tensor, nn
-from torch.optim import Optimizer
 
-from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError, Preempted
 from quorum.core.logs import LOG, progress
 from quorum.learning.training.batches import BatchKey, BatchSpec, Stream
 from quorum.learning.training.checkpoints import list_checkpoints, save_checkpoint
-from quorum.learning.training.copies import to_device
+from quorum.learning.training.copies import copies_asynchronously
 from quorum.learning.training.determinism import deterministic_gradients
-from quorum.learning.training.fine_tuning import load_start
 from quorum.learning.training.monitoring import TensorBoardWriter
-from quorum.learning.training.optimizers import learning_rate
-from quorum.learning.training.precision import Speed, choose_speed
-from quorum.learning.training.processes import ProcessGroup, Replica, handling_sigterm
+from quorum.learning.training.optimizers import learning_rate, load_state, set_learning_rate
+from quorum.learning.training.precision import Speed
+from quorum.learning.training.processes import ProcessGroup, handling_sigterm
 from quorum.learning.training.records import CompileTrial
 from quorum.learning.training.state import Checkpoint, TrainerState
+from quorum.learning.training.step import Learner
+from quorum.learning.training.step_graph import StepGraph, suits_graph
+from quorum.learning.training.step_results import StepResult, read_results
 from quorum.learning.training.step_sequence import Steps, TrainingStep
 from quorum.learning.training.store import Store, Stores
-from quorum.learning.training.task import AnyTask, Metrics, StepLosses, TrainingContext
+from quorum.learning.training.task import AnyTask, Metrics
 from quorum.learning.training.transfer import initially_frozen_layers, set_trainable
-from quorum.learning.training.weight_average import WeightAverage
 
-# ASSUME: a loss this many times that of the first step (or 1, if that is more) has exploded.
-_EXPLOSION_FACTOR = 1000.0
+# ASSUME: a GPU's losses are read after this many batches, so SIGTERM waits for no more (choice).
+_BATCHES_PER_READ = 10
 # ASSUME: beyond their first 10 s, routine checkpoints may take this share of a job's time (choice).
 _MAX_SAVING_SHARE = 0.01
 _FREE_SAVING_S = 10.0
 
 
-class _Check(NamedTuple):
-    """A scalar on the device, which must be within a limit. It is read when its step ends."""
+class _UnreadStep(NamedTuple):
+    """A step that the device may still be working on."""
 
-    what: str
-    value: Tensor
-    limit: float = sys.float_info.max
+    number: int
+    sample_ids: set[str]
+    result: StepResult
 
 
-class Trainer:
-    """Trains a task's network, with a state that survives an interruption.
-
-    The task sees it as a `TrainingContext`, which describes further attributes and methods.
+class Trainer(Learner):
+    """Takes a run's steps, validates, and saves a state that survives an interruption.
 
     Attributes:
-        task: What is learned.
-        average: The moving average of the weights, which is validated and kept.
-        state: The progress so far.
-        seed: The seed of the batches.
+        graph: What replays the steps on a GPU; None if they don't suit that.
+        steps_per_read: After how many steps the losses are read at the latest.
         got_sigterm: Whether this process received SIGTERM.
-        must_stop: Whether any process of the run did; all agree on this after each step.
+        must_stop: Whether any process of the run did; all agree on this when they read the losses.
     """
 
     def __init__(
@@ -89,39 +82,15 @@ class Trainer:
             checkpoint: One to resume from.
             speed: Overrides the block `speed`.
         """
-        self.task = task
-        self.seed = task.run.training_seed
-        self.group = group
-        self.device = group.device
+        super().__init__(task, stores, group, is_resumed=checkpoint is not None, speed=speed)
         self.checkpoint_folder = checkpoint_folder
-        self.stores = Stores(stores.train.to(self.device), stores.validation.to(self.device))
-        self.network = task.build_network(self.seed, self.device.type).to(self.device)
-        self.speed = speed or choose_speed(self.settings.speed, self.device.type, self.network)
-        if self.settings.strategy and self.speed.precision == "fp16":
-            # A strategy works on the gradients itself, and knows nothing of their scaling.
-            self.speed = replace(self.speed, precision="fp32")
-        # In fp16, small gradients would vanish, so the loss is scaled up (Micikevicius 2018).
-        self._scaler = torch.amp.GradScaler(
-            self.device.type, enabled=self.speed.precision == "fp16"
-        )
-
-        if checkpoint is None:
-            load_start(self.network, task.run)
-        self.speed.guard_long_kernels(self.network)
-        self.predict = self.speed.predictor(self.speed.compile(self.network))
-        self.optimizers = task.build_optimizers(self.network)
-        self.losses = {name: loss.build() for name, loss in self.settings.losses.items()}
-        modules = [loss for loss in self.losses.values() if isinstance(loss, nn.Module)]
-        self._loss_modules = nn.ModuleList(modules).to(self.device)
-        self._optimize_loss_parameters()
-        self.average = WeightAverage(self.network, self.settings.ema_decay)
-
-        self.state = TrainerState()
         if checkpoint is not None:
             self.load_state_dict(checkpoint)
         # DDP must know all weights that will ever be trained, so only a step freezes these.
         self._initially_frozen = initially_frozen_layers(self.network, self.settings)
-        self._replica = Replica(nn.ModuleList([self.network, self._loss_modules]), group)
+        self.graph = StepGraph(self) if suits_graph(self) else None
+        batches_per_read = _BATCHES_PER_READ if copies_asynchronously(self.device) else 1
+        self.steps_per_read = math.ceil(batches_per_read / self.settings.accumulate_batches)
         self.compile_trial: CompileTrial | None = None
         self.got_sigterm = False
         self.must_stop = False
@@ -130,23 +99,8 @@ class Trainer:
         # So the first epoch ends with a checkpoint, which shows that the job makes progress.
         self._saved_s = -math.inf
         self._saving_s = 0.0
-        self._current_step = TrainingStep(0, [])
-        self._loss_terms: dict[str, list[Tensor]] = {}
-        self._checks: list[_Check] = []
-
-    @property
-    def settings(self) -> TrainingConfig:
-        """The settings of the task."""
-        return self.task.settings
-
-    @property
-    def step(self) -> int:
-        """The number of completed steps."""
-        return self.state.step
-
-    def rng(self, stream: Stream = Stream.TASK) -> np.random.Generator:
-        """Return a generator that depends only on the seed, the step and the process."""
-        return BatchKey(self.seed, self.step, self.group.rank).rng(stream)
+        self._unread: list[_UnreadStep] = []
+        self._unread_since_s = 0.0
 
     def fit(
         self,
@@ -190,39 +144,63 @@ class Trainer:
                 is_paused = until_step is not None and step.number >= until_step
                 if is_paused or self.must_stop or self.state.is_finished(self.settings):
                     break
-                self._train_and_record(step)
-                self._show_held_out_score(held_out)
-                self._save_and_validate()
-                curves.add(self.state.history[-1])
+                self.start_step(*step)
+                self.state.step = step.number + 1
+                self.task.after_step(step.number)
+                if self._is_read_due() or self.state.step == until_step:
+                    # Reading comes first, so that no diverged step reaches a checkpoint.
+                    num_steps = self._record_steps()
+                    self._show_held_out_score(held_out)
+                    self._save_and_validate()
+                    for row in self.state.history[-num_steps:]:
+                        curves.add(row)
             curves.close()
         if self.group.world_size > 1:
             LOG.info("digest of the weights in rank %d: %s", self.group.rank, _digest(self.network))
 
-    def training_step(self, number: int, specs: list[tuple[Store, BatchSpec]]) -> Metrics:
-        """Update the weights once, and return the losses, averaged over all processes.
+    def start_step(self, number: int, specs: list[tuple[Store, BatchSpec]]) -> None:
+        """Set a step's schedules, make its batches, and train on them, without waiting for a GPU.
 
         Args:
             number: The number of the step, from 0.
             specs: For each of its batches, the result of `Task.read_batch`.
         """
-        self._current_step = TrainingStep(number, specs)
+        if not self._unread:
+            self._unread_since_s = time.monotonic()
         is_unfrozen = number >= self.settings.start_from.frozen_steps
         set_trainable(self._initially_frozen, is_trainable=is_unfrozen)
-        rate = learning_rate(self.settings, number)
+        self.progress.fill_(number / self.settings.max_steps)
         for optimizer in self.optimizers:
-            for group in optimizer.param_groups:
-                group["lr"] = rate * group.get("rate_factor", 1.0)
+            set_learning_rate(optimizer, learning_rate(self.settings, number))
 
-        self._loss_terms.clear()
-        is_cpu = self.device.type == "cpu"
-        needs_substitutes = self.settings.is_deterministic and not is_cpu
+        needs_substitutes = self.settings.is_deterministic and self.device.type != "cpu"
         with deterministic_gradients() if needs_substitutes else contextlib.nullcontext():
-            losses = self.task.training_step(self, self.batches(self._current_step))
-        self.average.update_parameters(self.network)
-        terms = {
-            f"loss_{name}": torch.stack(values).mean() for name, values in self._loss_terms.items()
-        }
-        return self._read_step({**losses, **terms})
+            result = (self.graph or self).train_step(self.batches(TrainingStep(number, specs)))
+        ids = {store.sample_id[row] for store, spec in specs for row in spec.sample.tolist()}
+        self._unread.append(_UnreadStep(number, ids, result))
+
+    def read_steps(self) -> list[Metrics]:
+        """Wait for the steps that were started, and return their losses. It sets `must_stop`.
+
+        Raises:
+            InputError: If a loss has exploded, or a gradient isn't finite.
+        """
+        unread, self._unread = self._unread, []
+        results = [step.result for step in unread]
+        # All stop together, or one would wait for another that has ended.
+        steps, self.must_stop = read_results(results, self.group, got_sigterm=self.got_sigterm)
+        first_loss = self.state.history[0].get("loss") if self.state.history else None
+        for started, step in zip(unread, steps, strict=True):
+            if explosion := step.explosion(first_loss):
+                raise self._divergence_error(explosion, started)
+            if started.number == 0:
+                first_loss = step.losses["loss"]
+        return [step.losses for step in steps]
+
+    def training_step(self, number: int, specs: list[tuple[Store, BatchSpec]]) -> Metrics:
+        """Do `start_step` outside of `fit`, and return the losses, averaged over all processes."""
+        self.start_step(number, specs)
+        return self.read_steps()[-1]
 
     def batches(self, step: TrainingStep) -> Iterator[object]:
         """Yield a step's batches one by one, and seed the network's randomness for each."""
@@ -232,45 +210,6 @@ class Trainer:
             key = BatchKey(self.seed, number, self.group.rank)
             _seed_dropout(key.torch_seed(Stream.DROPOUT), self.device)
             yield batch
-
-    def backward[BatchT](
-        self, loss: Callable[[TrainingContext, BatchT], Tensor], batches: Iterable[BatchT]
-    ) -> Tensor:
-        """Compute the gradients of a loss for `update`, and return its mean over the batches."""
-        values = []
-        for count, batch in enumerate(batches, start=1):
-            with self._replica.no_sync(is_enabled=count < len(self._current_step.specs)):
-                batch_loss = self._replica.forward(functools.partial(loss, self, batch))
-                values.append(self._backpropagate(batch_loss))
-        return torch.stack(values).mean()
-
-    def log_term(self, name: str, value: Tensor) -> None:
-        """Record a term of a batch's loss. The history has the step's mean as `loss_<name>`."""
-        self._loss_terms.setdefault(name, []).append(value.detach())
-
-    def update(self, optimizer: Optimizer) -> None:
-        """Step an optimizer with its gradients, and then clear all gradients."""
-        weights = [
-            weight
-            for group in optimizer.param_groups
-            for weight in group["params"]
-            if weight.grad is not None
-        ]
-        self._scaler.unscale_(optimizer)
-        norm = nn.utils.clip_grad_norm_(weights, self.settings.max_gradient_norm or torch.inf)
-        # In fp16, an overflow is routine: the scaler skips the step, and lowers its scale.
-        if weights and not self._scaler.is_enabled():
-            self._checks.append(_Check("the gradient", norm))
-        # For a wide network, Muon's matrix products in fp32 would take longer than its gradients.
-        with self.speed.autocast():
-            self._scaler.step(optimizer)
-        self._scaler.update()
-        self.zero_grad()
-
-    def zero_grad(self) -> None:
-        """Clear the gradients of all optimizers."""
-        for optimizer in self.optimizers:
-            optimizer.zero_grad()
 
     def validate(self) -> None:
         """Score the averaged weights, and keep them if they are the best so far."""
@@ -311,24 +250,10 @@ class Trainer:
         self.average.load_state_dict(checkpoint["average"])
         self._load_losses(checkpoint.get("losses", {}))
         for optimizer, state_dict in zip(self.optimizers, checkpoint["optimizers"], strict=True):
-            optimizer.load_state_dict(state_dict)
+            load_state(optimizer, state_dict)
         # A run may resume on another kind of GPU, with another precision.
         if checkpoint["scaler"]:
             self._scaler.load_state_dict(checkpoint["scaler"])
-
-    def _optimize_loss_parameters(self) -> None:
-        weights = [weight for weight in self._loss_modules.parameters() if weight.requires_grad]
-        if not weights:
-            return
-        if self.settings.strategy:
-            raise InputError(
-                f"the training strategy {self.settings.strategy.name} can't train a loss's own "
-                "parameters, but your custom loss has some",
-                "a loss without trainable parameters",
-                "freeze the loss's parameters with requires_grad_(False) in its code",
-            )
-        # Decay would bias what they estimate, such as a term's variance.
-        self.optimizers[0].add_param_group({"params": weights, "weight_decay": 0.0})
 
     def _load_losses(self, saved: dict[str, Tensor]) -> None:
         # MONAI's losses expand a single class weight when they are first called.
@@ -337,29 +262,32 @@ class Trainer:
                 buffer.resize_(saved[name].shape)
         self._loss_modules.load_state_dict(saved)
 
-    def _backpropagate(self, loss: Tensor) -> Tensor:
-        """Backpropagate one batch's share of the step's loss, and return the batch's loss."""
-        torch.autograd.backward(self._scaler.scale(loss / self.settings.accumulate_batches))
-        value = loss.detach().float().reshape(())
-        limit = sys.float_info.max
-        if self.state.history:
-            limit = _EXPLOSION_FACTOR * max(1.0, abs(self.state.history[0]["loss"]))
-        self._checks.append(_Check("the loss", value, limit))
-        return value
-
-    def _train_and_record(self, step: TrainingStep) -> None:
-        started_s = time.monotonic()
-        losses = self.training_step(step.number, step.specs)
-        self.state.step = step.number + 1
-        self.state.history.append(
-            {
-                "step": self.state.step,
-                "epoch": self._epochs_before(step.number),
-                **losses,
-                "learning_rate": learning_rate(self.settings, step.number),
-                "duration_s": time.monotonic() - started_s,
-            }
+    def _is_read_due(self) -> bool:
+        """Return whether to read the losses now. All processes of a run answer alike."""
+        state = self.state
+        return (
+            state.step % self.steps_per_read == 0
+            or state.step % self.settings.checkpoint_every_steps == 0
+            or state.is_validation_due(self.settings)
+            or state.is_held_out_score_due(self.settings)
+            or (self.got_sigterm and self.group.world_size == 1)
         )
+
+    def _record_steps(self) -> int:
+        """Add the unread steps to the history, each with their mean time; return their number."""
+        steps = self.read_steps()
+        duration_s = (time.monotonic() - self._unread_since_s) / len(steps)
+        for number, losses in enumerate(steps, start=self.state.step - len(steps)):
+            self.state.history.append(
+                {
+                    "step": number + 1,
+                    "epoch": self._epochs_before(number),
+                    **losses,
+                    "learning_rate": learning_rate(self.settings, number),
+                    "duration_s": duration_s,
+                }
+            )
+        return len(steps)
 
     def _score(self, store: Store) -> Metrics | None:
         """Return the averaged weights' metrics on some samples; None after SIGTERM.
@@ -368,6 +296,8 @@ class Trainer:
         digits. A validation can take minutes, but after SIGTERM a job has only seconds left. So
         SIGTERM interrupts the validation, which is repeated when the run resumes.
         """
+        if self.graph:
+            self.graph.make_room()
         network = self.average.module.eval()
         predict = self.speed.predictor(network)
 
@@ -384,7 +314,7 @@ class Trainer:
             metrics = None
         metrics = self.group.broadcast(metrics)
         # No metric needs averaging, but all processes must learn of a SIGTERM.
-        self._read_step({})
+        self.read_steps()
         return metrics
 
     def _show_batch(self, step: TrainingStep, curves: TensorBoardWriter) -> None:
@@ -405,9 +335,10 @@ class Trainer:
         A due checkpoint is written first, because a validation can take long. One is also written
         after each validation, and before the run stops for SIGTERM.
         """
-        next_epoch = self._epochs_before(self.state.step)
+        recent_epoch = self.state.history[-self.steps_per_read :][0]["epoch"]
+        has_new_epoch = self._epochs_before(self.state.step) > recent_epoch
         age_s = time.monotonic() - self._saved_s
-        if self.state.is_checkpoint_due(self.settings, next_epoch, age_s):
+        if self.state.is_checkpoint_due(self.settings, age_s, has_new_epoch=has_new_epoch):
             self._save_if_affordable()
         if self.state.is_validation_due(self.settings):
             self.validate()
@@ -427,45 +358,16 @@ class Trainer:
         samples_per_step = self.settings.accumulate_batches * self.settings.batch_size
         return step * samples_per_step * self.group.world_size // len(self.stores.train)
 
-    def _read_step(self, losses: StepLosses) -> Metrics:
-        """Return the mean of losses over all processes, and set `must_stop` if any got SIGTERM.
-
-        This is the one place in which a step waits for the GPU, so it also reads what is checked.
-
-        Raises:
-            InputError: If a loss has exploded, or a gradient isn't finite.
-        """
-        means = self.group.mean(self._stack([self.got_sigterm, *losses.values()]))
-        checks, self._checks = self._checks, []
-        numbers = torch.stack([*means, *(check.value for check in checks)]).tolist()
-        for check, value in zip(checks, numbers[len(means) :], strict=True):
-            # This comparison is also false for NaN.
-            if not abs(value) <= check.limit:
-                raise self._divergence_error(check.what, value)
-        share_with_sigterm, *mean_losses = numbers[: len(means)]
-        # All stop together, or one would wait for another that has ended.
-        self.must_stop = share_with_sigterm > 0
-        return dict(zip(losses, mean_losses, strict=True))
-
-    def _stack(self, numbers: Iterable[Tensor | float]) -> Tensor:
-        scalars = (torch.as_tensor(number, dtype=torch.float32).detach() for number in numbers)
-        return torch.stack([to_device(scalar, self.device) for scalar in scalars])
-
     def _on_sigterm(self) -> None:
         # The loop finishes its step, and writes a checkpoint.
         self.got_sigterm = True
 
-    def _divergence_error(self, what: str, value: float) -> InputError:
-        sample_ids = {
-            store.sample_id[row]
-            for store, spec in self._current_step.specs
-            for row in spec.sample.tolist()
-        }
+    def _divergence_error(self, explosion: str, step: _UnreadStep) -> InputError:
         saved = list_checkpoints(self.checkpoint_folder) if self.checkpoint_folder else []
         last_good = saved[0] if saved else "none yet"
         return InputError(
-            f"the training diverged: {what} became {value} at step "
-            f"{self._current_step.number + 1} on the samples {', '.join(sorted(sample_ids))}",
+            f"the training diverged: {explosion} at step {step.number + 1} on the samples "
+            f"{', '.join(sorted(step.sample_ids))}",
             "a loss and gradients that stay finite and don't explode",
             "lower optimizer.learning_rate in your training settings, or check these samples for "
             f"faulty images or masks (last good checkpoint: {last_good})",

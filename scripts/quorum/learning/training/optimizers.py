@@ -2,11 +2,12 @@
 
 import math
 from collections import defaultdict
+from typing import Any
 
 import torch
 from torch import Tensor, nn
 from torch.optim import SGD, AdamW, Optimizer
-from torch.optim.optimizer import ParamsT
+from torch.optim.optimizer import StateDict
 
 from quorum.config.optimization import OptimizerConfig
 from quorum.config.training import TrainingConfig
@@ -21,7 +22,7 @@ _ADAMW_UPDATE_RMS = 0.2
 _POLYNOMIAL_EXPONENT = 0.9
 
 
-def parameter_groups(network: nn.Module) -> list[dict[str, object]]:
+def parameter_groups(network: nn.Module) -> list[dict[str, Any]]:
     """Return a network's weights in groups, each with the `rate_factor` of its learning rate."""
     factors: dict[Tensor, float] = {}
     for module in network.modules():
@@ -34,20 +35,52 @@ def parameter_groups(network: nn.Module) -> list[dict[str, object]]:
     return [{"params": weights, "rate_factor": factor} for factor, weights in groups.items()]
 
 
-def build_optimizer(config: OptimizerConfig, parameters: ParamsT) -> Optimizer:
-    """Return the optimizer that the block `optimizer` describes, for weights or their groups."""
+def build_optimizer(config: OptimizerConfig, groups: list[dict[str, Any]]) -> Optimizer:
+    """Return the optimizer that the block `optimizer` describes, for `parameter_groups`.
+
+    It is fused, so a few kernels update all weights, and its learning rates are tensors.
+    """
+    weights = [weight for group in groups for weight in group["params"]]
+    # On Apple's GPU, fused optimizers have never been tested.
+    is_fused = all(weight.is_floating_point() and not weight.is_mps for weight in weights)
+    if is_fused:
+        device = weights[0].device
+        groups = [
+            group | {"lr": torch.full((), config.learning_rate, device=device)} for group in groups
+        ]
+    options: dict[str, Any] = {
+        "lr": config.learning_rate,
+        "weight_decay": config.weight_decay,
+        "fused": is_fused or None,
+    }
     if config.name == "sgd":
-        return SGD(
-            parameters,
-            lr=config.learning_rate,
-            weight_decay=config.weight_decay,
-            momentum=config.momentum,
-            nesterov=config.momentum > 0,
-        )
+        return SGD(groups, momentum=config.momentum, nesterov=config.momentum > 0, **options)
     optimizer_type = Muon if config.name == "muon" else AdamW
-    return optimizer_type(
-        parameters, lr=config.learning_rate, betas=config.betas, weight_decay=config.weight_decay
-    )
+    return optimizer_type(groups, betas=config.betas, **options)
+
+
+def set_learning_rate(optimizer: Optimizer, rate: float) -> None:
+    """Set each group's rate, with its `rate_factor`. A tensor stays, since a graph may read it."""
+    for group in optimizer.param_groups:
+        own_rate = rate * group.get("rate_factor", 1.0)
+        if isinstance(group["lr"], Tensor):
+            group["lr"].fill_(own_rate)
+        else:
+            group["lr"] = own_rate
+
+
+def load_state(optimizer: Optimizer, saved: StateDict) -> None:
+    """Restore an optimizer's momenta. Its options stay, as a run may resume on another device."""
+    optimizer.load_state_dict(optimizer.state_dict() | {"state": saved["state"]})
+    lay_out_state(optimizer)
+
+
+def lay_out_state(optimizer: Optimizer) -> None:
+    """Give each weight's momenta its memory layout, which a fused optimizer relies on."""
+    for weight, state in optimizer.state.items():
+        for name, values in state.items():
+            if isinstance(values, Tensor) and values.ndim > 1 and values.shape == weight.shape:
+                state[name] = torch.empty_like(weight).copy_(values)
 
 
 def learning_rate(settings: TrainingConfig, step: int) -> float:
@@ -75,33 +108,41 @@ class Muon(AdamW):
     Source: Jordan 2024, kellerjordan.github.io/posts/muon; Liu 2025 (arXiv 2502.16982).
     """
 
+    def __init__(self, *args: Any, **options: Any) -> None:
+        super().__init__(*args, **options)
+        # Otherwise, fp16's scaler would leave it to the fused AdamW to skip a step that overflowed.
+        self._step_supports_amp_scaling = False
+
     @torch.no_grad()
     def step(self) -> None:  # type: ignore[override]
-        """Update the convolutions' kernels by Muon's rule, and all other weights by AdamW's.
-
-        A kernel moves along its orthogonalised Nesterov momentum. Its gradient is then removed.
-        """
-        weights = [(group, weight) for group in self.param_groups for weight in group["params"]]
-        for group, weight in weights:
-            momentum = group["betas"][0]
+        """Update the convolutions' kernels by Muon's rule, and all other weights by AdamW's."""
+        for group in self.param_groups:
             # A convolution's weight is (out, in, z, y, x); 1 x 1 x 1 doesn't count.
-            is_kernel = weight.shape[2:].numel() > 1
-            if weight.grad is None or not is_kernel:
-                continue
-            state = self.state[weight]
-            if not state:
-                state.update(step=torch.zeros(()), exp_avg=torch.zeros_like(weight))
-            average = state["exp_avg"].lerp_(weight.grad, 1 - momentum)
-            nesterov_gradient = weight.grad.lerp(average, momentum)
+            kernels = [weight for weight in group["params"] if weight.shape[2:].numel() > 1]
+            if kernels := [kernel for kernel in kernels if kernel.grad is not None]:
+                self._update_kernels(kernels, group)
+        super().step()
 
-            direction = _orthogonalize(nesterov_gradient.flatten(1))
+    def _update_kernels(self, kernels: list[Tensor], group: dict[str, Any]) -> None:
+        """Move kernels along their orthogonalised Nesterov momenta, and remove their gradients."""
+        for kernel in kernels:
+            if not self.state[kernel]:
+                self.state[kernel].update(step=torch.zeros(()), exp_avg=torch.zeros_like(kernel))
+        momentum = group["betas"][0]
+        averages = [self.state[kernel]["exp_avg"] for kernel in kernels]
+        updates = [kernel.grad for kernel in kernels if kernel.grad is not None]
+        torch._foreach_lerp_(averages, updates, 1 - momentum)
+        torch._foreach_lerp_(updates, averages, momentum)
+        for kernel, update in zip(kernels, updates, strict=True):
+            direction = _orthogonalize(update.flatten(1))
             # This gives the update the root mean square that is typical of AdamW's.
             scale = _ADAMW_UPDATE_RMS * max(direction.shape) ** 0.5
-            update = scale * direction.reshape(weight.shape)
-            weight -= group["lr"] * (update + group["weight_decay"] * weight)
+            update.copy_(scale * direction.reshape(update.shape))
             # AdamW skips weights without a gradient.
-            weight.grad = None
-        super().step()
+            kernel.grad = None
+        torch._foreach_add_(updates, kernels, alpha=group["weight_decay"])
+        torch._foreach_mul_(updates, group["lr"])
+        torch._foreach_sub_(kernels, updates)
 
 
 def _orthogonalize(matrix: Tensor) -> Tensor:
@@ -118,5 +159,7 @@ def _orthogonalize(matrix: Tensor) -> Tensor:
     matrix = matrix / torch.linalg.vector_norm(matrix).clamp(min=1e-12)
     for _ in range(_NEWTON_SCHULZ_ITERATIONS):
         gram = matrix @ matrix.T
-        matrix = a * matrix + (b * gram + c * gram @ gram) @ matrix
+        # These are b G + c G G, and then a M + (that) M, in one kernel each.
+        polynomial = torch.addmm(gram, gram, gram, beta=b, alpha=c)
+        matrix = torch.addmm(matrix, polynomial, matrix, beta=a)
     return matrix

@@ -16,6 +16,7 @@ from torch.nn.modules.batchnorm import _BatchNorm
 from torch.nn.modules.instancenorm import _InstanceNorm
 
 from quorum.config.optimization import SpeedConfig
+from quorum.learning.training.fused_norm import FUSED_NORMS, fuse_instance_norms
 
 _Convolution: TypeAlias = nn.Conv2d | nn.Conv3d | nn.ConvTranspose2d | nn.ConvTranspose3d
 
@@ -44,6 +45,13 @@ class Speed:
             return torch.contiguous_format
         return torch.channels_last_3d if dimensions == 3 else torch.channels_last
 
+    def lay_out(self, network: nn.Module, dimensions: int) -> None:
+        """Give the weights of a network for volumes or for 2D images this memory format."""
+        has_2d_layers = any(isinstance(module, nn.Conv2d) for module in network.modules())
+        # Convolutions over slices don't have the layout of volumes.
+        if dimensions == 2 or not has_2d_layers:
+            network.to(memory_format=self.memory_format(dimensions))
+
     def autocast(self) -> AbstractContextManager[object]:
         """Return the context in which to run a network."""
         if self.precision == "fp32":
@@ -67,7 +75,11 @@ class Speed:
 
     def compile(self, network: nn.Module) -> nn.Module:
         """Return the network, compiled if that is enabled."""
-        return cast(nn.Module, torch.compile(network)) if self.is_compiled else network
+        if not self.is_compiled:
+            return network
+        if self.is_channels_last:
+            fuse_instance_norms(network)
+        return cast(nn.Module, torch.compile(network))
 
     def predictor(self, network: Callable[..., Tensor | Sequence[Tensor]]) -> Predict:
         """Return the function that runs a network, or one of its methods, at this speed."""
@@ -99,16 +111,14 @@ def choose_speed(config: SpeedConfig, device: str, network: nn.Module | None = N
         without_bf16: Literal["fp32", "fp16"] = "fp16" if device == "cuda" else "fp32"
         precision = "bf16" if has_fast_bf16(device) else without_bf16
 
-    is_channels_last = config.is_channels_last
-    if is_channels_last == "auto":
-        # Convolutions take 0.5 to 0.7 of the time on a CPU (tests/bench).
-        # ASSUME: on a GPU, it pays off for convolutions with batch normalisation in 16 bits
-        # (PyTorch's channels-last tutorial).
-        suits_gpu = precision != "fp32" and network is not None and _normalises_batches(network)
-        is_channels_last = device == "cpu" or suits_gpu
-
     # Training resolves `auto` by measuring (trial_steps.py); prediction isn't compiled.
     is_compiled = config.is_compiled is True
+    is_channels_last = config.is_channels_last
+    if is_channels_last == "auto":
+        # Convolutions take 0.5 to 0.7 of the time on a CPU (tests/bench), and a GPU's tensor cores
+        # work in this layout.
+        suits_gpu = network is not None and _keeps_channels_last(network, is_compiled=is_compiled)
+        is_channels_last = device == "cpu" or (suits_gpu and precision != "fp32")
     return Speed(device, precision, is_channels_last, is_compiled)
 
 
@@ -125,15 +135,16 @@ def has_fast_bf16(device: str) -> bool:
     return device == "cpu" and has_bf16
 
 
-def _normalises_batches(network: nn.Module) -> bool:
-    """Return whether a network has batch normalisation, and none by instance or group.
+def _keeps_channels_last(network: nn.Module, *, is_compiled: bool) -> bool:
+    """Return whether a network has normalisations, and all of them keep that layout on a GPU.
 
-    On a GPU, those two copy a channels-last input to the other layout, which slowed a step of
-    nnU-Net by a quarter (pytorch/pytorch#59168).
+    Those by instance or group copy their input to the other layout (pytorch/pytorch#59168), unless
+    they are compiled as `fused_norm` writes them.
     """
-    modules = list(network.modules())
-    has_others = any(isinstance(module, _InstanceNorm | nn.GroupNorm) for module in modules)
-    return not has_others and any(isinstance(module, _BatchNorm) for module in modules)
+    any_norm = _BatchNorm | _InstanceNorm | nn.GroupNorm
+    norms = [module for module in network.modules() if isinstance(module, any_norm)]
+    keeping = (_BatchNorm, *FUSED_NORMS) if is_compiled else _BatchNorm
+    return bool(norms) and all(isinstance(norm, keeping) for norm in norms)
 
 
 def _guarded_forward(

@@ -95,17 +95,18 @@ class TrainerState:
         is_new = self.validated_step < self.step < settings.max_steps
         return is_new and (is_regular or self.step == PREVIEW_STEP)
 
-    def is_checkpoint_due(self, settings: TrainingConfig, next_epoch: int, age_s: float) -> bool:
+    def is_checkpoint_due(
+        self, settings: TrainingConfig, age_s: float, *, has_new_epoch: bool
+    ) -> bool:
         """Return whether to save: regularly, and after an epoch unless a checkpoint is recent.
 
         Args:
             settings: The experiment's settings.
-            next_epoch: The epoch of the coming step.
             age_s: Time since the last checkpoint.
+            has_new_epoch: Whether an epoch has just ended.
         """
         is_regular = self.step % settings.checkpoint_every_steps == 0
-        is_end_of_epoch = next_epoch > self.history[-1]["epoch"]
-        return is_regular or (is_end_of_epoch and age_s >= MIN_CHECKPOINT_AGE_S)
+        return is_regular or (has_new_epoch and age_s >= MIN_CHECKPOINT_AGE_S)
 
     def is_finished(self, settings: TrainingConfig) -> bool:
         """Return whether all steps are done, or early stopping applies."""

@@ -1,9 +1,9 @@
 """Samples for training: all in memory on the device, or read from the shards batch by batch.
 
 In memory, a nodule's cube takes 4 bytes per voxel (image int16, label map and coverage uint8):
-1.0 MB for (40, 80, 80), 0.9 GB for all 897 nodules. Samples that differ in size stay in the host's
-memory, unpadded. Of larger sets, only the crops of each batch are read, by worker processes that
-open the shards themselves.
+1.0 MB for (40, 80, 80), 0.9 GB for all 897 nodules. Training samples that differ in size are
+padded to one size if they then fit into a GPU, and otherwise stay in the host's memory. Of larger
+sets, only the crops of each batch are read, by worker processes that open the shards themselves.
 """
 
 import functools
@@ -261,6 +261,19 @@ class StreamedStore(Store):
                 for name, array in arrays.items():
                     # A copy, because each tensor in shared memory keeps a file open.
                     self.samples.keep_in_memory(name, index, array.numpy().copy())
+
+    def padded(self, device: Device) -> MemoryStore:
+        """Return the whole samples on a device, each in the first corner of the largest size."""
+        largest_vox = self.columns["size_vox"].amax(0).tolist()
+        arrays: dict[str, Tensor] = {}
+        for row, index in enumerate(self.indices):
+            for name, array in _read_arrays(self.samples, self._array_names, index).items():
+                if row == 0:
+                    shape = (len(self), *array.shape[:-3], *largest_vox)
+                    arrays[name] = torch.zeros(shape, dtype=array.dtype, device=device)
+                depth, height, width = array.shape[-3:]
+                arrays[name][row, ..., :depth, :height, :width].copy_(array)
+        return MemoryStore(self.sample_id, arrays, self.columns, self.shape_vox)
 
     def to(self, device: Device) -> StreamedStore:
         """Return a store that loads its samples to another device."""

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import (
     TYPE_CHECKING,
     Any,
+    ClassVar,
     Literal,
     NamedTuple,
     Protocol,
@@ -52,7 +53,7 @@ if TYPE_CHECKING:
 Metrics: TypeAlias = dict[str, float]
 """Numbers for the history, by name."""
 StepLosses: TypeAlias = Mapping[str, Tensor | float]
-"""A step's losses by name. Scalar tensors stay on the GPU, and are read together after the step."""
+"""A step's losses by name. Scalar tensors stay on the GPU, and are read every few steps."""
 
 
 class Monitor(NamedTuple):
@@ -86,6 +87,7 @@ class TrainingContext(Protocol):
         losses: The terms of `settings.losses`, on that device.
         optimizers: Those of `Task.build_optimizers`.
         stores: The samples.
+        progress: The share of the steps that is done, as a scalar on the device.
     """
 
     network: nn.Module
@@ -95,6 +97,7 @@ class TrainingContext(Protocol):
     losses: dict[str, LossTerm]
     optimizers: list[Optimizer]
     stores: Stores
+    progress: Tensor
 
     @property
     def step(self) -> int:
@@ -113,7 +116,8 @@ class TrainingContext(Protocol):
         """Compute the gradients of a loss for `update`, and return its mean over the batches.
 
         The gradients are averaged over the batches, and over all processes. The mean is a scalar on
-        the device. If a loss isn't finite or has exploded, the training stops after the step.
+        the device. If a loss isn't finite or has exploded, the training stops before it saves
+        anything.
 
         Args:
             loss: Runs the network, and returns a batch's loss, as `Task.loss` does.
@@ -127,7 +131,7 @@ class TrainingContext(Protocol):
         """Step an optimizer with its gradients, and then clear all gradients.
 
         The gradients are clipped to `max_gradient_norm` first. If they aren't finite, the training
-        stops after the step, and before it saves anything.
+        stops before it saves anything.
         """
 
 
@@ -144,11 +148,14 @@ class Task[BatchT, CalibrationT: Calibration]:
         columns: The shards' columns that they hold besides `store.COMMON_COLUMNS`.
         monitor: The metric that selects the best weights.
         sampler: Chooses the samples of each batch. A strategy may replace it.
+        is_capturable: Whether its step does the same operations each time, and all of them on the
+            device; see `step_graph`. A subclass doesn't inherit it.
     """
 
     arrays: tuple[str, ...] = DEFAULT_ARRAYS
     columns: tuple[str, ...] = ()
     monitor: Monitor = Monitor("loss", "min")
+    is_capturable: ClassVar[bool] = False
 
     def __init__(self, run: RunSpec) -> None:
         self.run = run
@@ -209,19 +216,16 @@ class Task[BatchT, CalibrationT: Calibration]:
                 is_linear=self.settings.is_linear_probe,
             )
 
-        dimensions = self.settings.network.dimensions
-        has_2d_layers = any(isinstance(module, nn.Conv2d) for module in network.modules())
-        if dimensions == 3 and has_2d_layers:
-            # Convolutions over slices don't have the layout of volumes.
-            return network
         speed = choose_speed(self.settings.speed, device, network)
-        memory_format = speed.memory_format(dimensions)
-        network.to(memory_format=memory_format)
+        speed.lay_out(network, self.settings.network.dimensions)
         return network
 
     def build_optimizers(self, network: nn.Module) -> list[Optimizer]:
         """Return the optimizers. A group's optional `rate_factor` multiplies its learning rate."""
         return [build_optimizer(self.settings.optimizer, parameter_groups(network))]
+
+    def before_training(self, store: Store) -> None:
+        """Look at all training samples once, such as to give every batch the same shapes."""
 
     def sample_batch(self, store: Store, key: BatchKey) -> BatchSpec:
         """Return which samples a batch has, and how each is cropped and augmented.
@@ -265,6 +269,9 @@ class Task[BatchT, CalibrationT: Calibration]:
         loss = trainer.backward(self.loss, batches)
         trainer.update(trainer.optimizers[0])
         return {"loss": loss}
+
+    def after_step(self, number: int) -> None:
+        """Do what only some steps need, such as logging. Steps are numbered from 0."""
 
     def validate(self, predict: Predict, store: Store) -> Metrics:
         """Return metrics on the validation samples. They include the one that `monitor` names."""
@@ -324,6 +331,11 @@ class Task[BatchT, CalibrationT: Calibration]:
 
 AnyTask: TypeAlias = Task[Any, Any]
 """A task with any kind of batch and calibration: what the training loop works with."""
+
+
+def declares_capturable(plugin: object) -> bool:
+    """Return whether a task, network or loss sets `is_capturable` in its very own class."""
+    return bool(vars(type(plugin)).get("is_capturable"))
 
 
 def create_task(run: RunSpec) -> AnyTask:

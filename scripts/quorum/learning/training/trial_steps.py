@@ -3,6 +3,7 @@
 import bisect
 import functools
 import gc
+import itertools
 import statistics
 import time
 from collections.abc import Callable
@@ -15,6 +16,7 @@ from quorum.core.logs import LOG
 from quorum.core.memory import is_out_of_memory
 from quorum.learning.training import memory
 from quorum.learning.training.loop import Trainer
+from quorum.learning.training.precision import Speed, choose_speed
 from quorum.learning.training.processes import ProcessGroup
 from quorum.learning.training.records import CompileTrial
 from quorum.learning.training.step_sequence import Steps
@@ -25,16 +27,16 @@ _EXPECTED_COMPILING_S = 2 * 60
 _BEST_SAVED_SHARE = 0.3
 # ASSUME: maximum time of a compiled step relative to the plain one (choice).
 _MAX_COMPILED_TIME_RATIO = 0.95
-_NUM_TIMED_STEPS = 5
+_NUM_TIMED_READS = 2
 
 
 class StepTimes(NamedTuple):
     """How long training steps take [s]."""
 
     first_s: float
-    """The first, which includes any compiling."""
+    """The steps until the first read, which include any compiling."""
     median_s: float
-    """The median of the others."""
+    """One of the further steps."""
 
 
 def find_batch_size(trainer: Trainer, *, limit_mb: int | None = None) -> int:
@@ -46,6 +48,8 @@ def find_batch_size(trainer: Trainer, *, limit_mb: int | None = None) -> int:
         trainer: A trainer that isn't needed afterwards.
         limit_mb: The job's limit on the host's memory; it applies when training on a CPU.
     """
+    # Two steps of each size are too few for a graph.
+    trainer.graph = None
     fits = functools.partial(_step_fits, trainer)
     num_samples = len(trainer.stores.train)
     if trainer.device.type != "cpu":
@@ -70,12 +74,12 @@ def largest_batch(fits: Callable[[int], bool], max_size: int) -> int:
 
 
 def compile_if_faster(trainer: Trainer) -> None:
-    """Resolve `is_compiled: auto`, once: compile the network if that saves time in all."""
+    """Resolve `is_compiled: auto` before the first step: compile if that saves time in all."""
     if trainer.settings.speed.is_compiled != "auto" or trainer.compile_trial:
         return
     trainer.compile_trial = trainer.group.broadcast(measure_compiling(trainer))
-    trainer.speed = replace(trainer.speed, is_compiled=trainer.compile_trial.is_faster)
-    trainer.predict = trainer.speed.predictor(trainer.speed.compile(trainer.network))
+    if trainer.compile_trial.is_faster:
+        trainer.set_speed(_compiled_speed(trainer))
 
 
 def measure_compiling(trainer: Trainer) -> CompileTrial:
@@ -107,25 +111,41 @@ def time_new_trainer(trainer: Trainer, *, is_compiled: bool) -> StepTimes:
     """Return the times of some steps on a new trainer of the same kind."""
     # Alone, so that no process waits for one that couldn't compile.
     alone = ProcessGroup(trainer.device)
-    speed = replace(trainer.speed, is_compiled=is_compiled)
+    speed = _compiled_speed(trainer) if is_compiled else trainer.speed
     trial = type(trainer)(trainer.task, trainer.stores, alone, speed=speed)
-    return time_steps(trial, _NUM_TIMED_STEPS)
+    try:
+        return time_steps(trial, _NUM_TIMED_READS)
+    finally:
+        # The trial and its graph refer to each other, which would keep their memory for long.
+        trial.graph = None
 
 
-def time_steps(trainer: Trainer, num_steps: int) -> StepTimes:
-    """Train for a first step and `num_steps` more, and return their times.
+def time_steps(trainer: Trainer, num_reads: int) -> StepTimes:
+    """Train until the losses have been read once and `num_reads` times more; return the times.
 
     The times leave out reading the samples, which in a training is done ahead by other processes.
     """
     steps = Steps(trainer.task, trainer.stores.train, trainer.seed)
     durations_s = []
-    for number in range(1 + num_steps):
-        step = steps[number]
+    numbers = itertools.count()
+    for _ in range(1 + num_reads):
+        prepared = [steps[next(numbers)] for _ in range(trainer.steps_per_read)]
         started_s = time.perf_counter()
-        # A step returns plain numbers, so the GPU has finished.
-        trainer.training_step(*step)
+        for step in prepared:
+            trainer.start_step(*step)
+        trainer.read_steps()
         durations_s.append(time.perf_counter() - started_s)
-    return StepTimes(durations_s[0], statistics.median(durations_s[1:]))
+    return StepTimes(durations_s[0], statistics.median(durations_s[1:]) / trainer.steps_per_read)
+
+
+def _compiled_speed(trainer: Trainer) -> Speed:
+    speed = replace(trainer.speed, is_compiled=True)
+    if trainer.group.world_size > 1:
+        # DDP has laid out its gradients by the weights' present layout.
+        return speed
+    config = trainer.settings.speed.replace(is_compiled=True)
+    fastest = choose_speed(config, trainer.device.type, trainer.network)
+    return replace(speed, is_channels_last=fastest.is_channels_last)
 
 
 def _step_fits(trainer: Trainer, batch_size: int) -> bool:

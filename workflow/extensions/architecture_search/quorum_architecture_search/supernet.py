@@ -15,8 +15,9 @@ from torch.optim import Optimizer
 from quorum.config.optimization import ScheduleConfig
 from quorum.core.logs import progress
 from quorum.learning.tasks.segmentation import SegmentationConfig
+from quorum.learning.tasks.segmentation.batch import AnySegmentationBatch
 from quorum.learning.tasks.segmentation.nodules import mean_dice
-from quorum.learning.tasks.segmentation.task import AnySegmentationBatch, NoduleTask
+from quorum.learning.tasks.segmentation.task import NoduleTask
 from quorum.learning.training.loop import Trainer
 from quorum.learning.training.processes import launch
 from quorum.learning.training.run_spec import RunSpec

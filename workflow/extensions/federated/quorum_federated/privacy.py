@@ -7,7 +7,7 @@ Source: Abadi 2016, Deep learning with differential privacy (arXiv 1607.00133).
 """
 
 import secrets
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 
 import numpy as np
@@ -22,7 +22,7 @@ from quorum.core.arrays import IntArray
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.data.samples.shards import SampleSet
-from quorum.learning.tasks.segmentation.task import AnySegmentationBatch
+from quorum.learning.tasks.segmentation.batch import AnySegmentationBatch
 from quorum.learning.training.batches import BatchKey
 from quorum.learning.training.loop import Trainer
 from quorum.learning.training.precision import Speed
@@ -30,7 +30,7 @@ from quorum.learning.training.processes import ProcessGroup
 from quorum.learning.training.state import Checkpoint
 from quorum.learning.training.step_sequence import TrainingStep
 from quorum.learning.training.store import Store, Stores
-from quorum.learning.training.task import AnyTask
+from quorum.learning.training.task import AnyTask, TrainingContext
 from quorum_federated import secure_random
 from quorum_federated.settings import PrivacySettings
 from quorum_federated.sites import SiteTrainer
@@ -151,6 +151,21 @@ class PrivateTrainer(Trainer):
             assert isinstance(batch, AnySegmentationBatch)
             yield from batch.by_sample()
 
+    def backward[BatchT](
+        self, loss: Callable[[TrainingContext, BatchT], Tensor], batches: Iterable[BatchT]
+    ) -> Tensor:
+        """Store each sample's gradients for `update`, and return the mean of their losses."""
+        values = []
+        for sample in batches:
+            values.append(super().backward(loss, [sample]))
+            gradients = []
+            for weight in self.network.parameters():
+                gradients.append(torch.zeros_like(weight) if weight.grad is None else weight.grad)
+                # Or the next sample's gradient would be added to it.
+                weight.grad = None
+            self._sample_gradients.append(gradients)
+        return torch.stack(values).mean()
+
     def update(self, optimizer: Optimizer) -> None:
         """Update the weights from the per-sample gradients that `backward` has stored.
 
@@ -163,19 +178,6 @@ class PrivateTrainer(Trainer):
         optimizer.step()
         optimizer.zero_grad()
         self._sample_gradients = []
-
-    def _backpropagate(self, loss: Tensor) -> Tensor:
-        """Backpropagate one sample's loss, store its gradients for `update`; return the loss.
-
-        The weights' `grad` is cleared, so that the next sample's gradients aren't added to it.
-        """
-        value = super()._backpropagate(loss)
-        gradients = []
-        for weight in self.network.parameters():
-            gradients.append(torch.zeros_like(weight) if weight.grad is None else weight.grad)
-            weight.grad = None
-        self._sample_gradients.append(gradients)
-        return value
 
     def _check_samples_stay_apart(self) -> None:
         """Raise an `InputError` for what would mix samples' gradients before they are clipped."""

@@ -32,6 +32,7 @@ class CompactUNetConfig(FeatureSourceConfig):
 
     title = "compact U-Net"
     source = "Ronneberger 2015 (arXiv 1505.04597); Shi 2016 (arXiv 1609.05158) for scaling"
+    is_capturable = True
     # ASSUME: this recipe suits nodules at 1 mm (tuned on LIDC-IDRI's nodules).
     segmentation_recipe: ClassVar[Block] = {
         "target": "soft",

@@ -20,6 +20,7 @@ class DynUNetConfig(NetworkConfig):
 
     title = "DynUNet"
     source = "Isensee 2021, nnU-Net (10.1038/s41592-020-01008-z)"
+    is_capturable = True
     published_sizes: ClassVar[Sizes] = {"channels": (32, 64, 128)}
     modifications = (
         "It is only nnU-Net's network, trained by Quorum's pipeline; nnU-Net itself chooses the "

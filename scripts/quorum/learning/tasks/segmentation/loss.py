@@ -61,11 +61,9 @@ def categorical_loss(
     losses: Mapping[str, LossTerm],
     outputs: Tensor | Sequence[Tensor],
     labels: ClassLabels,
-    progress: float,
+    progress: Tensor | float,
     voxels_per_label: int = 1,
     output_weights: Sequence[float] = (),
-    *,
-    is_compiled: bool = False,
 ) -> BatchLoss:
     """Return `supervised_loss` for structures that exclude each other; see `SoftmaxOutput`."""
     levels = []
@@ -73,9 +71,7 @@ def categorical_loss(
         classes = _downsample(labels.classes, logits)
         shares = _downsample(labels.shares, logits)
         level_labels = labels._replace(classes=classes, shares=shares)
-        output = SoftmaxOutput(
-            logits, level_labels, progress, voxels_per_label, is_compiled=is_compiled
-        )
+        output = SoftmaxOutput(logits, level_labels, progress, voxels_per_label)
         levels.append({name: loss.weight * _term(loss, output) for name, loss in losses.items()})
     return _combine(levels, output_weights)
 

@@ -12,7 +12,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional
 
-from quorum.learning.training.copies import to_device
+from quorum.learning.training.store import Device
 
 
 class SampledPoints:
@@ -23,25 +23,28 @@ class SampledPoints:
     Args:
         shape_blocks: The size (z, y, x) of a network's logits.
         shape_vox: That of its crop, a multiple of it.
+        device: Where the logits are.
     """
 
-    def __init__(self, shape_blocks: Sequence[int], shape_vox: Sequence[int]) -> None:
+    def __init__(
+        self, shape_blocks: Sequence[int], shape_vox: Sequence[int], device: Device = "cpu"
+    ) -> None:
         self.voxels_per_block = math.prod(shape_vox) // math.prod(shape_blocks)
         self._voxels: list[Tensor] = []
         self._weights: list[Tensor] = []
         for num_blocks, num_voxels in zip(shape_blocks, shape_vox, strict=True):
             block_vox = num_voxels // num_blocks
-            voxels = block_vox * torch.arange(num_blocks) + torch.randint(block_vox, [num_blocks])
-            by_block = functional.interpolate(
-                torch.eye(num_blocks)[None], num_voxels, mode="linear"
-            )
+            offsets = torch.randint(block_vox, [num_blocks], device=device)
+            voxels = block_vox * torch.arange(num_blocks, device=device) + offsets
+            identity = torch.eye(num_blocks, device=device)
+            by_block = functional.interpolate(identity[None], num_voxels, mode="linear")
             self._voxels.append(voxels)
             self._weights.append(by_block[0].T[voxels])
 
     def select(self, maps: Tensor) -> Tensor:
         """Return the points' values in maps (batch, channel, z, y, x) on the crop's grid."""
         for axis, voxels in enumerate(self._voxels, start=2):
-            maps = maps.index_select(axis, to_device(voxels, maps.device))
+            maps = maps.index_select(axis, voxels)
         return maps
 
     def interpolate(self, logits: Tensor) -> Tensor:
@@ -50,5 +53,5 @@ class SampledPoints:
         values = logits.movedim(1, -1)
         for axis, weights in enumerate(self._weights, start=1):
             lines = values.flatten(axis + 1).flatten(0, axis - 1)
-            values = (to_device(weights, lines.device) @ lines).view(values.shape)
+            values = (weights @ lines).view(values.shape)
         return values.movedim(-1, 1)

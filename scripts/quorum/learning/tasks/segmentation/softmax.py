@@ -5,7 +5,6 @@ that the softmax of a single structure is its sigmoid.
 """
 
 import functools
-from collections.abc import Callable
 from typing import Literal, NamedTuple
 
 import torch
@@ -30,6 +29,14 @@ _SLAB_AXIS = 3
 _GPU_LANES = 4096
 
 
+class LabelNeeds(NamedTuple):
+    """What the `ClassLabels` of some samples need at most."""
+
+    num_labels: int = 1
+    """The number of classes that share a voxel."""
+    has_unlabelled: bool = False
+
+
 class ClassLabels(NamedTuple):
     """Each voxel's class or, where readers disagree, its few classes with their shares."""
 
@@ -38,10 +45,18 @@ class ClassLabels(NamedTuple):
     shares: Tensor
     """Likewise, float32, the largest first. They add up to 1, or to 0 if a voxel doesn't count."""
     is_labelled: Tensor
-    """Whether a reader has looked for the structure: bool (batch, structure), on the CPU."""
+    """Whether a reader has looked for the structure: bool (batch, structure)."""
+    has_unlabelled: bool = True
+    """Whether any of these may be false. The loss then takes longer."""
 
     @staticmethod
-    def of(crops: LabelCrops, targets: Tensor, has_reader: Tensor, is_valid: Tensor) -> ClassLabels:
+    def of(
+        crops: LabelCrops,
+        targets: Tensor,
+        has_reader: Tensor,
+        is_valid: Tensor,
+        needs: LabelNeeds = LabelNeeds(),  # noqa: B008 (it is immutable)
+    ) -> ClassLabels:
         """Return the labels of some crops. Each head of a crop becomes a row of the batch.
 
         Args:
@@ -49,16 +64,19 @@ class ClassLabels(NamedTuple):
             targets: For each value of a map, from 0 to 1: (batch, structure, head, value).
             has_reader: 1 or 0: (batch, structure, head).
             is_valid: The voxels that count: bool (batch, z, y, x).
+            needs: Those of the other batches, so that all have the same shapes.
         """
         by_value = (targets * has_reader[..., None]).permute(0, 3, 2, 1)
         background = (1 - by_value.sum(-1, keepdim=True)).clamp(min=0)
         # The shares may add up to more than 1 if the structures have different readers.
         by_class = functional.normalize(torch.cat([background, by_value], -1), p=1, dim=-1)
-        shares, classes = by_class.topk(int(by_class.count_nonzero(-1).max()))
+        num_labels = max(int(by_class.count_nonzero(-1).max()), needs.num_labels)
+        shares, classes = by_class.topk(num_labels)
         return ClassLabels(
             classes=crops.look_up(classes).flatten(0, 1),
             shares=(crops.look_up(shares) * is_valid[:, None, None]).flatten(0, 1),
-            is_labelled=has_reader.mT.flatten(0, 1) > 0,
+            is_labelled=to_device(has_reader.mT.flatten(0, 1) > 0, is_valid.device),
+            has_unlabelled=needs.has_unlabelled or not has_reader.all(),
         )
 
     def reduce_by_class(self, values: Tensor, reduction: Literal["sum", "amax"]) -> Tensor:
@@ -88,28 +106,21 @@ class SoftmaxOutput:
         labels: On the same grid.
         progress: The share of the training that is done, from 0 to 1.
         voxels_per_label: How many voxels each of the labels stands for.
-        is_compiled: Whether to use `torch.compile` for the work on all classes of each voxel.
-
-    Attributes:
-        is_labelled: That of the labels, on the logits' device.
     """
 
     def __init__(
         self,
         logits: Tensor,
         labels: ClassLabels,
-        progress: float,
+        progress: Tensor | float,
         voxels_per_label: int = 1,
-        *,
-        is_compiled: bool = False,
     ) -> None:
         self.voxels_per_label = voxels_per_label
         self.labels = labels
-        self.progress = progress
-        self.is_labelled = to_device(labels.is_labelled, logits.device)
+        self.progress = torch.as_tensor(progress)
+        self.is_labelled = labels.is_labelled
         self._maps = _Maps(logits, labels.classes, labels.shares)
-        self._marginal = _Marginal(self.is_labelled, is_needed=not labels.is_labelled.all())
-        self._is_compiled = is_compiled
+        self._marginal = _Marginal(self.is_labelled, is_needed=labels.has_unlabelled)
 
     @functools.cached_property
     def probabilities(self) -> Tensor:
@@ -131,9 +142,8 @@ class SoftmaxOutput:
 
     def predicted_classes(self) -> Tensor:
         """Return each voxel's most probable class: (batch * head, 1, z, y, x)."""
-        by_slab = [
-            _softmax(slab, self._marginal).max(1, keepdim=True).indices for slab in self._slabs()
-        ]
+        logits = (_class_logits(slab, self._marginal) for slab in self._slabs())
+        by_slab = [slab.max(1, keepdim=True).indices for slab in logits]
         return torch.cat(by_slab, _SLAB_AXIS)
 
     def sum_by_class(self, values: Tensor) -> Tensor:
@@ -150,7 +160,7 @@ class SoftmaxOutput:
         return self._beside_targets(logits[:, 1:] - logits[:, :1])
 
     def _beside_targets(self, log_odds: Tensor) -> tuple[Tensor, Tensor, Tensor]:
-        classes, shares, _ = self.labels
+        classes, shares, *_ = self.labels
         batch_size, num_structures, *sides = log_odds.shape
         by_class = log_odds.new_zeros(batch_size, 1 + num_structures, *sides)
         target = by_class.scatter_add(1, classes, shares)[:, 1:]
@@ -160,17 +170,18 @@ class SoftmaxOutput:
     @functools.cached_property
     def _summary(self) -> _Summary:
         slabs = self._slabs()
-        if len(slabs) == 1 and not self._is_compiled:
+        if len(slabs) == 1:
             # Other loss terms may need the same probabilities.
             return _summarize(self.probabilities, self.labels.classes)
-        summarize = _compiled_summarize_logits() if self._is_compiled else _summarize_logits
-        if len(slabs) == 1:
-            return summarize(self._maps, self._marginal)
 
         # The backward pass computes each slab's probabilities again (Chen 2016, arXiv 1604.06174).
         by_slab = [
             checkpoint(
-                summarize, slab, self._marginal, use_reentrant=False, preserve_rng_state=False
+                _summarize_logits,
+                slab,
+                self._marginal,
+                use_reentrant=False,
+                preserve_rng_state=False,
             )
             for slab in slabs
         ]
@@ -179,7 +190,8 @@ class SoftmaxOutput:
 
     def _slabs(self) -> list[_Maps]:
         """Return the logits with their labels, in several parts if they are many."""
-        if self._maps.logits.numel() <= _MAX_WHOLE_VALUES:
+        # The compiler saves the same memory by fusing.
+        if self._maps.logits.numel() <= _MAX_WHOLE_VALUES or torch.compiler.is_compiling():
             return [self._maps]
         return list(map(_Maps, *(values.chunk(_NUM_SLABS, _SLAB_AXIS) for values in self._maps)))
 
@@ -218,12 +230,6 @@ class _Marginal(NamedTuple):
     is_labelled: Tensor
     is_needed: bool
     """Whether any isn't. Asking the tensor would wait for the device."""
-
-
-@functools.cache
-def _compiled_summarize_logits() -> Callable[[_Maps, _Marginal], _Summary]:
-    # Slabs and the levels of deep supervision differ in size.
-    return torch.compile(_summarize_logits, dynamic=True)
 
 
 def _summarize_logits(maps: _Maps, marginal: _Marginal) -> _Summary:

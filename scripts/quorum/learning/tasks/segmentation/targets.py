@@ -14,7 +14,9 @@ from quorum.agreement.voting import reader_indices
 from quorum.config.training import Target
 from quorum.images.geometry import Geometry
 from quorum.images.shape_average import combine_pair
-from quorum.learning.training.store import LabelCrops, majority_tables
+from quorum.learning.tasks.segmentation.softmax import LabelNeeds
+from quorum.learning.training.run_spec import RunSpec
+from quorum.learning.training.store import LabelCrops, Store, majority_tables
 
 _NUM_READER_HEADS = 4  # LIDC-IDRI's readers of each scan
 
@@ -67,6 +69,25 @@ def make_targets(
         num_present = count_bits(present).clamp(min=1)[:, None, None, None]
         values = count_bits(readers).div_(num_present)[:, None]
     return Targets(values, is_labelled.float()[:, None, None, None, None])
+
+
+def label_needs(store: Store, run: RunSpec) -> LabelNeeds:
+    """Return what the softmax's labels need for any batch of a store's samples."""
+    target = run.settings.target
+    drawn_by = store.drawn_by
+    is_consensus = target == "consensus"
+    tables = store.consensus_tables(run.consensus) if is_consensus else store.columns["label_table"]
+    num_labels = tables.count_nonzero(-1)
+    if target == "soft":
+        # Where the readers disagree, the background has a share too.
+        num_labels += ((tables != 0) & (tables != drawn_by[:, None])).any(-1)
+
+    has_reader = drawn_by != 0
+    if target == "random_reader":
+        has_reader = drawn_by == store.columns["reader_bits"][:, None]
+    elif target == "per_reader":
+        has_reader = count_bits(drawn_by) == num_heads(target, run.num_readers)
+    return LabelNeeds(max(int(num_labels.max()), 1), has_unlabelled=not has_reader.all())
 
 
 def majority_mask(labels: LabelCrops, present: Tensor) -> Tensor:

@@ -1,7 +1,7 @@
 """Learn to segment as the readers did: a nodule around a given point, or whole images."""
 
-from collections.abc import Mapping, Sequence
-from typing import NamedTuple, TypeAlias
+import functools
+from collections.abc import Callable, Mapping, Sequence
 
 import torch
 from torch import Tensor, nn
@@ -17,6 +17,11 @@ from quorum.learning.networks.blocks.downsampling import downsample_inputs
 from quorum.learning.networks.blocks.tensors import resize_to
 from quorum.learning.networks.compact_unet.model import CompactUNet
 from quorum.learning.tasks.segmentation import SegmentationConfig, nodules, whole_images
+from quorum.learning.tasks.segmentation.batch import (
+    AnySegmentationBatch,
+    CategoricalBatch,
+    SegmentationBatch,
+)
 from quorum.learning.tasks.segmentation.calibration import (
     NoduleCalibration,
     WholeImageCalibration,
@@ -27,15 +32,14 @@ from quorum.learning.tasks.segmentation.calibration import (
 from quorum.learning.tasks.segmentation.hard_shapes import has_hard_shape
 from quorum.learning.tasks.segmentation.loss import (
     BatchLoss,
-    categorical_loss,
     output_levels,
     presence_logits,
     presence_loss,
     supervised_loss,
 )
 from quorum.learning.tasks.segmentation.point_sampling import SampledPoints
-from quorum.learning.tasks.segmentation.softmax import ClassLabels, SoftmaxOutput
-from quorum.learning.tasks.segmentation.targets import make_targets, num_heads
+from quorum.learning.tasks.segmentation.softmax import ClassLabels, LabelNeeds
+from quorum.learning.tasks.segmentation.targets import label_needs, make_targets, num_heads
 from quorum.learning.tasks.segmentation.training_dice import TrainingDice
 from quorum.learning.training.batches import BatchKey, BatchSpec, Stream
 from quorum.learning.training.copies import to_device
@@ -50,6 +54,7 @@ from quorum.learning.training.task import (
     Monitor,
     Task,
     TrainingContext,
+    declares_capturable,
 )
 
 # A nodule whose mean rating of texture is lower is ground glass.
@@ -58,112 +63,6 @@ _GROUND_GLASS_BELOW = TEXTURES[0][0]
 _PRIOR_LOGIT = -4.0
 # A shorter trial might never leave that start, and would end without any mask to show.
 _MIN_STEPS_FOR_PRIOR = 200
-
-
-class SegmentationBatch(NamedTuple):
-    """Crops with their targets, all float32."""
-
-    inputs: Tensor
-    """(batch, channels, z, y, x)."""
-    target: Tensor
-    """(batch, outputs, z, y, x), from 0 to 1."""
-    counted: Tensor
-    """As the target: 1 where a voxel is covered and its output has a reader, else 0."""
-
-    def loss(
-        self,
-        losses: Mapping[str, LossTerm],
-        outputs: Sequence[Tensor],
-        progress: float,
-        output_weights: Sequence[float] = (),
-        *,
-        is_compiled: bool = False,
-    ) -> BatchLoss:
-        """Return the `supervised_loss` of a network's `output_levels`."""
-        return supervised_loss(losses, outputs, self.target, self.counted, output_weights)
-
-    def presence(self) -> tuple[Tensor, Tensor]:
-        """Return each output's highest target in a crop, and whether it counts: (batch, output)."""
-        highest = (self.target * self.counted).flatten(2).amax(2)
-        return highest, self.counted.flatten(2).amax(2)
-
-    def dice_counts(self, logits: Tensor) -> Tensor:
-        """Return the voxels that masks and targets share, and those of both: (2, output)."""
-        predicted = (logits > 0) * self.counted
-        target = self.target * self.counted
-        return torch.stack([predicted * target, predicted + target]).sum((1, 3, 4, 5))
-
-    def at(self, points: SampledPoints) -> SegmentationBatch:
-        """Return the batch with only the targets of some voxels."""
-        return self._replace(target=points.select(self.target), counted=points.select(self.counted))
-
-    def by_sample(self) -> list[SegmentationBatch]:
-        """Return a batch for each crop."""
-        return list(map(SegmentationBatch, *(tensor.split(1) for tensor in self)))
-
-
-class CategoricalBatch(NamedTuple):
-    """Crops (batch, channels, z, y, x) whose structures exclude each other, and their labels."""
-
-    inputs: Tensor
-    labels: ClassLabels
-    voxels_per_label: int = 1
-    """More than one if the labels are those of `SampledPoints`."""
-
-    def loss(
-        self,
-        losses: Mapping[str, LossTerm],
-        outputs: Sequence[Tensor],
-        progress: float,
-        output_weights: Sequence[float] = (),
-        *,
-        is_compiled: bool = False,
-    ) -> BatchLoss:
-        """Return the `categorical_loss` of a network's `output_levels`."""
-        return categorical_loss(
-            losses,
-            outputs,
-            self.labels,
-            progress,
-            self.voxels_per_label,
-            output_weights,
-            is_compiled=is_compiled,
-        )
-
-    def presence(self) -> tuple[Tensor, Tensor]:
-        """Return each output's highest share in a crop, and whether it counts: (batch, output)."""
-        _, shares, is_labelled = self.labels
-        _, num_structures = is_labelled.shape
-        highest = self.labels.reduce_by_class(shares, "amax")
-
-        def by_output(rows: Tensor) -> Tensor:
-            return rows.reshape(len(self.inputs), -1, num_structures).mT.flatten(1)
-
-        return by_output(highest[:, 1:]), by_output(to_device(is_labelled.float(), shares.device))
-
-    def dice_counts(self, logits: Tensor) -> Tensor:
-        """Return the voxels that masks and labels share, and those of both: (2, structure)."""
-        classes, shares, _ = self.labels
-        output = SoftmaxOutput(logits, self.labels, progress=1)
-        predicted = output.predicted_classes().expand_as(classes)
-        shared = output.sum_by_class(shares * (predicted == classes))
-        in_masks = self.labels._replace(classes=predicted).reduce_by_class(shares, "sum")
-        total = output.sum_by_class(shares) + in_masks
-        return torch.stack([shared, total]).sum(1)[:, 1:]
-
-    def at(self, points: SampledPoints) -> CategoricalBatch:
-        """Return the batch with only the labels of some voxels."""
-        classes, shares, is_labelled = self.labels
-        labels = ClassLabels(points.select(classes), points.select(shares), is_labelled)
-        return CategoricalBatch(self.inputs, labels, points.voxels_per_block)
-
-    def by_sample(self) -> list[CategoricalBatch]:
-        """Return a batch for each crop."""
-        labels = map(ClassLabels, *(tensor.chunk(len(self.inputs)) for tensor in self.labels))
-        return list(map(CategoricalBatch, self.inputs.split(1), labels))
-
-
-AnySegmentationBatch: TypeAlias = SegmentationBatch | CategoricalBatch
 
 
 class SegmentationTask[CalibrationT: Calibration](Task[AnySegmentationBatch, CalibrationT]):
@@ -175,6 +74,8 @@ class SegmentationTask[CalibrationT: Calibration](Task[AnySegmentationBatch, Cal
         super().__init__(run)
         names = run.structures or [structure.name for structure in run.legend.structures[:1]]
         self._training_dice = TrainingDice(names or ["nodule"], run.settings, "Dice")
+        self._dice_counts: Tensor | None = None
+        self._label_needs = LabelNeeds()
         self.columns = (*self.columns, consensus_column(run.consensus))
 
     def select(self, samples: SampleSet, indices: list[int], part_name: str) -> list[int]:
@@ -209,14 +110,20 @@ class SegmentationTask[CalibrationT: Calibration](Task[AnySegmentationBatch, Cal
                 nn.init.constant_(part.head.bias, _PRIOR_LOGIT)
         return network
 
+    def before_training(self, store: Store) -> None:
+        """Note what a softmax's labels need, so that they have the same shapes in every batch."""
+        if self.settings.activation == "softmax" and not self.run.legend.object_kind:
+            self._label_needs = label_needs(store, self.run)
+
     def make_batch(self, store: Store, spec: BatchSpec) -> AnySegmentationBatch:
         """Return the crops of a batch, with the targets of all structures."""
         crops = crop_batch(store, spec, self.settings.train_crop_vox, self.settings)
         if self.run.legend.object_kind:
             # The label map's values are the borders and cores, in the order of the outputs.
             classes = crops.labels.values[:, None].long()
-            is_labelled = torch.ones(len(classes), self.run.num_labels, dtype=torch.bool)
-            labels = ClassLabels(classes, crops.is_valid[:, None].float(), is_labelled)
+            shares = crops.is_valid[:, None].float()
+            is_labelled = crops.is_valid.new_ones(len(classes), self.run.num_labels)
+            labels = ClassLabels(classes, shares, is_labelled, has_unlabelled=False)
             return CategoricalBatch(crops.inputs, labels)
         # Targets are made for the few rows of the label tables, and then looked up for the voxels.
         maps = crops.labels
@@ -236,7 +143,7 @@ class SegmentationTask[CalibrationT: Calibration](Task[AnySegmentationBatch, Cal
         if self.settings.activation == "softmax" and self.run.structures:
             by_value = targets.values.reshape(batch_size, num_structures, -1, num_values)
             has_reader = targets.has_reader.reshape(batch_size, num_structures, -1)
-            labels = ClassLabels.of(maps, by_value, has_reader, crops.is_valid)
+            labels = ClassLabels.of(maps, by_value, has_reader, crops.is_valid, self._label_needs)
             return CategoricalBatch(crops.inputs, labels)
         target = maps.look_up(targets.values.reshape(batch_size, -1, num_values).mT)
         has_reader = to_device(targets.has_reader.reshape(batch_size, -1, 1, 1, 1), target.device)
@@ -253,12 +160,55 @@ class SegmentationTask[CalibrationT: Calibration](Task[AnySegmentationBatch, Cal
         return [batch.inputs, (batch.target * batch.counted * shades).amax(1, keepdim=True)]
 
     def loss(self, trainer: TrainingContext, batch: AnySegmentationBatch) -> Tensor:
-        """Return the weighted sum of `settings.losses`.
+        """Run the network, and return the weighted sum of `settings.losses`."""
+        if isinstance(trainer.network, HasSegmentationLoss):
+            return self._own_loss(trainer, trainer.network, batch)
 
-        A network that `HasSegmentationLoss` computes the loss itself, and may add terms of its own.
-        """
-        if not isinstance(trainer.network, HasSegmentationLoss):
-            return self._loss_of_outputs(trainer, batch)
+        # With progressive resizing, the network sees smaller crops at first.
+        network = self.settings.network
+        crop_vox = self.settings.train_crop_vox
+        resized_vox = network.resized_crop(crop_vox, trainer.step, self.settings.max_steps)
+        is_resized = resized_vox != crop_vox
+        inputs = resize_to(batch.inputs, resized_vox) if is_resized else batch.inputs
+        outputs = trainer.predict(inputs)
+        final, *auxiliary = output_levels(outputs)
+        if is_resized:
+            final = resize_to(final, crop_vox)
+
+        # A coarse head is judged at one voxel of each block.
+        targets = batch
+        if final.shape[2:] != batch.inputs.shape[2:]:
+            points = SampledPoints(final.shape[2:], batch.inputs.shape[2:], final.device)
+            final = points.interpolate(final)
+            targets = batch.at(points)
+
+        may_compile = all(map(declares_capturable, self.settings.losses.values()))
+        measure = _compiled_measure() if trainer.speed.is_compiled and may_compile else _measure
+        loss, self._dice_counts = measure(
+            targets,
+            trainer.losses,
+            [final, *auxiliary],
+            trainer.progress,
+            network.output_weights,
+            # A GPU counts in every step, so that all its steps are alike.
+            counts_dice=not final.is_cpu or self._training_dice.is_due(trainer.step),
+        )
+        total = _log_terms(trainer, loss)
+        if (logits := presence_logits(outputs)) is not None:
+            term = network.presence_weight * presence_loss(logits, *batch.presence())
+            trainer.log_term("present_classes", term)
+            total = total + term
+        return total
+
+    def after_step(self, number: int) -> None:
+        """Add some steps to the Dice that the log shows."""
+        if self._dice_counts is not None and self._training_dice.is_due(number):
+            self._training_dice.add(number, self._dice_counts)
+
+    def _own_loss(
+        self, trainer: TrainingContext, network: HasSegmentationLoss, batch: AnySegmentationBatch
+    ) -> Tensor:
+        """Return the loss of a network that computes it itself, and may add terms of its own."""
         if isinstance(batch, CategoricalBatch):
             raise InputError(
                 f"the network {self.settings.network.name} has a loss of its own, which doesn't "
@@ -274,47 +224,13 @@ class SegmentationTask[CalibrationT: Calibration](Task[AnySegmentationBatch, Cal
         # This bypasses `trainer.predict`, which otherwise sets the precision and memory format.
         with trainer.speed.autocast():
             inputs = batch.inputs.contiguous(memory_format=trainer.speed.memory_format())
-            return trainer.network.segmentation_loss(inputs, batch.target, batch.counted, criterion)
-
-    def _loss_of_outputs(self, trainer: TrainingContext, batch: AnySegmentationBatch) -> Tensor:
-        """Run the network, on crops that it may see at another size, and return the loss."""
-        network = self.settings.network
-        crop_vox = self.settings.train_crop_vox
-        resized_vox = network.resized_crop(crop_vox, trainer.step, self.settings.max_steps)
-        is_resized = resized_vox != crop_vox
-        outputs = trainer.predict(
-            resize_to(batch.inputs, resized_vox) if is_resized else batch.inputs
-        )
-        levels = output_levels(outputs)
-        if is_resized:
-            levels[0] = resize_to(levels[0], crop_vox)
-        loss = self._loss_of_levels(trainer, batch, levels)
-        if (logits := presence_logits(outputs)) is not None:
-            term = network.presence_weight * presence_loss(logits, *batch.presence())
-            trainer.log_term("present_classes", term)
-            loss = loss + term
-        return loss
-
-    def _loss_of_levels(
-        self, trainer: TrainingContext, batch: AnySegmentationBatch, levels: Sequence[Tensor]
-    ) -> Tensor:
-        final, *auxiliary = levels
-        if final.shape[2:] != batch.inputs.shape[2:]:
-            points = SampledPoints(final.shape[2:], batch.inputs.shape[2:])
-            final = points.interpolate(final)
-            batch = batch.at(points)
-        if self._training_dice.is_due(trainer.step):
-            self._training_dice.add(trainer.step, batch.dice_counts(final.detach()))
-        progress = trainer.step / self.settings.max_steps
-        weights = self.settings.network.output_weights
-        outputs = [final, *auxiliary]
-        is_compiled = trainer.speed.is_compiled
-        loss = batch.loss(trainer.losses, outputs, progress, weights, is_compiled=is_compiled)
-        return _log_terms(trainer, loss)
+            return network.segmentation_loss(inputs, batch.target, batch.counted, criterion)
 
 
 class NoduleTask(SegmentationTask[NoduleCalibration]):
     """Segment the nodule at the centre of a cube."""
+
+    is_capturable = True
 
     def __init__(self, run: RunSpec, config: SegmentationConfig) -> None:
         super().__init__(run)
@@ -381,6 +297,7 @@ class WholeImageTask(SegmentationTask[WholeImageCalibration]):
     """Segment named structures anywhere in an image."""
 
     columns: tuple[str, ...] = ("places",)
+    is_capturable = True
 
     def __init__(self, run: RunSpec) -> None:
         super().__init__(run)
@@ -473,6 +390,25 @@ def create(run: RunSpec, config: SegmentationConfig) -> AnyTask:
     if run.structures:
         return WholeImageTask(run)
     return NoduleTask(run, config)
+
+
+def _measure(
+    batch: AnySegmentationBatch,
+    losses: Mapping[str, LossTerm],
+    levels: Sequence[Tensor],
+    progress: Tensor,
+    output_weights: Sequence[float],
+    *,
+    counts_dice: bool,
+) -> tuple[BatchLoss, Tensor | None]:
+    """Return the loss of a network's `output_levels` and, if asked for, their `dice_counts`."""
+    counts = batch.dice_counts(levels[0].detach()) if counts_dice else None
+    return batch.loss(losses, levels, progress, output_weights), counts
+
+
+@functools.cache
+def _compiled_measure() -> Callable[..., tuple[BatchLoss, Tensor | None]]:
+    return torch.compile(_measure, dynamic=False)
 
 
 def _log_terms(trainer: TrainingContext, loss: BatchLoss) -> Tensor:

@@ -19,18 +19,17 @@ class TrainingDice:
     def __init__(self, structures: Sequence[str], settings: TrainingConfig, measure: str) -> None:
         self._measure = measure
         self._structures = structures
-        num_steps = max(settings.checkpoint_every_steps // _COUNT_EVERY_STEPS, 1)
-        self._batches_per_line = num_steps * settings.accumulate_batches
+        self._steps_per_line = max(settings.checkpoint_every_steps // _COUNT_EVERY_STEPS, 1)
         self._counts: list[Tensor] = []
 
     def is_due(self, step: int) -> bool:
-        """Return whether the batches of a step, counted from 0, should be added."""
+        """Return whether a step, counted from 0, should be added."""
         return (step + 1) % _COUNT_EVERY_STEPS == 0
 
     def add(self, step: int, counts: Tensor) -> None:
         """Add a batch's `dice_counts`, (2, structure * head), and log a line if one is due."""
         self._counts.append(counts.reshape(2, len(self._structures), -1).sum(2))
-        if len(self._counts) < self._batches_per_line:
+        if len(self._counts) < self._steps_per_line:
             return
         shared, total = torch.stack(self._counts).sum(0).tolist()
         self._counts.clear()

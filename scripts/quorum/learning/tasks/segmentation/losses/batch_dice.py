@@ -14,6 +14,7 @@ class BatchDiceLoss(DiceLoss):
     """The Dice loss of all crops together, which is steady even if some lack a structure."""
 
     source = "Isensee 2021, nnU-Net (10.1038/s41592-020-01008-z)"
+    is_capturable = True
 
     def _from_sums(self, overlap: Tensor, total: Tensor, num_counted: Tensor) -> Tensor:
         as_one_sample = (sums.sum(0, keepdim=True) for sums in (overlap, total, num_counted))

@@ -22,6 +22,7 @@ class CrossEntropyLoss(Loss):
     """The cross-entropy of the counted voxels: categorical after a softmax, and else binary."""
 
     source = "Ronneberger 2015, U-Net (arXiv 1505.04597)"
+    is_capturable = True
 
     # ASSUME: after a softmax, small structures count more at first. Later, all voxels count alike,
     # so that the masks aren't enlarged (tuned on BTCV).
@@ -43,6 +44,7 @@ class CrossEntropyLoss(Loss):
         sizes_vox = output.sum_by_class(shares).sum(0)
         log_likelihoods = (output.likelihoods + _MIN_LIKELIHOOD).log()
         losses = -output.sum_by_class(shares * log_likelihoods).sum(0)
-        exponent = self.balancing_exponent * max(1 - output.progress / self.balanced_share, 0)
+        share_left = (1 - output.progress / self.balanced_share).clamp(min=0)
+        exponent = self.balancing_exponent * share_left
         weights = (sizes_vox * output.voxels_per_label + _ADDED_VOXELS).pow(-exponent)
         return losses.dot(weights) / sizes_vox.dot(weights).clamp(min=1e-6)

@@ -23,6 +23,7 @@ class DiceLoss(Loss):
     """
 
     source = "Milletari 2016, V-Net (arXiv 1606.04797), equation in section 3"
+    is_capturable = True
 
     smoothing: PositiveFloat = SMOOTHING
     """What is added to the numerator and the denominator."""

@@ -16,6 +16,7 @@ class FocalLoss(Loss):
     """The focal loss, averaged over the counted voxels."""
 
     source = "Lin 2017, Focal loss for dense object detection (arXiv 1708.02002)"
+    is_capturable = True
 
     gamma: NonNegativeFloat = 2.0
     """The exponent that reduces the loss of easy voxels; 0 gives the cross-entropy."""

@@ -19,6 +19,7 @@ class PresenceLoss(Loss):
     """
 
     source = "after the max pooling of Oquab 2015 (10.1109/CVPR.2015.7298668)"
+    is_capturable = True
 
     def __call__(self, logits: Tensor, target: Tensor, counted: Tensor) -> Tensor:
         """Return the mean over samples and heads; all tensors are (batch, head, z, y, x)."""

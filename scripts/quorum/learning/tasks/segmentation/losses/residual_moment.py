@@ -25,6 +25,7 @@ class ResidualMomentLoss(Loss):
     """
 
     source = "Wang 2021, Residual moment loss (arXiv 2106.14178), abstract"
+    is_capturable = True
 
     def __call__(self, logits: Tensor, target: Tensor, counted: Tensor) -> Tensor:
         """Return the mean over the counted voxels; all tensors are (batch, head, z, y, x)."""

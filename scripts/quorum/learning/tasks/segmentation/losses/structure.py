@@ -23,6 +23,7 @@ class StructureLoss(Loss):
     """
 
     source = "Wei 2020, F3Net (arXiv 1911.11445)"
+    is_capturable = True
 
     def __call__(self, logits: Tensor, target: Tensor, counted: Tensor) -> Tensor:
         """Return the mean over samples and heads; all tensors are (batch, head, z, y, x)."""

@@ -16,6 +16,7 @@ class TverskyLoss(Loss):
     """1 - Tversky index, averaged over samples and heads."""
 
     source = "Salehi 2017, Tversky loss function for image segmentation (arXiv 1706.05721)"
+    is_capturable = True
 
     alpha: NonNegativeFloat = 0.3
     """The weight of false positives. The paper did best with these defaults."""
