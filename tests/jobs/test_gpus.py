@@ -103,6 +103,15 @@ def test_only_gpus_that_jobs_may_use_are_counted(
         assert gpus.count_gpus() == num_gpus
 
 
+@pytest.mark.parametrize(
+    ("lines", "memory_gb"),
+    [(["81920, Default", "16384, Default"], 17.2), (["81920, Exclusive_Process"], 0), ([], 0)],
+)
+def test_only_gpus_that_allow_several_processes_are_shared(monkeypatch, lines, memory_gb):
+    monkeypatch.setattr(gpus, "_ask_driver", lambda _: lines)
+    assert gpus.shareable_memory_gb.__wrapped__() == pytest.approx(memory_gb, abs=0.1)
+
+
 def test_a_users_resources_keep_the_limits_and_a_cluster_has_none_on_gpus():
     local = SnakemakeCall.build(["--resources", "mem_mb=9"]).argv()
     assert {"mem_mb=9", "gpu_share=1000", "image_share=1000"} <= set(local)

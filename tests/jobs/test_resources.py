@@ -20,6 +20,7 @@ def study(tmp_path, monkeypatch):
     """A study of whole images with four runs, on a machine of 256 GB."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(resources_module, "machine_mb", lambda: 256_000)
+    monkeypatch.setattr(resources_module, "shareable_memory_gb", lambda: 0)
     flags = ["--config", "source={kind: phantom_lungs}", "make_samples={shape_vox: null}"]
     flags += ["experiments=[unet]"]
     return SnakemakeCall.build([*flags, "run_folds=[0, 1, 2, 3]", "seeds=[0]"]).load_study()
@@ -69,3 +70,21 @@ def test_local_jobs_share_the_memory_of_a_slurm_allocation(monkeypatch):
     assert machine_mb() == 900
     assert "mem_mb=900" in SnakemakeCall.build([]).argv()
     assert "mem_mb=900" not in SnakemakeCall.build(["--executor", "slurm"]).argv()
+
+
+@pytest.mark.parametrize(
+    ("memory_gb", "num_scans", "runs_per_gpu"), [(80, 0, 4), (17, 0, 2), (6, 0, 1), (80, 30, 1)]
+)
+def test_small_trainings_share_a_gpu_that_has_room(
+    study, monkeypatch, memory_gb, num_scans, runs_per_gpu
+):
+    monkeypatch.setattr(resources_module, "shareable_memory_gb", lambda: memory_gb)
+    write_size_and_plan(study, num_scans)
+    assert JobResources(study, 8, num_gpus=2).gpu_share(UNET) == 500 // runs_per_gpu
+
+
+def test_a_training_with_a_gpus_budget_has_the_gpu_to_itself(study, monkeypatch):
+    monkeypatch.setattr(resources_module, "shareable_memory_gb", lambda: 80)
+    flags = ["--config", "source={kind: phantom_lungs}", "train_model={budget: 6000}"]
+    large = SnakemakeCall.build([*flags, "experiments=[unet]"]).load_study()
+    assert JobResources(large, 8, num_gpus=1).gpu_share(UNET) == 1000

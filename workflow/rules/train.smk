@@ -93,7 +93,8 @@ rule train_model:
     # Two threads take 0.58 of the time of one for a step of a U-Net of 16 channels.
     threads: SITE.training_threads(RESOURCES.threads)
     resources:
-        **ON_GPU,
+        **SITE.gpu_resources(),
+        gpu_share=RESOURCES.gpu_share if RESOURCES.num_cores else GPU_SHARE,
         # Measured: 1.8 GB and 16 minutes for 4,000 steps on 476 real nodules, 2 cores.
         mem_mb=SITE.training_memory(RESOURCES.for_training(3500)),
         runtime=SITE.training_runtime(RESOURCES.work_tflop),

@@ -1,6 +1,8 @@
 """Before a run's first job: can torch use the GPUs, and how many jobs may be on them at once?"""
 
+import functools
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -36,19 +38,24 @@ def count_gpus() -> int:
     """Return how many NVIDIA GPUs this machine's jobs may use. The driver is faster than torch."""
     if _device() not in ("auto", "cuda"):
         return 0
-    try:
-        listing = subprocess.run(
-            ["nvidia-smi", "--list-gpus"], capture_output=True, text=True, timeout=_DRIVER_TIMEOUT_S
-        )
-        num_gpus = sum(line.startswith("GPU ") for line in listing.stdout.splitlines())
-    except OSError, subprocess.TimeoutExpired:
-        num_gpus = 0
+    num_gpus = sum(line.startswith("GPU ") for line in _ask_driver(["nvidia-smi", "--list-gpus"]))
     visible = os.environ.get("CUDA_VISIBLE_DEVICES")
     if visible is not None:
         num_visible = sum(name.strip() not in ("", "-1") for name in visible.split(","))
         num_gpus = min(num_gpus, num_visible)
     # Jobs that demand a GPU have one, or stop.
     return max(num_gpus, 1) if _device() == "cuda" else num_gpus
+
+
+@functools.cache
+def shareable_memory_gb() -> float:
+    """Return the memory of this machine's smallest GPU [GB]; 0 if one only allows one process."""
+    query = ["nvidia-smi", "--query-gpu=memory.total,compute_mode", "--format=csv,noheader,nounits"]
+    sizes_mib = []
+    for line in _ask_driver(query):
+        shareable = re.fullmatch(r"(\d+), Default", line)
+        sizes_mib.append(int(shareable[1]) if shareable else 0)
+    return min(sizes_mib, default=0) * 2**20 / 1e9
 
 
 def may_use_gpu() -> bool:
@@ -89,6 +96,15 @@ def check_gpus(planned: Iterable[JobStarted], executor: str) -> str | None:
                 f"to use the GPU, {report.remedy}."
             )
     return None
+
+
+def _ask_driver(argv: list[str]) -> list[str]:
+    """Return the lines that `nvidia-smi` prints; none without a driver."""
+    try:
+        answer = subprocess.run(argv, capture_output=True, text=True, timeout=_DRIVER_TIMEOUT_S)
+    except OSError, subprocess.TimeoutExpired:
+        return []
+    return answer.stdout.splitlines()
 
 
 def _demands_gpu(job: JobStarted, device: str) -> bool:

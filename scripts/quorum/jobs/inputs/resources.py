@@ -19,8 +19,9 @@ from snakemake.iocontainers import Wildcards
 from quorum.config.experiment import Experiment
 from quorum.core.errors import InputError
 from quorum.data.samples.expected_size import DataSetSize
+from quorum.jobs.gpus import shareable_memory_gb
 from quorum.jobs.machine import machine_mb
-from quorum.jobs.params import per_attempt
+from quorum.jobs.params import per_attempt, share_among
 from quorum.jobs.study import Study
 from quorum.learning.networks.dinov2_probe import FEATURE_BYTES_PER_VIEW, count_views
 from quorum.learning.planning.costs import FLOAT32_MEMORY_FACTOR
@@ -57,6 +58,11 @@ _LISTING_BYTES_PER_FILE_BYTE = 20
 _LISTING_KB_PER_FILE = 100
 _LISTING_MIN_PER_GB = 4
 
+# ASSUME: a training up to these sizes leaves much of a GPU idle, so that several can share one.
+_MAX_SMALL_BATCH_VOX = 8 * 32 * 64 * 64
+_MAX_SMALL_SAMPLES_GB = 2
+_MAX_RUNS_PER_GPU = 4
+
 
 @dataclass(frozen=True)
 class JobResources:
@@ -79,7 +85,12 @@ class JobResources:
             return min_threads
         if self.num_cores is None:
             return _CLUSTER_THREADS
-        return min(max(self.num_cores // self._num_runs_at_once, min_threads), _MAX_THREADS)
+        num_at_once = self._num_runs_at_once(self._runs_per_gpu(wildcards))
+        return min(max(self.num_cores // num_at_once, min_threads), _MAX_THREADS)
+
+    def gpu_share(self, wildcards: Wildcards) -> int:
+        """Return a training's share of a workstation's GPUs. Small ones share a GPU."""
+        return share_among(self.num_gpus * self._runs_per_gpu(wildcards))
 
     def listing_threads(self) -> int:
         """Return the threads of list_samples. On a workstation, its memory limits them."""
@@ -203,22 +214,38 @@ class JobResources:
         experiment = self._read_experiment(wildcards)
         return experiment.plan.work_tflop if experiment and experiment.plan else None
 
-    @property
-    def _num_runs_at_once(self) -> int:
+    def _runs_per_gpu(self, wildcards: Wildcards) -> int:
+        """Return how many such trainings may be on one GPU, each with its `gpu_memory_gb`."""
+        if not self.num_gpus:
+            return 1
+        settings = self.study.experiment(wildcards.experiment).settings
+        size = self._size()
+        samples_gb = _SAMPLE_BYTES_PER_VOX * size.total_sample_vox * size.num_channels / 1e9
+        batch_vox = settings.batch_size * math.prod(settings.train_crop_vox)
+        has_small_batch = settings.budget is None and batch_vox <= _MAX_SMALL_BATCH_VOX
+        # A user's own network may need any memory.
+        is_known = "network" in settings.auto or settings.network.is_capturable
+        is_small = is_known and (settings.has_laptop_budget or has_small_batch)
+        if not (is_small and settings.task.predicts_masks) or samples_gb > _MAX_SMALL_SAMPLES_GB:
+            return 1
+        num_fitting = int(shareable_memory_gb() / settings.gpu_memory_gb)
+        return max(min(num_fitting, _MAX_RUNS_PER_GPU), 1)
+
+    def _num_runs_at_once(self, runs_per_gpu: int = 1) -> int:
         config = self.study.config
         experiments = self.study.experiments()
         networks = [
             experiment.name for experiment in experiments if experiment.settings.method == "network"
         ]
         num_runs = len(config.trained_folds) * sum(len(config.seeds_of(name)) for name in networks)
-        return max(min(num_runs, self.num_gpus or num_runs), 1)
+        return max(min(num_runs, self.num_gpus * runs_per_gpu or num_runs), 1)
 
     @property
     def _max_samples_mb(self) -> float:
         """The most that one training may take for its samples."""
         if self.num_cores is None:
             return _CLUSTER_SAMPLES_MB
-        return machine_mb() / min(self._num_runs_at_once, self.num_cores)
+        return machine_mb() / min(self._num_runs_at_once(), self.num_cores)
 
     @property
     def _listing_thread_mb(self) -> float:
