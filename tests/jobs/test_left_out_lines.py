@@ -1,7 +1,10 @@
 """The last lines of a run name all that was left out, whatever its target."""
 
+import json
 import os
 from pathlib import Path
+
+import pytest
 
 from quorum.config.cohort import INSIDE_LOCAL_VOLUME, IS_LOCAL_SERIES
 from quorum.jobs.console import outcome_lines
@@ -60,3 +63,16 @@ def test_a_folders_lesions_are_counted_apart_from_its_dropped_scans(tmp_path):
         f"1 of 2 lesions used; 1 excluded, and 2 of the scans as a whole, "
         f"for the reasons in {dropped}"
     ]
+
+
+@pytest.mark.parametrize(
+    ("gpu", "budget", "is_named"), [("H200", 1, True), (None, 1, False), ("H200", 6000, False)]
+)
+def test_a_folders_first_run_on_a_gpu_names_the_study_gpu(tmp_path, gpu, budget, is_named):
+    write_csv(tmp_path / "list_samples" / "quorum.yaml", "# cases: 3", "", "channels: [CT]")
+    settings = {"task": {"name": "segmentation"}, "budget": budget}
+    run = {"structures": ["liver"], "experiment": {"settings": settings}}
+    folder = tmp_path / "train_model" / "unet" / "fold0_seed0"
+    folder.mkdir(parents=True)
+    (folder / "record.json").write_text(json.dumps({"run": run, "hardware": {"gpu": gpu}}))
+    assert any("--study gpu" in line for line in outcome_lines(tmp_path)) == is_named

@@ -59,7 +59,7 @@ EARLIER_STUDIES = {
     "pretrained_lungs": "pretrained_detector",
 }
 # These have no data of their own, and their results are named after the user's folder.
-FOLDER_STUDIES = ("full", "cubes")
+FOLDER_STUDIES = ("full", "gpu", "cubes")
 SELF_CONTAINED = [
     name
     for name in study_paths()

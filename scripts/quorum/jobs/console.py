@@ -76,7 +76,7 @@ def outcome_lines(results: Path, started_s: float = 0.0) -> list[str]:
         lines.append(f"papers: {papers.resolve()}")
     if not retrained:
         lines += _result_lines(results)
-    return lines + _verdict_lines(results) + _next_study_lines(results)
+    return lines + _verdict_lines(results) + _next_study_lines(results) + _gpu_study_lines(results)
 
 
 def _data_lines(results: Path) -> list[str]:
@@ -251,6 +251,22 @@ def _next_study_lines(results: Path) -> list[str]:
         return []
     command = advice.command("train", "--study nodules")
     return [f"next, train on real CT (a download of 0.2 GB): {command}"]
+
+
+def _gpu_study_lines(results: Path) -> list[str]:
+    """Return a line that leads to the study `gpu`, after a folder's first segmenter on a GPU."""
+    path = next(results.glob("train_model/unet/*/record.json"), None)
+    # Only a user's folder has settings below its description.
+    is_own_folder = any("quorum.yaml shows how" in line for line in description_lines(results))
+    if path is None or not is_own_folder:
+        return []
+    record = json.loads(path.read_text(encoding="utf-8"))
+    run = record["run"]
+    settings = run["experiment"]["settings"]
+    is_first_segmenter = run["structures"] and settings["task"]["name"] == "segmentation"
+    if not (record["hardware"]["gpu"] and is_first_segmenter and settings["budget"] == 1):
+        return []
+    return [f"next, for a better model from minutes on a GPU, add: {advice.flags('--study gpu')}"]
 
 
 def _verdict_lines(results: Path) -> list[str]:
