@@ -6,11 +6,13 @@ network is compared with the CPU's, and steps in a CUDA graph with plain ones. L
 runs to its report: it predicts, scores and explains. Ends with an error if anything differs or
 fails. The GPU is NVIDIA's or Apple's.
 
-If all is well on NVIDIA's, it times a step of `--study full`, and any installed nnU-Net's.
+If all is well on NVIDIA's, it times a step of `--study full`, and any installed nnU-Net's. All of
+this runs with QUORUM_GPU_SPEEDUPS=1, unless that variable is set.
 """
 
 import gc
 import math
+import os
 import subprocess
 import sys
 import tempfile
@@ -31,6 +33,7 @@ from torch.nn.modules.dropout import _DropoutNd
 from torch.utils.flop_counter import FlopCounterMode
 from workflow_copy import TINY, copy_project, failed_logs, tiny
 
+from quorum.config.gpu_speedups import GPU_SPEEDUPS, has_gpu_speedups
 from quorum.learning.networks import SelfSupervised
 from quorum.learning.training.determinism import set_determinism
 from quorum.learning.training.devices import (
@@ -233,6 +236,7 @@ def main() -> None:
     find_problem = find_apple_gpu_problem if machine.has_apple_gpu else find_gpu_problem
     if problem := find_problem(machine):
         sys.exit(f"error: this machine has no GPU that torch can use ({problem}); expected one.")
+    os.environ.setdefault(GPU_SPEEDUPS, "1")
     # Like a job, this turns off TF32.
     choose_device_type()
     with tempfile.TemporaryDirectory() as folder:
@@ -242,7 +246,7 @@ def main() -> None:
             sys.exit(f"error: the losses of {', '.join(wrong)} differ if samples are streamed.")
         if wrong := [name for name in BUNDLED_NETWORKS if not is_like_on_cpu(name, device)]:
             sys.exit(f"error: the outputs of {', '.join(wrong)} differ between CPU and GPU.")
-        replayed = CAPTURABLE_RUNS if device == "cuda" else ()
+        replayed = CAPTURABLE_RUNS if device == "cuda" and has_gpu_speedups() else ()
         if wrong := [name for name in replayed if not is_replayed_rightly(name)]:
             sys.exit(f"error: the losses of {', '.join(wrong)} differ in a CUDA graph.")
         print("every network has the CPU's output; now a tiny study", flush=True)

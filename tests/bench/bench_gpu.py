@@ -13,6 +13,7 @@ precision   The time to predict a CT with that study's model, and its masks in 1
 recipe      The original recipe's 20,000 steps on the cubes: one fold alone, then four at once.
 
 Each run on BTCV leaves `run.json` and `scores.csv` in its folder below WORK, and isn't repeated.
+To measure the defaults, set QUORUM_GPU_SPEEDUPS=0, and choose another WORK.
 """
 
 import argparse
@@ -116,6 +117,7 @@ def main() -> None:
         subprocess.run(lay_out, check=True)
 
     os.environ.setdefault("QUORUM_DEVICE", "cuda")
+    os.environ.setdefault("QUORUM_GPU_SPEEDUPS", "1")
     if "checks" in options.parts:
         subprocess.run(["make", "check-gpu"], cwd=ROOT, check=True)
     for budget in options.budgets if "budgets" in options.parts else ():

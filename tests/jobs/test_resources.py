@@ -21,6 +21,7 @@ def study(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(resources_module, "machine_mb", lambda: 256_000)
     monkeypatch.setattr(resources_module, "shareable_memory_gb", lambda: 0)
+    monkeypatch.setenv("QUORUM_GPU_SPEEDUPS", "1")
     flags = ["--config", "source={kind: phantom_lungs}", "make_samples={shape_vox: null}"]
     flags += ["experiments=[unet]"]
     return SnakemakeCall.build([*flags, "run_folds=[0, 1, 2, 3]", "seeds=[0]"]).load_study()

@@ -79,11 +79,13 @@ def test_channels_come_last_on_a_cpu_and_where_a_gpu_is_known_to_gain():
     assert choose_speed(never, "cpu").memory_format() == torch.contiguous_format
 
 
-def test_compiled_instance_normalisation_keeps_the_channels_last_and_its_values():
+def test_compiled_instance_normalisation_keeps_the_channels_last_and_its_values(monkeypatch):
     norm = torch.nn.InstanceNorm3d(4, affine=True)
     torch.nn.init.normal_(norm.weight)
     torch.nn.init.normal_(norm.bias)
     compiled = SpeedConfig(precision="bf16", is_compiled=True)
+    assert not choose_speed(compiled, "cuda", norm).is_channels_last
+    monkeypatch.setenv("QUORUM_GPU_SPEEDUPS", "1")
     assert choose_speed(compiled, "cuda", norm).is_channels_last
     maps = (3 + 2 * torch.randn(2, 4, 3, 5, 6)).contiguous(memory_format=torch.channels_last_3d)
     expected = norm(maps)

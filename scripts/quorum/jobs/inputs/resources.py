@@ -17,6 +17,7 @@ from typing import Literal, TypeAlias
 from snakemake.iocontainers import Wildcards
 
 from quorum.config.experiment import Experiment
+from quorum.config.gpu_speedups import has_gpu_speedups
 from quorum.core.errors import InputError
 from quorum.data.samples.expected_size import DataSetSize
 from quorum.jobs.gpus import shareable_memory_gb
@@ -216,7 +217,7 @@ class JobResources:
 
     def _runs_per_gpu(self, wildcards: Wildcards) -> int:
         """Return how many such trainings may be on one GPU, each with its `gpu_memory_gb`."""
-        if not self.num_gpus:
+        if not (self.num_gpus and has_gpu_speedups()):
             return 1
         settings = self.study.experiment(wildcards.experiment).settings
         size = self._size()

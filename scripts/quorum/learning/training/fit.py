@@ -9,6 +9,7 @@ from typing import cast
 
 import torch
 
+from quorum.config.gpu_speedups import has_gpu_speedups
 from quorum.config.planned import GPU_BUDGET, MIN_GPU_MEMORY_GB
 from quorum.core import advice
 from quorum.core.errors import InputError, Preempted
@@ -134,7 +135,7 @@ def train(
         stores = open_stores(
             task, data, is_streamed=is_on_disk, may_stack=not is_streamed, workers=hardware.threads
         )
-        if copies_asynchronously(device) and not is_streamed:
+        if has_gpu_speedups() and copies_asynchronously(device) and not is_streamed:
             stores = stores._replace(train=_pad_if_fitting(task, data, stores.train, group.device))
         is_on_apple_gpu = group.device == devices.APPLE_GPU
         if is_on_apple_gpu and (problem := find_step_problem(trainer_type(task, stores, group))):

@@ -15,6 +15,7 @@ from torch import Tensor, nn
 from torch.nn.modules.batchnorm import _BatchNorm
 from torch.nn.modules.instancenorm import _InstanceNorm
 
+from quorum.config.gpu_speedups import has_gpu_speedups
 from quorum.config.optimization import SpeedConfig
 from quorum.learning.training.fused_norm import FUSED_NORMS, fuse_instance_norms
 
@@ -117,7 +118,8 @@ def choose_speed(config: SpeedConfig, device: str, network: nn.Module | None = N
     if is_channels_last == "auto":
         # Convolutions take 0.5 to 0.7 of the time on a CPU (tests/bench), and a GPU's tensor cores
         # work in this layout.
-        suits_gpu = network is not None and _keeps_channels_last(network, is_compiled=is_compiled)
+        may_fuse = is_compiled and has_gpu_speedups()
+        suits_gpu = network is not None and _keeps_channels_last(network, is_compiled=may_fuse)
         is_channels_last = device == "cpu" or (suits_gpu and precision != "fp32")
     return Speed(device, precision, is_channels_last, is_compiled)
 

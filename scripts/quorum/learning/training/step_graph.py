@@ -12,6 +12,7 @@ from torch import Tensor
 from torch.optim import Optimizer
 from torch.utils._pytree import tree_leaves, tree_map_only
 
+from quorum.config.gpu_speedups import has_gpu_speedups
 from quorum.core.logs import LOG
 from quorum.learning.training.step import Learner
 from quorum.learning.training.step_results import StepResult
@@ -36,7 +37,7 @@ def suits_graph(learner: Learner) -> bool:
     is_one_gpu = learner.device.type == "cuda" and learner.group.world_size == 1
     # The scaler of fp16 reads from the GPU, and so do some deterministic algorithms.
     waits = learner.speed.precision == "fp16" or learner.settings.is_deterministic
-    return is_one_gpu and not waits and is_capturable(learner.task)
+    return has_gpu_speedups() and is_one_gpu and not waits and is_capturable(learner.task)
 
 
 class StepGraph:
