@@ -94,7 +94,7 @@ class RenderedResult:
         sentence = prefix + result.answer.replace("**", "") + counts
         note = why_no_interval(has_classes=result.has_classes) if _lacks_interval(result) else ""
         second_answer = result.second_answer.replace("**", "")
-        remarks = [second_answer, *result.remarks, note, result.by_structure, *self.caveats]
+        remarks = [*result.remarks, second_answer, note, result.by_structure, *self.caveats]
         lines = result_lines(sentence, table)
         return lines + [f"  {printable(remark)}" for remark in remarks if remark]
 
