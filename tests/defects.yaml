@@ -30,8 +30,8 @@
 # Images
 - name: A series whose slices are seen from above is stacked upside down
   file: scripts/quorum/images/dicom/series_geometry.py
-  old: return normal if normal[2] >= 0 else -normal
-  new: return normal
+  old: '= normal if normal[2] >= 0 else -normal'
+  new: '= normal'
   tests: [tests/steps/download/test_check_images.py::test_slices_seen_from_above_are_stacked_towards_the_head]
 
 - name: Images with ImageOrientationPatient -1 0 0 0 -1 0 come out mirrored
