@@ -18,7 +18,7 @@ from quorum.core.command_line import run_step
 import pandas as pd
 from pydantic import ValidationError
 
-from quorum.cases.aliases import find_case, with_written_names
+from quorum.cases.aliases import find_cases, with_spellings, with_written_names
 from quorum.cases.case import FolderCase, MaskSource
 from quorum.cases.settings import OpenQuestionError
 from quorum.core.errors import InputError, reading
@@ -232,10 +232,12 @@ def _match_names(folder: Path, aliases: Mapping[str, str]) -> dict[Path, tuple[s
     stems = {path: path.name if path.is_dir() else image_stem(path) for path in paths}
     stems = {path: stem for path, stem in stems.items() if stem and not is_hidden(stem)}
     names = {path: stem if stem in aliases else plain_name(stem) for path, stem in stems.items()}
-    matches = {path: (aliases[name], "") for path, name in names.items() if name in aliases}
+    spelled = with_spellings(aliases, names.values())
+    matches = {path: (spelled[name], "") for path, name in names.items() if name in spelled}
     if not matches:
         # Beside whole names, c2_post would rather be another image than a part of c2.
-        matches = {path: match for path in names if (match := find_case(path.name, aliases))}
+        by_name = find_cases((path.name for path in names), aliases)
+        matches = {folder / name: match for name, match in by_name.items()}
     if unknown := [name for path, name in names.items() if path not in matches]:
         message = (
             "warning: %d masks in %s match no case in this study by their file names, so they "

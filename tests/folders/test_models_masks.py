@@ -413,3 +413,23 @@ def test_every_mask_that_quorum_writes_is_recognised(tmp_path, structures):
         for structure in structures:
             reader, model = read_masks(case, added.root).by_structure[structure].values()
             assert model.box == reader.box
+
+
+@pytest.mark.parametrize(
+    ("name", "settings"),
+    [("CASE{}", ""), ("Case_00{}_pred", ""), ("x_Case0{}", "masks: 'x_{case}.png'")],
+)
+def test_a_models_files_may_spell_their_cases_differently(tmp_path, name, settings):
+    save_all(tmp_path / "readers", disc, ".png")
+    for index in range(NUM_CASES):
+        save(tmp_path / f"model/{name.format(index)}.png", disc(index))
+    (tmp_path / "model/quorum.yaml").write_text(settings)
+    assert list(lowest_dice(with_model(tmp_path)).values()) == [1]
+
+
+def test_an_exact_name_wins_over_another_spelling(tmp_path, caplog):
+    save_all(tmp_path / "readers", disc, ".png")
+    save_all(tmp_path / "model", disc, ".png")
+    save(tmp_path / "model/case01.png", disc(9))
+    assert list(lowest_dice(with_model(tmp_path)).values()) == [1]
+    assert "belong to no case, such as case01.png" in caplog.text

@@ -15,6 +15,7 @@ from labelled_folders import (
     save_pairs,
 )
 
+from quorum.cases.settings import FolderSettings
 from quorum.core.errors import InputError
 from quorum.data.datasets.folder.samples import list_folder
 from quorum.folders.door import state
@@ -73,3 +74,41 @@ def test_duplicates_keep_their_masks_only_if_these_agree(tmp_path, mask, is_used
         (each.category, not each.dropped) for each in list_folder(state(tmp_path, ForTraining()))
     ]
     assert known == [(None, is_used), ("a", True), (None, is_used)]
+
+
+def masks_by_case(description):
+    return {
+        case.name: sorted(mask.path.rpartition("/")[2] for mask in case.masks)
+        for case in description.cases
+    }
+
+
+@pytest.mark.parametrize("settings", [{}, {**PATTERNS, "masks": "masks/{case}.png"}])
+def test_a_mask_finds_its_image_in_any_spelling(tmp_path, settings):
+    mask_of = {"p1": "p1.png", "p2": "p2.png", "p3": "p3.png", "p4": "P4.png", "p5": "p005.png"}
+    for number, (case, mask) in enumerate(mask_of.items()):
+        save(tmp_path / f"images/{case}.png", photo(number))
+        save(tmp_path / "masks" / mask, ORGAN[SLICE])
+    found = masks_by_case(describe(tmp_path, **settings))
+    assert found == {case: [mask] for case, mask in mask_of.items()}
+
+
+def test_a_mask_that_may_spell_two_images_belongs_to_neither(tmp_path):
+    for number, case in enumerate(["p1", "p2", "p02"]):
+        save(tmp_path / f"images/{case}.png", photo(number))
+    for mask in ("p1", "p2", "p002"):
+        save(tmp_path / f"masks/{mask}.png", ORGAN[SLICE])
+    settings = FolderSettings(images="images/{case}.png", masks="masks/{case}.png")
+    found = state(tmp_path, ForTraining(), settings)
+    assert masks_by_case(found) == {"p1": ["p1.png"], "p2": ["p2.png"]}
+
+
+def test_readers_may_spell_a_case_differently_unless_one_has_both_spellings(tmp_path):
+    for name in ("ann/p1", "bob/p1", "eve/P01", "ann/p2", "ann/p02", "bob/p2"):
+        save(tmp_path / f"{name}.png", ORGAN[SLICE])
+    found = describe(tmp_path, needs_images=False, masks="{reader}/{case}.png")
+    assert masks_by_case(found) == {
+        "p1": ["P01.png", "p1.png", "p1.png"],
+        "p2": ["p2.png", "p2.png"],
+        "p02": ["p02.png"],
+    }

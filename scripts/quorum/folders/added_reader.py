@@ -14,7 +14,7 @@ from functools import partial
 from pathlib import Path
 
 from quorum.cases import matching
-from quorum.cases.aliases import case_aliases, find_case
+from quorum.cases.aliases import case_aliases, find_cases, with_spellings
 from quorum.cases.case import FolderCase, MaskSource
 from quorum.cases.matching import MaskKey, Matches
 from quorum.cases.outside_files import warn_of_outside_files
@@ -530,6 +530,7 @@ def _find_masks(description: FolderDescription, folder: Path) -> dict[str, list[
     if query.settings.masks:
         rows = [row for row in match_patterns(query, query.settings) if row.role == "mask"]
         names = {row.path: "_".join(filter(None, [row.patient, row.case])) for row in rows}
+        aliases = with_spellings(aliases, [*names.values(), *(row.case for row in rows)])
         named = {
             row.path: (aliases[name], row.structure)
             for row in rows
@@ -539,7 +540,8 @@ def _find_masks(description: FolderDescription, folder: Path) -> dict[str, list[
     else:
         names = AnnotatedImages(query).outlines or {path: path for path in query.image_paths}
         paths = list(names)
-        named = {path: match for path in paths if (match := find_case(names[path], aliases))}
+        matches = find_cases(names.values(), aliases)
+        named = {path: matches[name] for path, name in names.items() if name in matches}
         named = _without_lookalikes(named, description)
         is_only_mask = len(cases) == len(paths) == 1 and not named
         if is_only_mask and not _names_another_case(image_stem(Path(paths[0])), aliases):

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from quorum.cases.aliases import case_aliases, find_case
+from quorum.cases.aliases import case_aliases, find_cases
 from quorum.cases.case import FolderCase
 from quorum.cases.settings import SETTINGS_FILE, OpenQuestionError, read_settings
 from quorum.core.errors import InputError
@@ -49,8 +49,8 @@ def training_cases(folder: Path, cases: Sequence[FolderCase]) -> set[str]:
         if (output / _STRUCTURES).is_file() and (output / _CASES).is_file():
             table = read_table(output / _CASES, "predicted_cases")
             images = table.loc[table["is_training_image"].fillna(False), "image"]
-            matches = (find_case(f"{safe_file_name(image)}.png", aliases) for image in images)
-            return {match[0] for match in matches if match}
+            files = (f"{safe_file_name(image)}.png" for image in images)
+            return {case for case, _ in find_cases(files, aliases).values()}
     return set()
 
 
@@ -99,10 +99,11 @@ def find_boxes(folder: Path, cases: Sequence[FolderCase]) -> dict[str, BoxFile]:
 
 
 def _predicted_boxes(folder: Path, cases: Sequence[FolderCase]) -> list[tuple[str, BoxFile]]:
-    aliases = case_aliases(cases)
+    predicted = _read_prediction(folder)
+    matches = find_cases((f"{stem}.png" for stem in predicted), case_aliases(cases))
     named = []
-    for stem, by_class in _read_prediction(folder).items():
-        name, other_words = find_case(f"{stem}.png", aliases) or (stem, "")
+    for stem, by_class in predicted.items():
+        name, other_words = matches.get(f"{stem}.png", (stem, ""))
         rows = (row for of_class in by_class.values() for row in of_class)
         boxes = [Box(row["structure"], np.reshape(row["box_vox"], (2, 3))) for row in rows]
         file = BoxFile(f"{folder / _OBJECTS}#{stem}", partial(ImageBoxes, boxes))

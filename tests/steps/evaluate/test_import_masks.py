@@ -108,6 +108,16 @@ def test_masks_on_the_files_grid_arrive_unchanged_in_any_axis_order(study, masks
         assert np.array_equal(by_name["tumour"], LESION)
 
 
+@pytest.mark.parametrize("name", ["LIVER-{}.nii.gz", "Liver{}_pred.nii.gz"])
+def test_names_may_have_another_spelling(study, masks, tmp_path, name):
+    cases = [path.name[:9] for path in masks["fold0"]]
+    for path, case in zip(masks["fold0"], cases, strict=True):
+        path.rename(path.with_name(name.format(case[-1])))
+    save(tmp_path / "fold0" / name.format(cases[0][-1]), 0 * SWAPPED_LABELS)
+    run = imported(study, tmp_path / "fold0")
+    assert [run.label_map(case).to_readers().any() for case in cases] == [False, True]
+
+
 @pytest.mark.parametrize(
     "by_name",
     [

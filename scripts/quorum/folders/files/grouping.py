@@ -12,6 +12,7 @@ from quorum.cases.case import CaseLabel, FolderCase, MaskSource, TargetImage
 from quorum.cases.settings import OpenQuestionError, pattern_line
 from quorum.core.errors import DropReason, InputError
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery, Role
+from quorum.folders.files.case_spellings import unify_spellings
 from quorum.folders.files.channel_order import in_declared_order
 from quorum.folders.files.mask_images import stated_mask_image
 from quorum.folders.files.series_channels import UNCLEAR_CHANNELS, why_not_overlaid
@@ -46,6 +47,7 @@ def assign_cases(table: FileTable) -> RowsByCase:
     leaders = images or table.with_role("mask")
     followers = table.with_role("field_of_view") + table.with_role("target")
     followers += table.with_role("mask") if images else []
+    unify_spellings(images, followers if images else [*leaders, *followers])
     groups = _group(leaders)
     _join(followers, groups, table)
 

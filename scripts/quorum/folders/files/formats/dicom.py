@@ -8,7 +8,7 @@ from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
-from quorum.cases.aliases import find_case, unique_aliases
+from quorum.cases.aliases import find_cases, unique_aliases
 from quorum.cases.label_files import looks_like_mask
 from quorum.cases.settings import OpenQuestionError, pattern_line
 from quorum.core.data_kinds import label_of
@@ -394,12 +394,12 @@ def _label_maps(
     for row in firsts:
         own_name = stored_uid(row.series) or Path(row.path).stem
         names[row.case] += [own_name, row.patient, *row.path.split("/")[:-1]]
-    aliases = unique_aliases(names)
+    matches = find_cases(query.image_paths, unique_aliases(names))
     segmented = {row.case for row in segments}
     only_case = next(iter(image_of)) if len(image_of) == 1 else ""
     rows = []
     for path in query.image_paths:
-        case, rest = find_case(path, aliases) or (only_case, Path(path).name.partition(".")[0])
+        case, rest = matches.get(path) or (only_case, Path(path).name.partition(".")[0])
         if case and case not in segmented and looks_like_mask(query.root / path):
             values = {name: getattr(image_of[case], name) for name in CASE_FIELDS}
             rows.append(FileRow(path, "mask", structure=rest, **values))
