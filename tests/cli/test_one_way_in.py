@@ -1,5 +1,8 @@
 """The same odd tables and masks give one answer in every command that takes them."""
 
+import shutil
+from pathlib import Path
+
 import numpy as np
 import pandas as pd
 import pytest
@@ -13,11 +16,14 @@ from scipy import ndimage
 import quorum
 from quorum.cli.evaluate import evaluate
 from quorum.cli.inspect_folder import inspect_folder
+from quorum.cli.predict import predict
 from quorum.cli.register import register_images
+from quorum.core.errors import InputError
 from quorum.data.samples.listing import read_listing
 from quorum.images.legend import Channel, Legend, Structure
 from quorum.inference.description import ModelDescription
 from quorum.inference.listing import list_images
+from quorum.jobs.study import Study
 from quorum.learning.tasks.segmentation.calibration import WholeImageCalibration
 from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.task import create_task
@@ -119,6 +125,49 @@ def test_every_command_reads_the_same_masks(odd, tmp_path, monkeypatch, capsys):
     register_images(image, image, masks=(data / "masks",), method="rigid")
     warped = {path.stem: Image.open(path) for path in tmp_path.glob("registered/masks/*")}
     assert {case: np.count_nonzero(mask) for case, mask in warped.items()} == areas
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("odd", [len(ENCODINGS) - 1], indirect=True)
+@pytest.mark.parametrize("kind", ["zip", "gztar"])
+def test_every_command_reads_an_archive_or_says_to_unpack_it(
+    odd, kind, tmp_path, monkeypatch, capsys
+):
+    data, _ = odd
+
+    def packed(path):
+        return Path(shutil.make_archive(path.stem, kind, path.parent, path.name))
+
+    # The masks can only be read with the quorum.yaml that is packed with them.
+    archive, images, image = map(packed, (data, data / "images", data / "images/p1.png"))
+    areas = {case: square(number).sum() for number, case in enumerate(GROUPS)}
+
+    inspect_folder(folder=archive, out_folder=tmp_path / "inspected", max_cases=1)
+    assert "cases: 7 " in capsys.readouterr().out
+
+    measured = quorum.compare(archive).measurements
+    assert measured.groupby("image")["total_size"].first().to_dict() == areas
+
+    model = save_segmenter(tmp_path / "model.pt", monkeypatch)
+    evaluate(folder=archive, models=[model], has_new_patients=True, max_cases=0, threads=1)
+    scores = pd.read_csv("external/structure_scores.csv")
+    assert scores.set_index("image")["dice"].to_dict() == dict.fromkeys(GROUPS, 1)
+
+    predict(images=images, models=[model], out_folder=tmp_path / "new", max_cases=0, threads=1)
+    assert pd.read_csv("new/structures.csv").set_index("image")["num_voxels"].to_dict() == areas
+    assert quorum.load_predictor(model).predict(image).mask("square").sum() == areas["p1"]
+
+    register_images(image, image, method="rigid")
+    assert np.array_equal(Image.open("registered/warped.png"), Image.open(data / "images/p1.png"))
+
+    for command in (
+        lambda: Study.from_config({"source": {"kind": "folder", "root": str(archive)}}),
+        lambda: make_single_shard(tmp_path / "study", kind="folder", root=archive),
+        lambda: quorum.compare(data, models={"net": archive}),
+        lambda: register_images(image, image, masks=(archive,)),
+    ):
+        with pytest.raises(InputError, match=f"{archive.name} is an archive"):
+            command()
 
 
 def test_every_command_joins_the_same_rows(odd, tmp_path):

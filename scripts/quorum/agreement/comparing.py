@@ -21,6 +21,7 @@ from quorum.agreement.tables import (
     summarize,
 )
 from quorum.cases.data_set import StatedDataSet
+from quorum.cases.given_archives import refuse_archive, unpacked
 from quorum.cases.settings import FolderSettings
 from quorum.core.errors import InputError
 from quorum.core.files import write_text
@@ -80,7 +81,8 @@ def compare(
         Path(ratings) if ratings else None,
         Path(subgroups) if subgroups else None,
     )
-    _check_folders([Path(folder), *purpose.model_folders.values()] if folder else [], out_folder)
+    folder = unpacked(Path(folder)) if folder else None
+    _check_folders([folder, *purpose.model_folders.values()] if folder else [], out_folder)
     overrides = FolderSettings.parse(description or {}, "the description")
 
     log = io.StringIO()
@@ -128,6 +130,7 @@ def _find_groups(data_set: StatedDataSet) -> dict[str, dict[str, list[str]]]:
 
 def _check_folders(folders: list[Path], out_folder: str | Path | None) -> None:
     for folder in folders:
+        refuse_archive(folder)
         if not folder.is_dir():
             fix = (
                 "name the folder that contains this file"

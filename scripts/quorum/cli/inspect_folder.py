@@ -6,6 +6,7 @@ from pathlib import Path
 
 import tyro
 
+from quorum.cases.given_archives import unpacked
 from quorum.cases.settings import settings_from_flags
 from quorum.core.cpus import default_num_threads
 from quorum.core.files import private_files, write_text
@@ -58,7 +59,7 @@ def inspect_folder(
     threads = threads if threads > 0 else min(default_num_threads(), _MAX_DEFAULT_THREADS)
     log = io.StringIO()
     with recording_libraries(log):
-        data_set = state(folder, ForInspection(max(max_cases, 1)), settings, threads)
+        data_set = state(unpacked(folder), ForInspection(max(max_cases, 1)), settings, threads)
     privacy = private_files() if data_set.is_private else nullcontext()
     with fill_folder(out_folder, kind="inspect") as temporary, privacy:
         for name, text in data_set.explanation.documents.items():

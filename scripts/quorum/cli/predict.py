@@ -8,6 +8,7 @@ from typing import Annotated
 
 import tyro
 
+from quorum.cases.given_archives import unpacked
 from quorum.core.cpus import resolve_threads
 from quorum.core.errors import DropReason, InputError
 from quorum.core.facts import joined
@@ -111,6 +112,7 @@ def predict(
     )
     predictor.check_outputs(outputs)
     _check_points(predictor.shown[0], has_points=bool(points or point_lps_mm))
+    images = unpacked(images)
     root = root_of(images)
     clinical_names = sorted({name for model in predictor.models for name in model.clinical})
     cases = list_images(

@@ -4,6 +4,7 @@ from pathlib import Path
 from typing import NamedTuple, Protocol
 
 from quorum.cases.data_set import StatedDataSet
+from quorum.cases.given_archives import refuse_archive
 from quorum.cases.settings import FolderSettings, read_settings
 
 
@@ -36,7 +37,7 @@ def state(
     """Return what a user's files mean. Whoever gets the result has nothing left to guess.
 
     Args:
-        location: A folder, an image's file, or a table.
+        location: A folder, an image's file, or a table. Pass an archive through `unpacked`.
         purpose: What the files are for.
         settings: What overrides the files, and the quorum.yaml in their folder.
         threads: Number of cases to read at a time.
@@ -44,5 +45,6 @@ def state(
     Raises:
         InputError: If the files leave something open. The message has the lines that settle it.
     """
+    refuse_archive(location)
     root = location.parent if location.is_file() else location
     return purpose.state(Given(location, root, read_settings(root, settings), threads))

@@ -15,6 +15,7 @@ import pandas as pd
 import SimpleITK as sitk
 
 from quorum.cases.case import CaseLabel, FolderCase
+from quorum.cases.given_archives import unpacked
 from quorum.cases.reading import to_case_image
 from quorum.cases.settings import SETTINGS_FILE
 from quorum.core.arrays import Array, BoolArray, FloatArray
@@ -464,7 +465,8 @@ class Predictor:
     def _read_path(
         self, path: Path, blank: FolderCase, spacing_mm: Sequence[float] | None
     ) -> list[NewImage]:
-        cases = list_images(path, self.models[0])
+        location = unpacked(path)
+        cases = list_images(location, self.models[0])
         usable = [case for case in cases if not case.dropped] or cases[:1]
         if len(usable) > 1:
             raise InputError(
@@ -476,7 +478,7 @@ class Predictor:
         case = replace(usable[0], labels=blank.labels)
         if spacing_mm is not None:
             case = replace(case, spacing_mm=spacing_zyx_mm(spacing_mm))
-        prepared = [read_new_image(case, root_of(path), model) for model in self.models]
+        prepared = [read_new_image(case, root_of(location), model) for model in self.models]
         if spacing_mm is not None:
             _require_spacing(path, prepared[0].original.geometry, spacing_mm)
         return prepared

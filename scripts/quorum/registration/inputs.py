@@ -9,6 +9,7 @@ from typing import NamedTuple
 import numpy as np
 
 from quorum.cases.case import MaskSource
+from quorum.cases.given_archives import unpacked
 from quorum.cases.grids import CaseGrid, labels_on_grid
 from quorum.cases.label_files import read_labels
 from quorum.cases.loading import load_case
@@ -84,6 +85,7 @@ def read_input(location: Path) -> InputImage:
         InputError: If there isn't exactly one usable image.
     """
     with _as_input_error(f"the image {location}", EXPECTED_IMAGE, "export the image again"):
+        location = unpacked(location)
         data_set = state(location, ForRegistration())
         (case,) = data_set.all_cases
         if case.dropped:

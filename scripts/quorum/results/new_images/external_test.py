@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from quorum.agreement.consensus import consensus_method
 from quorum.agreement.rules import ScoringRules
 from quorum.cases.data_set import StatedDataSet
+from quorum.cases.given_archives import unpacked
 from quorum.cases.settings import SETTINGS_FILE, FolderSettings
 from quorum.core.errors import InputError
 from quorum.core.facts import joined
@@ -109,7 +110,8 @@ def state_for(
         model_name=segmenter.name if segmenter else "",
         cube_structure=at_points.model.structures[0] if at_points else None,
     )
-    return state(root, purpose, with_registration_of(predictor.models, settings), threads)
+    settings = with_registration_of(predictor.models, settings)
+    return state(unpacked(root), purpose, settings, threads)
 
 
 def choose_plan(models: ModelsUnderTest, path: Path | None) -> AnalysisPlan:

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
+from quorum.cases.given_archives import refuse_archive
 from quorum.cases.settings import FolderSettings, read_settings
 from quorum.config.cohort import SplitConfig
 from quorum.config.samples import MAX_SHARDS
@@ -93,6 +94,7 @@ def find_used_files(root: Path, folder_settings: FolderSettings) -> UsedFiles:
 
 
 def _outline(root: Path, folder_settings: FolderSettings) -> FolderOutline:
+    refuse_archive(root)
     return FolderOutline(root, read_settings(root, folder_settings))
 
 
