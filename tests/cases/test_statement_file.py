@@ -1,12 +1,14 @@
 """A study's statement can be read by a person, and gives the stated cases again."""
 
 import pytest
+import sample_steps
 from labelled_folders import LABELS, ct, save, save_pairs
 
 from quorum.cases.loading import load_case
 from quorum.cases.statement_file import read_statement, write_statement
 from quorum.core.errors import InputError
 from quorum.folders.door import state
+from quorum.folders.file_table import FolderQuery
 from quorum.folders.purposes.training import ForTraining
 
 
@@ -32,3 +34,16 @@ def test_a_statement_is_read_back_and_its_cases_load_without_the_folders_setting
     path.write_text(line)
     with pytest.raises(InputError, match="delete that file"):
         read_statement(path)
+
+
+def test_the_steps_after_the_listing_dont_look_for_cases_again(tmp_path, monkeypatch):
+    save_pairs(tmp_path / "data", [LABELS] * 2)
+    list_data_set = sample_steps.list_data_set
+
+    def list_and_close_the_door(*args, **source):
+        list_data_set(*args, **source)
+        monkeypatch.setattr(FolderQuery, "__init__", lambda *_, **__: pytest.fail("listed again"))
+
+    monkeypatch.setattr(sample_steps, "list_data_set", list_and_close_the_door)
+    samples, _ = sample_steps.make_data_set(tmp_path, kind="folder", root=tmp_path / "data")
+    assert sorted(samples.sample_id) == ["c0", "c1"]
