@@ -137,3 +137,8 @@ def test_a_sorted_measurement_is_no_patients_id(tmp_path, header, factor, is_ask
     table = list_files(FolderQuery(tmp_path))
     assert bool(table.questions) == is_asked
     assert len({row.patient for row in table.with_role("image")}) == 30
+
+
+def test_an_empty_table_of_subgroups_is_refused_in_whole_words(data):
+    with pytest.raises(InputError, match="empty or closed to you; expected a table; to fix"):
+        groups_of(data, "", [])

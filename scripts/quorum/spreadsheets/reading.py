@@ -184,7 +184,7 @@ def read_user_table(
     Raises:
         InputError: If it can't be read, or lacks a required column.
     """
-    expected = f"a table with the columns {', '.join(required)}"
+    expected = f"a table with the columns {', '.join(required)}" if required else "a table"
     sheets = _tables_in(path, encoding)
     if not sheets:
         what = f"the table {path} can't be read, because it is missing, empty or closed to you"
