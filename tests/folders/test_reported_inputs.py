@@ -205,7 +205,8 @@ def test_ct_that_was_scaled_to_0_to_1(root):
     assert len(np.unique(samples_in(root)[0].image)) == len(np.unique(ct(0)))
 
 
-def test_a_dicom_series_with_a_nifti_per_structure(root):
+@pytest.mark.parametrize("mask_path", ["p{}/mask_{}.nii.gz", "P0{}_{}.nii.gz"])
+def test_a_dicom_series_with_a_nifti_per_structure(root, mask_path):
     """dcmrtstruct2nii 45."""
     for number in range(3):
         uid = f"1.2.826.{number}"
@@ -216,7 +217,7 @@ def test_a_dicom_series_with_a_nifti_per_structure(root):
             image = sitk.GetImageFromArray(np.uint8(255) * mask)
             image.SetSpacing((0.7, 0.7, 1))
             image.SetOrigin((-20, -30, 0))
-            sitk.WriteImage(image, root / f"p{number}/mask_{name}.nii.gz")
+            sitk.WriteImage(image, root / mask_path.format(number, name))
     assert sizes_in(root) == [NAMED] * 3
 
 
