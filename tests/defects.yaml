@@ -139,8 +139,8 @@
   tests: ['tests/learning/training/test_resume.py::test_sigterm_within_a_validation[1]']
 
 - name: A resumed run forgets the state of its optimizer
-  file: scripts/quorum/learning/training/loop.py
-  old: optimizer.load_state_dict(state_dict)
+  file: scripts/quorum/learning/training/optimizers.py
+  old: 'optimizer.load_state_dict(optimizer.state_dict() | {"state": saved["state"]})'
   new: pass
   tests: ['tests/learning/training/test_resume.py::test_sigterm_within_a_validation[1]']
 
@@ -263,7 +263,7 @@
 
 # Twenty defects in what each study's own whole run, or a test on SLURM, would have met.
 - name: "Studies: no network learns, because no optimizer takes a step"
-  file: scripts/quorum/learning/training/loop.py
+  file: scripts/quorum/learning/training/step.py
   old: self._scaler.step(optimizer)
   new: pass
   tests: [tests/workflow/test_tiny_run.py::test_the_network_has_learned]
