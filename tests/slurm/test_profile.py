@@ -137,7 +137,7 @@ def resources() -> dict[str, dict[str, int]]:
 def test_the_rules_that_count_against_gpus_are_those_that_start_python_for_one():
     """With plain `python`, a job that was given a GPU could fall back to the CPU."""
     rules = {name: body for name, body in read_rules().items() if "shell:" in body}
-    counted = {name for name, body in rules.items() if re.search(r"=GPU_SHARE|\*ON_GPU", body)}
+    counted = {name for name, body in rules.items() if re.search(r"gpu_share=|\*ON_GPU", body)}
     started_for_gpu = {name for name, body in rules.items() if "{params.python}" in body}
     # Its script also serves train_paper_network, which is counted.
     assert counted == started_for_gpu - {"run_paper"}
