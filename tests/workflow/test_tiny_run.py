@@ -181,7 +181,7 @@ def test_an_edit_of_the_training_loop_trains_anew_but_one_of_a_comment_does_not(
             not in (tiny_copy / "results/logs/train_model/unet/fold0_seed0.log").read_text()
         )
 
-    loop = tiny_copy / "scripts/quorum/learning/training/loop.py"
+    loop = tiny_copy / "scripts/quorum/learning/training/step.py"
     loop.write_text(f"# A comment.\n{loop.read_text()}")
     assert dry_run(tiny_copy) == set()
     assert not is_trained()
