@@ -6,7 +6,7 @@ from scipy import stats
 from score_factory import make_scores
 
 from quorum.agreement.summarizing import separate_absent_structures, summarize_cases
-from quorum.metrics.failures import Failures, Lead
+from quorum.metrics.failures import Failures, PairedLead
 from quorum.pages.failures import describe_failures, describe_lead, describe_poor_masks
 
 
@@ -38,8 +38,8 @@ def test_the_stated_limit_is_never_rounded_down(num_failed, num_patients, clause
 def test_failures_at_the_cancelling_rate_make_both_means_equal(failure_score):
     high, low = np.array([0.9, 0.9, 0.8, 0.5]), np.array([0.7, 0.95, 0.6, 0.5])
     patients = ["a", "a", "b", "c"]
-    lead = Lead.between(high, low, patients, failure_score=failure_score)
-    assert lead == Lead.between(low, high, patients, failure_score=failure_score)
+    lead = PairedLead.between(high, low, patients, failure_score=failure_score)
+    assert lead == PairedLead.between(low, high, patients, failure_score=failure_score)
     assert (lead.num_won, lead.num_patients) == (2, 3)
     winner, loser = (low, high) if failure_score else (high, low)
     rate = lead.cancelling_rate
@@ -47,12 +47,14 @@ def test_failures_at_the_cancelling_rate_make_both_means_equal(failure_score):
 
 
 def test_a_lead_is_worded_and_equal_models_have_none():
-    lead = Lead.between([0.8] * 24, [0.72] * 24, range(24))
+    lead = PairedLead.between([0.8] * 24, [0.72] * 24, range(24))
     assert plain(describe_lead(lead, "new")) == (
         "new wins in 24 of 24 patients, and unseen failures in 10 % would cancel its gain"
     )
     for scores in ([0.8] * 3, [0] * 3):
-        assert describe_lead(Lead.between(scores, scores, range(3)), "new") == "neither is ahead"
+        assert (
+            describe_lead(PairedLead.between(scores, scores, range(3)), "new") == "neither is ahead"
+        )
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ import pandas as pd
 from quorum.agreement.summarizing import BOOTSTRAP, model_against, separate_absent_structures
 from quorum.core.tables import Row
 from quorum.metrics.bootstrap import Estimate
-from quorum.metrics.failures import Lead
+from quorum.metrics.failures import PairedLead
 
 MODEL_MEASURES = {"f1": "F1", "count_error": "relative count error", "dice": "Dice"}
 """What a sentence calls each measure of the table `compared_model_differences`."""
@@ -54,7 +54,7 @@ def _difference(scores: pd.DataFrame, measure: str) -> Row:
     differences = scores[name] - scores[baseline]
     difference = BOOTSTRAP.mean(differences, patients)
     failure_score = _WORST_COUNT_ERROR if measure == "count_error" else 0
-    lead = Lead.between(scores[name], scores[baseline], patients, failure_score=failure_score)
+    lead = PairedLead.between(scores[name], scores[baseline], patients, failure_score=failure_score)
     return {
         "name": name,
         "baseline": baseline,

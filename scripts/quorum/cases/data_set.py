@@ -45,7 +45,7 @@ class Issues:
 
 
 @dataclass(frozen=True)
-class Explanation:
+class StatementBasis:
     """How the files were understood, for the user. No result depends on it."""
 
     facts: tuple[Fact, ...] = ()
@@ -82,7 +82,7 @@ class StatedDataSet:
     ratings: pd.DataFrame | None = None
     """Columns of texts, with a row for each `case`, `reader` and any `repeat`."""
     issues: Issues = field(default_factory=Issues)
-    explanation: Explanation = field(default_factory=Explanation)
+    explanation: StatementBasis = field(default_factory=StatementBasis)
 
     @property
     def all_cases(self) -> list[FolderCase]:

@@ -8,7 +8,7 @@ Source: Borges 2024 (arXiv 2402.10665).
 
 from quorum.core.array_backend import ArrayBackend, DeviceArray, Tally
 from quorum.images.tiles import Tile
-from quorum.inference.mask_rule import Candidates
+from quorum.inference.mask_rule import MaskCandidates
 from quorum.metrics.overlap import dice_of_counts
 
 
@@ -20,7 +20,7 @@ class SoftDiceConfidence:
         self._shared = Tally(num_structures, backend)
         self._total = Tally(num_structures, backend)
 
-    def add(self, tile: Tile, candidates: Candidates, masks: DeviceArray) -> None:
+    def add(self, tile: Tile, candidates: MaskCandidates, masks: DeviceArray) -> None:
         """Add a tile, with its candidates and their `MaskRule.masks_on_device`."""
         probabilities, weights = tile.probabilities, tile.voxel_weights(self._backend)
         by_voxel = probabilities.reshape(len(probabilities), -1)

@@ -14,7 +14,7 @@ from quorum.inference.description import SegmenterDescription
 from quorum.inference.networks import require_finite
 
 
-class Candidates(NamedTuple):
+class MaskCandidates(NamedTuple):
     """The structures that may have a voxel in a part of an image."""
 
     numbers: list[int]
@@ -61,12 +61,14 @@ class MaskRule(NamedTuple):
                 builder.add(Mask(whole.shape_vox, tile.box, inside), number)
         return builder.build()
 
-    def all_structures(self, probabilities: DeviceArray) -> Candidates:
+    def all_structures(self, probabilities: DeviceArray) -> MaskCandidates:
         """Return every structure of the probabilities (structure, z, y, x) as a candidate."""
         background = 1 - probabilities.sum(0) if self.thresholds is None else None
-        return Candidates(list(range(len(probabilities))), probabilities, background)
+        return MaskCandidates(list(range(len(probabilities))), probabilities, background)
 
-    def candidates(self, probabilities: DeviceArray, backend: ArrayBackend = NUMPY) -> Candidates:
+    def candidates(
+        self, probabilities: DeviceArray, backend: ArrayBackend = NUMPY
+    ) -> MaskCandidates:
         """Return the structures that may have a voxel. Of a hundred, few do in any one tile.
 
         This waits for a GPU, and `all_structures` doesn't.
@@ -83,10 +85,10 @@ class MaskRule(NamedTuple):
             # The most probable class has at least the mean probability of all classes.
             lowest = np.maximum(backend.to_numpy(background.min()), 1 / (len(probabilities) + 1))
         numbers = np.flatnonzero(highest >= lowest).tolist()
-        return Candidates(numbers, backend.take(probabilities, numbers), background)
+        return MaskCandidates(numbers, backend.take(probabilities, numbers), background)
 
     def masks(
-        self, tile: Tile, candidates: Candidates, backend: ArrayBackend = NUMPY
+        self, tile: Tile, candidates: MaskCandidates, backend: ArrayBackend = NUMPY
     ) -> Iterator[tuple[int, BoolArray]]:
         """Yield the number and the mask (z, y, x) in a tile's box of each of its candidates.
 
@@ -116,7 +118,7 @@ class MaskRule(NamedTuple):
         labels = backend.to_numpy(labels)
         yield from ((number, labels == number + 1) for number in candidates.numbers)
 
-    def masks_on_device(self, candidates: Candidates, backend: ArrayBackend) -> DeviceArray:
+    def masks_on_device(self, candidates: MaskCandidates, backend: ArrayBackend) -> DeviceArray:
         """Return all masks (candidate, z, y, x) at once, on the network's own grid.
 
         Unlike in `masks`, structures that are equally probable share a voxel.

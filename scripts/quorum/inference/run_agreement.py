@@ -15,7 +15,7 @@ from quorum.inference.mask_rule import MaskRule
 from quorum.metrics.overlap import dice_of_counts
 
 
-class RunMasks(NamedTuple):
+class MasksByRun(NamedTuple):
     """One run's masks in a tile."""
 
     numbers: list[int]
@@ -48,7 +48,7 @@ class RunAgreement:
             pair: Tally(num_structures, backend) for pair in itertools.combinations(runs, 2)
         }
 
-    def add_run(self, run: int, tile: Tile) -> RunMasks:
+    def add_run(self, run: int, tile: Tile) -> MasksByRun:
         """Add a run's probabilities in a tile on the networks' grid, and return its masks there."""
         backend, rule, probabilities = self._backend, self._rules[run], tile.probabilities
         # On a GPU, treating all structures takes less time than waiting to learn which are absent.
@@ -62,9 +62,9 @@ class RunAgreement:
             self._peaks[run].add(range(len(probabilities)), backend.highest(probabilities))
         masks &= self._coverage[tile.box]
         self._sizes[run].add(candidates.numbers, backend.count(masks))
-        return RunMasks(candidates.numbers, masks)
+        return MasksByRun(candidates.numbers, masks)
 
-    def compare(self, by_run: Sequence[RunMasks]) -> None:
+    def compare(self, by_run: Sequence[MasksByRun]) -> None:
         """Add what the runs' masks in one tile share."""
         for (first, second), shared in self._shared.items():
             numbers = sorted({*by_run[first].numbers} & {*by_run[second].numbers})
@@ -88,7 +88,7 @@ class RunAgreement:
         ]
         return [round(float(value), 3) for value in np.mean(dice, axis=0)]
 
-    def _only(self, numbers: list[int], masks: RunMasks) -> DeviceArray:
+    def _only(self, numbers: list[int], masks: MasksByRun) -> DeviceArray:
         if numbers == masks.numbers:
             return masks.inside
         return self._backend.take(masks.inside, list(map(masks.numbers.index, numbers)))

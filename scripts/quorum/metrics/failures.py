@@ -39,7 +39,7 @@ class Failures:
 
 
 @dataclass(frozen=True)
-class Lead:
+class PairedLead:
     """How firmly the one of two models with the better mean is ahead.
 
     Attributes:
@@ -55,7 +55,7 @@ class Lead:
     @staticmethod
     def between(
         first: ArrayLike, second: ArrayLike, patients: ArrayLike, *, failure_score: float = 0
-    ) -> Lead:
+    ) -> PairedLead:
         """Compare two models' scores of the same samples. Each array is (samples,), without nan.
 
         `failure_score` is the worst possible score, such as a Dice of 0.
@@ -64,7 +64,7 @@ class Lead:
         behind, ahead = merits.T[np.argsort(merits.mean(axis=0), kind="stable")]
         gains = sum_by_patient(ahead - behind, patients).round(_DECIMALS)
         rate = gains.sum() / ahead.sum() if ahead.any() else 0
-        return Lead(int((gains > 0).sum()), len(gains), float(rate))
+        return PairedLead(int((gains > 0).sum()), len(gains), float(rate))
 
     def as_row(self) -> Row:
         """Return the columns that a table has beside its number of patients."""

@@ -2,7 +2,7 @@
 
 import math
 
-from quorum.metrics.failures import Failures, Lead
+from quorum.metrics.failures import Failures, PairedLead
 from quorum.pages.formatting import NO_BREAK_SPACE, Record, format_count
 
 # ASSUME: masks are poor if their mean Dice is below one half, or a quarter of them fail (choice).
@@ -22,7 +22,7 @@ def describe_failures(failures: Failures, patient: str = "patient") -> str:
     return f"{seen} {patients}, so at most {_percent_rounded_up(failures.upper_limit)}"
 
 
-def describe_lead(lead: Lead, winner: str, patient: str = "patient") -> str:
+def describe_lead(lead: PairedLead, winner: str, patient: str = "patient") -> str:
     """Return in how many patients the model with the better mean wins, and what would undo that."""
     if not lead.cancelling_rate:
         return "neither is ahead"
@@ -51,12 +51,12 @@ def failures_in(row: Record) -> Failures | None:
     return None if count is None else Failures(count, row["num_patients"])
 
 
-def lead_in(row: Record) -> Lead | None:
+def lead_in(row: Record) -> PairedLead | None:
     """Return the lead in a table's row; None if it has no such count."""
     count = row.get("num_patients_won")
     if count is None:
         return None
-    return Lead(count, row["num_patients"], row["cancelling_failure_rate"])
+    return PairedLead(count, row["num_patients"], row["cancelling_failure_rate"])
 
 
 def _percent_rounded_up(share: float) -> str:

@@ -13,7 +13,7 @@ from quorum.agreement.page import charts
 from quorum.agreement.tables import ReaderComparison
 from quorum.core.files import safe_file_name
 from quorum.images.legend import UNNAMED_STRUCTURE
-from quorum.metrics.failures import Lead
+from quorum.metrics.failures import PairedLead
 from quorum.pages.failures import describe_lead
 from quorum.pages.figures import RenderedChart
 from quorum.pages.formatting import (
@@ -181,7 +181,7 @@ def _difference(row: Record) -> str:
 
 
 def _lead(row: Record) -> str:
-    lead = Lead(row["num_patients_won"], row["num_patients"], row["cancelling_failure_rate"])
+    lead = PairedLead(row["num_patients_won"], row["num_patients"], row["cancelling_failure_rate"])
     is_ahead = (row["difference"] > 0) == (row["measure"] != "count_error")
     return describe_lead(lead, row["name" if is_ahead else "baseline"])
 

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from quorum.cases.case import FolderCase
-from quorum.cases.data_set import Explanation, StatedDataSet
+from quorum.cases.data_set import StatedDataSet, StatementBasis
 from quorum.core.errors import InputError
 from quorum.core.facts import Fact
 from quorum.core.logs import LOG
@@ -88,7 +88,7 @@ class ForComparison:
                 name: frozenset(shown[case] for case in training_cases(folder, description.cases))
                 for name, folder in folders.items()
             },
-            explanation=Explanation(tuple(facts), tuple(shared_warnings(description, facts))),
+            explanation=StatementBasis(tuple(facts), tuple(shared_warnings(description, facts))),
         )
         compared = [case for case in stated.cases if case.masks]
         has_patients = description.files.are_patients_stated or any(

@@ -3,7 +3,7 @@
 from dataclasses import dataclass, replace
 
 from quorum.cases.case import FolderCase
-from quorum.cases.data_set import Explanation, Issues, StatedDataSet
+from quorum.cases.data_set import Issues, StatedDataSet, StatementBasis
 from quorum.cases.model_input import ModelInput
 from quorum.cases.reading import segmented_series
 from quorum.cases.settings import FolderSettings
@@ -52,7 +52,7 @@ class ForEvaluation:
         return replace(
             description.stated().with_cases(cases),
             issues=Issues(shortcuts=description.shortcuts),
-            explanation=Explanation(
+            explanation=StatementBasis(
                 facts=tuple(list_facts(description, is_shared=False)),
                 warnings=tuple(shared_warnings(description, shared)),
             ),

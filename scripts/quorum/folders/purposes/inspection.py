@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass, replace
 
-from quorum.cases.data_set import Explanation, Issues, StatedDataSet
+from quorum.cases.data_set import Issues, StatedDataSet, StatementBasis
 from quorum.cases.mask_pixels import keeping_mask_pixels
 from quorum.cases.settings import SETTINGS_FILE
 from quorum.folders.description import describe_folder
@@ -40,5 +40,7 @@ class ForInspection:
         return replace(
             stated,
             issues=Issues(unusual_cases=frozenset(outliers)),
-            explanation=Explanation(tuple(list_facts(description, is_shared=False)), (), documents),
+            explanation=StatementBasis(
+                tuple(list_facts(description, is_shared=False)), (), documents
+            ),
         )

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
-from quorum.cases.data_set import Explanation, Issues, StatedDataSet
+from quorum.cases.data_set import Issues, StatedDataSet, StatementBasis
 from quorum.cases.settings import SETTINGS_FILE
 from quorum.core.facts import without_example
 from quorum.core.walking import unreadable_warning
@@ -71,7 +71,7 @@ def _to_learn_from(description: FolderDescription) -> StatedDataSet:
         cases=tuple(cases),
         unlabelled=tuple(unlabelled_cases(description.files, query)),
         issues=Issues(description.duplicate_groups, description.left_out, description.sparse_cases),
-        explanation=Explanation(
+        explanation=StatementBasis(
             warnings=tuple(map(without_example, _warnings(description))),
             documents={SETTINGS_FILE: to_yaml(description)},
         ),

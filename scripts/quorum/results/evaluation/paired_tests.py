@@ -16,7 +16,7 @@ from quorum.metrics.bootstrap import (
     Difference,
     significant_signs,
 )
-from quorum.metrics.failures import Lead
+from quorum.metrics.failures import PairedLead
 from quorum.metrics.permutation import sign_flip_test
 from quorum.metrics.training_variance import (
     TrainingScores,
@@ -204,7 +204,7 @@ def _pair_rows(
         }
         if key.measure == "dice" and has_both.any():
             paired = table[has_both]
-            row |= Lead.between(paired[first], paired[second], patients[has_both]).as_row()
+            row |= PairedLead.between(paired[first], paired[second], patients[has_both]).as_row()
         if is_testable:
             row["p_value"] = p_value
             runs = {name: values[name][key] for name in (first, second)}

@@ -21,7 +21,7 @@ from quorum.core.data_kinds import label_of
 from quorum.core.tables import Row
 from quorum.data.splits.split import ALL_PARTS, TEST_PART
 from quorum.metrics.bootstrap import Bootstrap
-from quorum.metrics.failures import Failures, Lead
+from quorum.metrics.failures import Failures, PairedLead
 from quorum.results.evaluation.comparison import (
     CROSS_VALIDATION,
     counted_rows,
@@ -180,12 +180,14 @@ def _failures(results: pd.DataFrame) -> Failures:
     return Failures(int(by_patient.sum()), len(by_patient))
 
 
-def _lead_over_baseline(further: SampleValues) -> Lead:
+def _lead_over_baseline(further: SampleValues) -> PairedLead:
     baseline, gains = (
         average_seeds(further[MeasureKey(name, CONSENSUS)])
         for name in ("baseline_dice", "baseline_gain")
     )
-    return Lead.between(baseline["value"] + gains["value"], baseline["value"], gains["patient_id"])
+    return PairedLead.between(
+        baseline["value"] + gains["value"], baseline["value"], gains["patient_id"]
+    )
 
 
 def _subsets(rows: pd.DataFrame) -> Iterator[tuple[str, pd.DataFrame]]:

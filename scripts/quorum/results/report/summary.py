@@ -15,7 +15,7 @@ import pandas as pd
 from quorum.agreement.fifth_reader.wording import summarize_verdicts
 from quorum.data.splits.split import TEST_PART
 from quorum.metrics.bootstrap import Estimate
-from quorum.metrics.failures import Lead
+from quorum.metrics.failures import PairedLead
 from quorum.pages.figures import RenderedChart
 from quorum.pages.formatting import Record, capitalize, python_rows, python_value
 from quorum.pages.tables import Heading, Table
@@ -39,7 +39,7 @@ class ResultRow:
     estimate: Estimate
     gain: Estimate | None = None
     extras: Mapping[str, float] = field(default_factory=dict)
-    lead: Lead | None = None
+    lead: PairedLead | None = None
 
     @property
     def value(self) -> float:
