@@ -201,10 +201,10 @@ def test_the_guides_classifier_learns_and_passes_its_external_test(tmp_path):
     run_page(DOCS / "guides/heat-maps.md", clone)
     assert len(list(clone.glob("maps/heat_maps/*.tif"))) == 14
 
-    for name, num_scored in (("external", 12), ("external_onnx", 14)):
+    for name in ("external", "external_onnx"):
         summary = pd.read_csv(clone / name / "summary.csv")
         auroc = summary[summary["site"].isna()].set_index("measure").loc["auroc"]
-        assert (auroc["of"], auroc["num_samples"]) == ("malignant", num_scored)
+        assert (auroc["of"], auroc["num_samples"]) == ("malignant", 12)
         assert auroc["value"] > 0.9
         assert auroc["internal"] > 0.9
     results = clone / "results/studies/my_lesions"
