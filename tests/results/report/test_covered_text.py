@@ -127,7 +127,9 @@ def test_close_ups_share_the_search_of_their_own_slice(monkeypatch):
 
 
 def test_the_image_under_a_heat_map_of_predict(tmp_path):
-    original = SimpleNamespace(values=np.moveaxis(named_photo(), -1, 0)[:, None])
+    values = np.moveaxis(named_photo(), -1, 0)[:, None]
+    geometry = Geometry.regular(values.shape[1:], (1, 1, 1))
+    original = SimpleNamespace(values=values, geometry=geometry)
     image = SimpleNamespace(case=FolderCase("a", "a"), suffix=".png", original=original)
     write_heat_map(tmp_path, image, np.zeros(LESION[None].shape), "sick", top=1)
     pixels = np.array(Image.open(tmp_path / "a_sick.png"), int)
