@@ -17,6 +17,7 @@ from quorum.jobs.study import Study
 from quorum.results.report import ASSETS, FIT_LINES, NO_SCORE_LINES, RESULT_LINES, TWO_READERS_LINES
 
 _MAX_NAMED_JOBS = 5
+_DESCRIPTION = Path("list_samples", "quorum.yaml")
 
 
 def other_study_lines(study: Study, folder: Path) -> list[str]:
@@ -34,13 +35,10 @@ def other_study_lines(study: Study, folder: Path) -> list[str]:
 
 def description_lines(results: Path) -> list[str]:
     """Return how the user's folder was understood; for a published data set, only warnings."""
-    path = results / "list_samples" / "quorum.yaml"
-    text = path.read_text(encoding="utf-8") if path.is_file() else ""
-    # The facts are the comments at the file's top.
-    comments, _, settings = text.partition("\n\n")
+    comments, settings = _read_description(results)
     lines = [line.removeprefix("# ") for line in comments.splitlines()]
     if settings:
-        lines.append(f"if any of this is wrong, {path} shows how to correct it")
+        lines.append(f"if any of this is wrong, {results / _DESCRIPTION} shows how to correct it")
     return lines
 
 
@@ -77,6 +75,14 @@ def outcome_lines(results: Path, started_s: float = 0.0) -> list[str]:
     if not retrained:
         lines += _result_lines(results)
     return lines + _verdict_lines(results) + _next_study_lines(results) + _gpu_study_lines(results)
+
+
+def _read_description(results: Path) -> tuple[str, str]:
+    """Return a data set's facts, as comments, and the settings that only a user's folder has."""
+    path = results / _DESCRIPTION
+    text = path.read_text(encoding="utf-8") if path.is_file() else ""
+    comments, _, settings = text.partition("\n\n")
+    return comments, settings
 
 
 def _data_lines(results: Path) -> list[str]:
@@ -256,9 +262,8 @@ def _next_study_lines(results: Path) -> list[str]:
 def _gpu_study_lines(results: Path) -> list[str]:
     """Return a line that leads to the study `gpu`, after a folder's first segmenter on a GPU."""
     path = next(results.glob("train_model/unet/*/record.json"), None)
-    # Only a user's folder has settings below its description.
-    is_own_folder = any("quorum.yaml shows how" in line for line in description_lines(results))
-    if path is None or not is_own_folder:
+    _, folder_settings = _read_description(results)
+    if path is None or not folder_settings:
         return []
     record = json.loads(path.read_text(encoding="utf-8"))
     run = record["run"]
