@@ -32,7 +32,7 @@ dependencies:
       - einops==0.8.2
       - et_xmlfile==2.0.0
       - fastjsonschema==2.23.0
-      - filelock==4.7.0
+      - filelock==4.8.0
       - flatbuffers==26.12.11
       - fonttools==4.69.1
       - formulaic==1.2.2
@@ -45,14 +45,14 @@ dependencies:
       - h11==0.16.0
       - h5py==3.16.0
       - hf-xet==1.9.0
-      - httpcore2==2.19.0
-      - httpx2==2.19.0
+      - httpcore2==2.19.1
+      - httpx2==2.19.1
       - huggingface_hub==2.10.0
       - humanfriendly==10.1
       - idc-index-data==25.0.5
       - idna==3.22
       - imagecodecs==2027.1.1
-      - ImageIO==2.39.0
+      - ImageIO==2.40.0
       - interface_meta==2.0.1
       - isal==1.9.1
       - Jinja2==3.1.6
@@ -88,7 +88,7 @@ dependencies:
       - pandas==3.1.2
       - patsy==1.0.3
       - pillow==13.1.0
-      - platformdirs==4.16.0
+      - platformdirs==4.17.0
       - pooch==1.9.0
       - propcache==0.5.4
       - protobuf==7.37.1
@@ -140,7 +140,7 @@ dependencies:
       - tensorboard-data-server==0.7.2
       - threadpoolctl==3.8.0
       - throttler==1.2.3
-      - tifffile==2027.1.6
+      - tifffile==2027.1.8
       - torch==2.15.0
       - tqdm==4.70.2
       - traitlets==5.16.1
