@@ -3,6 +3,7 @@
 import os
 import socket
 import time
+import warnings
 from pathlib import Path
 
 import pytest
@@ -20,7 +21,7 @@ from quorum.jobs.events import (
     RunStarted,
 )
 from quorum.jobs.slurm import QueuedJob
-from quorum.jobs.status import RunStatus, format_duration
+from quorum.jobs.status import RunStatus, StartedJob, format_duration
 
 EVENTS_FILE = RUNS_FOLDER / "host.1.jsonl"
 NO_SUCH_PID = 2**22 + 1  # above Linux's largest process ID
@@ -184,3 +185,12 @@ def test_only_this_folders_jobs_in_slurms_queue_are_counted():
     queue = {"16": QueuedJob("RUNNING", Path("/x")), "17": QueuedJob("PENDING", Path("/x"))}
     queue["18"] = QueuedJob("PENDING", Path("/other"))
     assert cluster_lines(Path("/x"), queue) == ["in SLURM's queue: 1 of 2 submitted jobs"]
+
+
+def test_the_progress_shows_no_line_of_source_code(tmp_path):
+    warning = warnings.formatwarning("old indexing", UserWarning, "monai.py", 9, "x = y[slices]")
+    log = tmp_path / "job.log"
+    log.write_text(f"samples: 1 of 2\n{warning}")
+    job = StartedJob("explain_predictions", "unet", log, started_s=0)
+    assert job.last_log_line() == "samples: 1 of 2"
+    assert job.log_tail()[-1] == "x = y[slices]", "a failure still quotes the log's real end"

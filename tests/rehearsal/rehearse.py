@@ -222,7 +222,7 @@ def check_results(rehearsal: Rehearsal, cohort: Cohort) -> dict[str, bool]:
 
 def rehearse(folder: Path, num_patients: int | None) -> dict[str, bool]:
     """Run the rehearsal in an empty folder; return statements with whether they hold."""
-    settings = FEW_STEPS
+    settings = FEW_STEPS | {"explain_predictions": {"num_samples": 2}}
     if num_patients:
         settings = settings | SHORT_TRIAL | {"select_nodules": {"num_patients": num_patients}}
     project = copy_project(folder / "project")

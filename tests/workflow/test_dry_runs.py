@@ -21,7 +21,7 @@ def test_the_default_plans_the_phantom_source(project):
     result = snakemake(project, "-n")
     rules = {job.split(":")[0] for job in planned_jobs(result)}
     assert RULES_OF_EVERY_SOURCE | {"simulate_images"} <= rules
-    assert "find_images" not in rules
+    assert not rules & {"find_images", "explain_predictions"}
     assert "score_other_tasks" not in rules
     assert not (project / "results").exists()
 
@@ -44,6 +44,12 @@ def test_a_classifier_is_scored_and_explained_and_segments_nothing(project):
     jobs = planned_jobs(snakemake(project, *flags))
     rules = {job.split(":")[0] for job in jobs if "suspicion" in job}
     assert rules == {"plan_experiment", "train_model", "score_other_tasks", "explain_predictions"}
+
+
+def test_a_segmenter_is_explained_if_any_setting_of_the_heat_maps_is_given(project):
+    flags = ("-n", "--config", "explain_predictions={num_samples: 2}")
+    jobs = planned_jobs(snakemake(project, *flags))
+    assert [job for job in jobs if job.startswith("explain_predictions:unet")]
 
 
 def test_weights_from_the_hub_are_downloaded_before_the_training(project):

@@ -75,6 +75,7 @@ def commands(tmp_path_factory) -> list[Command]:
         "extensions={export_pretrained: {earlier_models: [other/train_model/unet/run/model.pt]}}",
         "final_models=[unet]",
         "papers=all",
+        "explain_predictions={num_samples: 2}",
     ]
     # Each key completes `source={kind: ...}`. Its targets are planned in addition to `all`.
     targets_by_source = {

@@ -25,10 +25,14 @@ class PredictionConfig(Settings):
 
 
 class ExplanationConfig(Settings):
-    """Heat maps that show where a network looks."""
+    """Heat maps that show where a network looks.
+
+    Classifiers get them by default. Segmenters of cubes get them if you give any of these settings,
+    as in `explain_predictions={num_samples: 2}`.
+    """
 
     num_samples: PositiveInt = 2
-    """Number of nodules to explain per run. Each takes seconds on a CPU."""
+    """Number of samples to explain per run. With a large U-Net, each takes a minute on a CPU."""
     methods: Annotated[tuple[ExplanationMethod, ...], AfterValidator(unique)] = (
         "grad_cam",
         "cam",
@@ -50,6 +54,11 @@ class ExplanationConfig(Settings):
 
     Source: about a nodule's median diameter, 10 mm.
     """
+
+    @property
+    def is_requested(self) -> bool:
+        """Whether the study gives any of these settings."""
+        return bool(self.model_fields_set)
 
 
 class BootstrapConfig(Settings):

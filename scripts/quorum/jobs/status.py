@@ -26,6 +26,8 @@ _LOG_TAIL_BYTES = 4000
 # Some file systems round a file's time down by this much.
 _FILE_TIME_RESOLUTION_S = 2.0
 _TIME_LEFT = re.compile(r"about (\d+) s left$")
+# Python's warnings and tracebacks name a file, and indent the lines that they quote from it.
+_ABOUT_CODE = re.compile(r"\s|.+:\d+: \w*Warning: |Traceback ")
 # A shorter time isn't shown: it would suggest that the whole run is about to end.
 _MIN_TIME_LEFT_S = 60.0
 
@@ -58,13 +60,7 @@ class StartedJob:
 
     def log_tail(self) -> list[str]:
         """Return the last lines of the job's log, where a long job reports its progress."""
-        try:
-            with open(self.log, "rb") as stream:
-                stream.seek(max(0, self.log.stat().st_size - _LOG_TAIL_BYTES))
-                text = stream.read().decode(errors="replace")
-        except OSError:
-            return []
-        return [line.strip() for line in text.splitlines() if line.strip()]
+        return [line.strip() for line in self._last_lines()]
 
     def new_warnings(self) -> list[str]:
         """Return the warnings that the job has logged since the last call."""
@@ -82,9 +78,18 @@ class StartedJob:
         return find_warnings(complete_lines.decode(errors="replace"))
 
     def last_log_line(self) -> str:
-        """Return the last line of its log; empty if there is none."""
-        lines = self.log_tail()
-        return lines[-1] if lines else ""
+        """Return the last line of its log that isn't about source code; empty if there is none."""
+        lines = [line for line in self._last_lines() if not _ABOUT_CODE.match(line)]
+        return lines[-1].strip() if lines else ""
+
+    def _last_lines(self) -> list[str]:
+        try:
+            with open(self.log, "rb") as stream:
+                stream.seek(max(0, self.log.stat().st_size - _LOG_TAIL_BYTES))
+                text = stream.read().decode(errors="replace")
+        except OSError:
+            return []
+        return [line for line in text.splitlines() if line.strip()]
 
 
 def find_warnings(log: str) -> list[str]:

@@ -127,7 +127,8 @@ class RunInputs:
         if not self._config.explain_predictions.methods:
             return []
         # A segmentation's heat maps are of crops, not of whole images.
-        experiments = list(self.segmentations) if self._is_cut_out else []
+        explains_segmenters = self._is_cut_out and self._config.explain_predictions.is_requested
+        experiments = list(self.segmentations) if explains_segmenters else []
         experiments += [name for name in self.scored if self.settings_of(name).task.is_explainable]
         networks = [name for name in experiments if self.settings_of(name).method == "network"]
         paths = []

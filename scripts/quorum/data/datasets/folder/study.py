@@ -69,7 +69,11 @@ def study_defaults(root: Path, folder_settings: FolderSettings, splits: SplitsFi
         settings["cross_validates_probes"] = holds_out_a_fold or (
             not folder.may_be_sparse and _cached(_count_classified, folder) >= MIN_PATIENTS
         )
-    return merge(settings, load_yaml(CONFIG / "folder.yaml"))
+    defaults = merge(settings, load_yaml(CONFIG / "folder.yaml"))
+    if folder_settings.cubes:
+        # This block is meant for whole images. With cubes, it would ask for a segmenter's maps.
+        del defaults["explain_predictions"]
+    return defaults
 
 
 def has_too_few_new_patients(
