@@ -513,6 +513,15 @@ def test_sides_are_matched_by_name_whatever_their_labels(tmp_path, kidney_model)
     assert "by lesion" not in page
 
 
+@pytest.mark.parametrize(
+    "sides", ["Left Kidney: 1, Right Kidney: 2", "Right Kidney: 1, Left Kidney: 2"]
+)
+def test_a_model_gets_a_warning_only_if_its_masks_are_poor(tmp_path, kidney_model, capsys, sides):
+    score(save_kidneys(tmp_path / "other", f"{{{sides}}}"), kidney_model)
+    for text in (capsys.readouterr().out, (tmp_path / "out/index.html").read_text()):
+        assert ("is poor, with a Dice of 0.00" in text) == sides.startswith("Right")
+
+
 def test_labels_without_names_are_those_of_the_training(tmp_path, kidney_model, capsys):
     save_pairs(tmp_path / "other", [(RIGHT + 2 * LEFT).astype(np.uint8)], kidney_ct)
     scores = dice_by_structure(tmp_path / "other", kidney_model)

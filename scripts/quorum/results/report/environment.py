@@ -15,7 +15,7 @@ from quorum.results.report.folders import REPORT_TEMPLATES, report_template_fold
 def report_templates() -> jinja2.Environment:
     """Return the report's templates, with those of the extensions."""
     templates = open_templates(
-        report_template_folders(), is_html=True, bold=_bold, sentence=capitalize
+        report_template_folders(), is_html=True, bold=_bold, code=_code, sentence=capitalize
     )
     templates.globals.update(assets=ASSETS, is_interactive=True, advice=advice)
     return templates
@@ -29,3 +29,8 @@ def read_asset(name: str) -> str:
 def _bold(text: str) -> Markup:
     """Return text as HTML, with **these words** in bold."""
     return Markup(re.sub(r"\*\*(.+?)\*\*", r"<b>\1</b>", str(escape(text))))
+
+
+def _code(text: str) -> Markup:
+    """Return text as HTML, with `these words` as code."""
+    return Markup(re.sub(r"`(.+?)`", r"<code>\1</code>", str(escape(text))))
