@@ -28,7 +28,8 @@ sys.path.insert(0, str(Path(__file__).parents[1] / "helpers"))
 
 from drawn_text import after_jpeg, burn, letters
 
-from quorum.images.burned_in_text import Evidence, cover_text, find_candidates, has_text
+from quorum.images.burned_in_text import Evidence, find_candidates, has_text
+from quorum.images.shareable import shareable
 
 DATA = Path(os.environ.get("QUORUM_REAL_DATA", "data/tests"))
 NUM_DRAWN = 600
@@ -166,7 +167,7 @@ def measure(part: int) -> None:
     rows = []
     for drawn, is_text, style in islice(with_names(images, part), NUM_DRAWN):
         image = channels_first(drawn)
-        covered = cover_text(image)
+        covered = shareable(image).values
         is_bar = (covered == covered.min(axis=(2, 3), keepdims=True)).all(axis=0)[0]
         is_found = covered is not image
         is_covered = is_found and is_bar[is_text].mean() > 0.9

@@ -6,6 +6,7 @@ import numpy as np
 import pytest
 from browsers import chromium_page
 
+from quorum.images.shareable import shareable
 from quorum.inference.page import ReviewPage, ShownEnsemble
 from quorum.inference.results import CaseResult, StructureRow
 from quorum.pages.pictures import Picture
@@ -16,7 +17,8 @@ NAMES = [f"portal_vein_and_splenic_vein_{number}" for number in range(13)]
 @pytest.mark.slow
 def test_tables_of_removed_parts_neither_overlap_nor_widen_the_page(tmp_path):
     review = ReviewPage([ShownEnsemble("organs", "3D U-Net", "masks", 3, "")], NAMES, 9)
-    planes = [Picture("a", np.zeros((8, 8, 1), np.uint8)).inline()] * 3
+    black = shareable(np.zeros((1, 8, 8, 1), np.uint8)).map(np.concatenate)
+    planes = [Picture("a", black).inline()] * 3
     rows = [StructureRow(name, "1,234.5 ml", "12.3 ml", 0.9, 0.8) for name in NAMES]
     review.add(CaseResult("a", 0.8, [], [], {}, planes, structures=rows))
     review.write(tmp_path, {}, [])

@@ -11,11 +11,12 @@ from quorum.images.geometry import Geometry
 from quorum.images.instances import Instance
 from quorum.images.legend import Legend, Structure
 from quorum.images.mask import Mask
+from quorum.images.shareable import shareable
 
 
 def draw(geometry, outlines, legend):
     image = np.zeros((1, *geometry.shape), np.uint8)
-    return draw_planes(FolderCase("a", "a", legend=legend), image, geometry, outlines)
+    return draw_planes(FolderCase("a", "a", legend=legend), shareable(image), geometry, outlines)
 
 
 def extent(picture):

@@ -6,7 +6,8 @@ import pytest
 from drawn_text import after_jpeg, burn, letters
 from needs import require
 
-from quorum.images.burned_in_text import cover_text, cover_text_in_volume, has_text
+from quorum.images.burned_in_text import has_text
+from quorum.images.shareable import shareable
 
 NAME = "SMITH JOHN"
 
@@ -21,7 +22,7 @@ def tissue(*shape: int) -> np.ndarray:
 def test_a_smoothed_and_compressed_name_is_covered_whole(value, size_px, num_turns):
     image, is_text = burn(tissue(400, 400), np.rot90(letters(NAME, size_px), num_turns), value)
     image = after_jpeg(image, quality=75)
-    covered = cover_text(image[None, None])[0, 0]
+    covered = shareable(image[None, None]).values[0, 0]
     assert not covered[is_text].any()
     assert np.array_equal(covered[200:, 200:], image[200:, 200:])
 
@@ -35,12 +36,12 @@ def test_a_grey_name_is_found_across_bright_and_dark_stripes():
 def test_a_name_in_one_channel_is_covered_in_all():
     image = tissue(3, 1, 100, 200)
     image[2, 0], is_text = burn(image[2, 0], letters(NAME, 14), 255)
-    assert (np.ptp(cover_text(image)[:, 0, is_text], axis=1) == 0).all()
+    assert (np.ptp(shareable(image).values[:, 0, is_text], axis=1) == 0).all()
 
 
 def test_a_name_that_a_small_picture_shows_is_covered():
     image, is_text = burn(tissue(1400, 1400), letters(NAME, 24), 255)
-    assert np.ptp(cover_text(image[None, None], shown_px=320)[0, 0, is_text]) == 0
+    assert np.ptp(shareable(image[None, None]).plane(0, 0, shown_px=320).values[0, 0, is_text]) == 0
 
 
 @pytest.mark.parametrize("normal", [0, 1, 2])
@@ -49,7 +50,7 @@ def test_a_name_on_a_series_of_any_direction_is_covered(normal):
         *(burn(one, letters(NAME, 12), 255) for one in tissue(8, 60, 100)), strict=True
     )
     volume, mask = np.moveaxis([named, is_text], 1, 1 + normal)
-    assert cover_text_in_volume(volume[None])[0, mask > 0].max() < 120
+    assert shareable(volume[None]).values[0, mask > 0].max() < 120
 
 
 def test_images_without_text_are_returned_themselves():
@@ -59,7 +60,7 @@ def test_images_without_text_are_returned_themselves():
     noise = [random.normal(size=(200, 200)), random.integers(0, 80, (200, 200))]
     for plane in (*noise, ruler, np.zeros((30, 30)), np.full((30, 30), np.nan), tissue(1, 50)):
         image = plane[None, None]
-        assert cover_text(image) is image
+        assert shareable(image).values is image
 
 
 def test_real_slices_have_text_only_after_it_is_drawn(real_data):
@@ -77,4 +78,4 @@ def test_a_name_that_fills_a_tiny_noisy_image_is_covered():
         ball = np.linalg.norm(np.indices((64, 64)) - random.uniform(28, 46, (2, 1, 1)), axis=0) < 9
         plain = np.uint8(100 * ball + random.integers(0, 80, ball.shape))
         image, is_text = burn(plain, letters("ZWICKY", 10), 255, corner=(4, 3))
-        assert np.ptp(cover_text(image[None, None])[0, 0, is_text]) == 0
+        assert np.ptp(shareable(image[None, None]).values[0, 0, is_text]) == 0

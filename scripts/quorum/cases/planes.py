@@ -8,7 +8,6 @@ from markupsafe import Markup
 
 from quorum.cases.case import FolderCase
 from quorum.core.arrays import Array, FloatArray
-from quorum.images.burned_in_text import cover_text
 from quorum.images.display import Display, best_slices, choose_display
 from quorum.images.geometry import Geometry
 from quorum.images.instances import Instance
@@ -25,6 +24,7 @@ from quorum.pages.pictures import (
     resize_plane,
     structure_color,
 )
+from quorum.pages.pixels import ShareablePixels
 
 if TYPE_CHECKING:
     from quorum.cases.reading import CaseMasks
@@ -105,7 +105,7 @@ def contour_colors(legend: Legend) -> dict[str, str]:
 
 def draw_planes(
     case: FolderCase,
-    image: Array,
+    image: ShareablePixels,
     geometry: Geometry,
     outlines: Sequence[Outline],
     display: Display | None = None,
@@ -119,7 +119,7 @@ def draw_planes(
     `heat` is a map (z, y, x) from 0 to 1 to draw on the image.
     """
     masks = [outline.mask for outline in outlines if outline.name != _IGNORED]
-    display = display or choose_display(image, masks, case.legend.channels)
+    display = display or choose_display(image.for_statistics, masks, case.legend.channels)
     slices = slices or best_slices(masks, geometry.shape)
     colors = contour_colors(case.legend)
     axes = upright_orientation(geometry).order
@@ -132,10 +132,8 @@ def draw_planes(
 
     pictures = []
     for axis in axes:
-        plane = _Plane(geometry, axis, slices[axis], side_px)
-        pixels = plane.pixels(plane.covered_slice(image), display)
-        if heat is not None:
-            pixels = overlay(pixels, plane.fit(heat[*plane.box].astype(np.float32)))
+        plane = _Plane(image, geometry, axis, slices[axis], side_px)
+        pixels = plane.pixels(display, heat)
         contours = _contours(plane, outlines, colors)
         title = f"{case.name}, {plane_name(geometry.vector(axis))}" if len(axes) > 1 else case.name
         note = display.label if axis == axes[-1] else ""
@@ -144,42 +142,46 @@ def draw_planes(
 
 
 def draw_close_ups(
-    case: FolderCase, image: Array, geometry: Geometry, outlines: Sequence[Outline]
+    case: FolderCase, image: ShareablePixels, geometry: Geometry, outlines: Sequence[Outline]
 ) -> list[Markup]:
     """Return a small picture of each outline in an image (channel, z, y, x), in its best slice."""
     axis = upright_orientation(geometry).order[0]
-    display = choose_display(image, [outline.mask for outline in outlines], case.legend.channels)
+    masks = [outline.mask for outline in outlines]
+    display = choose_display(image.for_statistics, masks, case.legend.channels)
     colors = contour_colors(case.legend)
-    covered_by_index: dict[int, Array] = {}
     pictures = []
     for outline in outlines:
         mask = outline.mask
         index = best_slices([mask], geometry.shape)[axis]
-        plane = _Plane(geometry, axis, index, _CLOSE_UP_PX, around=mask)
-        if index not in covered_by_index:
-            covered_by_index[index] = plane.covered_slice(image)
-        pixels = plane.pixels(covered_by_index[index], display)
+        plane = _Plane(image, geometry, axis, index, _CLOSE_UP_PX, around=mask)
+        pixels = plane.pixels(display)
         contours = _contours(plane, [outline], colors)
         pictures.append(Picture(outline.label, pixels, contours, is_resized=True).inline())
     return pictures
 
 
 class _Plane:
-    """One slice of a grid, as radiologists view it: with the front or the head at the top.
+    """One slice of an image, as radiologists view it: with the front or the head at the top.
 
     Given a mask, it is a close-up of the part `around` that.
     """
 
     def __init__(
-        self, geometry: Geometry, axis: int, index: int, side_px: int, around: Mask | None = None
+        self,
+        image: ShareablePixels,
+        geometry: Geometry,
+        axis: int,
+        index: int,
+        side_px: int,
+        around: Mask | None = None,
     ) -> None:
         ranges = [(0, length) for length in geometry.shape]
         if around:
             ranges = _surroundings(around, geometry, axis)
         ranges[axis] = (index, index + 1)
-        self._axis = axis
-        self._is_whole = around is None
         self.box = [slice(start, stop) for start, stop in ranges]
+        whole_slice = image.plane(axis, index, None if around else side_px)
+        self._shown = whole_slice.crop([*self.box[:axis], slice(None), *self.box[axis + 1 :]])
         part = geometry.part(ranges)
         self._orientation = upright_orientation(part)
         self._shape = part.shape
@@ -190,19 +192,18 @@ class _Plane:
             np.rint(sides_mm / sides_mm.max() * self._side_px).astype(int), 1
         )
 
-    def covered_slice(self, image: Array) -> Array:
-        """Return its slice of an image (channel, z, y, x), with bars over burned-in text.
+    def pixels(self, display: Display, heat: FloatArray | None = None) -> ShareablePixels:
+        """Return its picture (rows, columns, colours), with a map (z, y, x) of the whole image."""
 
-        It is the whole slice, since a close-up may cut a text too short to be found.
-        """
-        whole = [side if axis == self._axis else slice(None) for axis, side in enumerate(self.box)]
-        return cover_text(image[:, *whole], self._axis, self._side_px if self._is_whole else None)
+        def draw(values: Array) -> Array:
+            levels = display.levels(np.nan_to_num(values))
+            pixels = np.dstack([self.fit(colour) for colour in np.moveaxis(levels, -1, 0)])
+            if heat is None:
+                return pixels
+            shares = heat[*self.box].astype(np.float32) * ~self._shown.bars
+            return overlay(pixels, self.fit(shares))
 
-    def pixels(self, covered: Array, display: Display) -> Array:
-        """Return the picture (rows, columns, colours) of a `covered_slice`."""
-        part = [slice(None) if axis == self._axis else side for axis, side in enumerate(self.box)]
-        levels = display.levels(np.nan_to_num(covered[:, *part]))
-        return np.dstack([self.fit(colour) for colour in np.moveaxis(levels, -1, 0)])
+        return self._shown.map(draw)
 
     def fit(self, values: Array) -> Array:
         """Return the values (z, y, x) in `box`, resized to fit into the middle of a square."""
@@ -211,7 +212,7 @@ class _Plane:
         return np.pad(resized, margins)
 
     def contour(self, mask: Mask) -> str:
-        is_inside = mask.within(self.box)
+        is_inside = mask.within(self.box) & ~self._shown.bars
         return plane_contour(self.fit(is_inside)) if is_inside.any() else ""
 
     def object_contour(self, mask: Mask, kind: ObjectKind) -> str:
@@ -225,7 +226,8 @@ class _Plane:
         zoom = self._size_px / np.take(self._shape, self._orientation.order[1:])
         margins_px = (self._side_px - self._size_px) // 2
         (top, left), (bottom, right) = upright.reshape(2, 3)[:, 1:] * zoom + margins_px
-        is_inside = self._orientation.apply(mask.within(list(map(slice, start, stop))))
+        bars = self._shown.bars[*map(slice, start - origin, stop - origin)]
+        is_inside = self._orientation.apply(mask.within(list(map(slice, start, stop))) & ~bars)
         return object_contour(is_inside[0], (left, top, right, bottom), is_box=kind == "boxes")
 
 

@@ -22,9 +22,9 @@ from quorum.data.samples.fields import TARGET
 from quorum.data.samples.pseudonyms import read_names, write_names
 from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import TEST_PART, TRAINING_PART, fold_name, samples_of
-from quorum.images.burned_in_text import cover_text_in_volume
 from quorum.images.geometry import Range
 from quorum.images.image_files import write_volume
+from quorum.images.shareable import shareable
 from quorum.learning.baselines.nnunet_data import DATASET_NAME, write_channels, write_dataset
 from quorum.learning.baselines.nnunet_inputs import ImageWithGeometry, SampleInputs
 from quorum.pages.private_names import PrivateNames
@@ -156,10 +156,10 @@ class _WholeSamples(SampleInputs):
         stored = super().image(index)
         if self._keeps_text or are_lung_nodules(self.samples):
             return stored
-        image = cover_text_in_volume(stored.image)
-        if image is not stored.image:
+        image = shareable(stored.image)
+        if image.bars.any():
             self.covered.add(self.samples.sample_id[index])
-        return ImageWithGeometry(image, stored.geometry)
+        return ImageWithGeometry(image.values, stored.geometry)
 
     @override
     def box(self, index: int) -> list[Range]:

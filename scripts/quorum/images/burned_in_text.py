@@ -112,49 +112,52 @@ def has_text(image: Array) -> bool:
     return any(any(find_text(plane)) for plane in _distinct_channels(image))
 
 
-def cover_text(image: Array, normal: int = 0, shown_px: int | None = None) -> Array:
-    """Return an image (channel, z, y, x) with a bar over each line of text.
-
-    A bar is in all channels. It is black in 8-bit images, and otherwise has each channel's lowest
-    value in its plane. If there is no text, the image itself is returned.
+def find_bars(image: Array, normal: int = 0, shown_px: int | None = None) -> BoolArray:
+    """Return the voxels (z, y, x) of a bar over each line of text in any of an image's channels.
 
     Args:
-        image: Whole planes. A close-up may cut a name too short to be found.
+        image: Whole planes, (channel, z, y, x). A close-up may cut a name too short to be found.
         normal: The axis across the planes that are searched: 0 for z, 1 for y, or 2 for x.
         shown_px: The longer side of the picture that the planes become. With it, large planes are
             searched faster, and not for letters that are too small to read in that picture.
     """
-    covered = image
+    bars = np.zeros(image.shape[1:], bool)
     for index, channels in enumerate(np.moveaxis(image, 1 + normal, 0)):
         shrinkage = max(channels.shape[1:]) // (_SEARCHED_OVER_SHOWN * (shown_px or np.inf))
         scale = int(np.clip(shrinkage, 1, min(channels.shape[1:])))
-        planes = [_shrink(plane, scale) for plane in _distinct_channels(channels)]
-        boxes = [_enlarge(box, scale) for plane in planes for box in find_text(plane)]
-        if not boxes:
-            continue
-        if covered is image:
-            covered = image.copy()
-        lowest = np.nan_to_num(channels).min(axis=(1, 2), keepdims=True)
-        for box in boxes:
-            np.moveaxis(covered, 1 + normal, 0)[index, :, *box] = (
-                0 if image.dtype == np.uint8 else lowest
-            )
-    return covered
+        for plane in _distinct_channels(channels):
+            for box in find_text(_shrink(plane, scale)):
+                np.moveaxis(bars, normal, 0)[index, *_enlarge(box, scale)] = True
+    return bars
 
 
-def cover_text_in_volume(image: Array) -> Array:
-    """Return `cover_text` of a whole image (channel, z, y, x), whichever way it was scanned.
+def find_bars_in_volume(image: Array) -> BoolArray:
+    """Return `find_bars` of a whole image (channel, z, y, x), whichever way it was scanned.
 
     All planes across z are searched. Those across y or x only are if two of five have text, as
-    when a coronal or sagittal series has been reoriented.
+    when a coronal or sagittal series has been reoriented, or if the image is a single such plane.
     """
-    image = cover_text(image)
+    if 1 in image.shape[1:]:
+        return find_bars(image, image.shape[1:].index(1))
+    bars = find_bars(image)
+    covered = draw_bars(image, bars)
     for normal in (1, 2) if image.shape[1] > _MIN_HEIGHT_PX else ():
-        planes = np.moveaxis(image, 1 + normal, 0)
+        planes = np.moveaxis(covered, 1 + normal, 0)
         tried = np.linspace(0, len(planes), 7, dtype=int)[1:-1]
         if sum(has_text(planes[index]) for index in tried) >= 2:
-            image = cover_text(image, normal)
-    return image
+            bars |= find_bars(image, normal)
+    return bars
+
+
+def draw_bars(image: Array, bars: BoolArray) -> Array:
+    """Return an image (channel, z, y, x) with bars (z, y, x); without any, the image itself.
+
+    A bar is black in 8-bit images, and otherwise has each channel's lowest value.
+    """
+    if not bars.any():
+        return image
+    lowest = 0 if image.dtype == np.uint8 else np.nan_to_num(image).min((1, 2, 3), keepdims=True)
+    return np.where(bars, lowest, image)
 
 
 def find_candidates(plane: Array, min_score: float = -np.inf) -> Iterator[Candidate]:

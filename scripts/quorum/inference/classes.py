@@ -15,6 +15,7 @@ from quorum.core.arrays import BoolArray, FloatArray, IntArray
 from quorum.core.errors import Dropped, InputError, check_name
 from quorum.core.tables import Row
 from quorum.images.legend import Legend, Structure
+from quorum.images.shareable import shareable
 from quorum.inference.class_thresholds import Threshold, predict_classes
 from quorum.inference.class_windows import WindowPooling, window_starts
 from quorum.inference.description import ClassifierDescription
@@ -241,7 +242,9 @@ class ClassifiedImage(ImageResult):
         names = tuple(Structure(outline.name) for outline in outlines)
         case = replace(self.image.case, legend=Legend(self.image.case.legend.channels, names))
         original = self.image.original
-        return draw_planes(case, original.values, original.geometry, outlines, heat=shares)
+        return draw_planes(
+            case, shareable(original.values), original.geometry, outlines, heat=shares
+        )
 
     @cached_property
     def _explained_map(self) -> FloatArray | None:

@@ -15,9 +15,9 @@ from PIL import Image
 
 from quorum.core.arrays import FloatArray, IntArray, paste
 from quorum.core.files import safe_file_name
-from quorum.images.burned_in_text import cover_text
 from quorum.images.image_files import write_raster, write_raster_image, write_volume
 from quorum.images.mask import Mask
+from quorum.images.shareable import shareable
 from quorum.inference.description import ClassifierDescription
 from quorum.inference.preparation import NewImage
 from quorum.names.findings import NO_FINDING
@@ -108,8 +108,9 @@ def write_heat_map(
         write_volume(folder / f"{name}.nii.gz", heat, image.original.geometry, "heat map")
         return
     write_raster(folder / f"{name}.tif", heat.astype(np.float32), image.original.geometry)
-    levels = display_levels(cover_text(np.nan_to_num(image.original.values)))[0]
-    picture = Image.fromarray(overlay(levels, heat[0] / top))
+    shown = shareable(np.nan_to_num(image.original.values))
+    shares = heat * ~shown.bars / top
+    picture = Image.fromarray(overlay(display_levels(shown.values), shares)[0])
     draw_color_scale(picture, top)
     write_raster_image(folder / f"{name}.png", picture)
 

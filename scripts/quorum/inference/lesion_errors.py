@@ -12,19 +12,20 @@ from quorum.agreement.lesion_scores.scoring import CENTER_COLUMNS, FALSE_POSITIV
 from quorum.cases.case import FolderCase
 from quorum.cases.planes import Outline, draw_planes
 from quorum.core.arrays import Array, FloatArray
-from quorum.images.burned_in_text import cover_text
 from quorum.images.display import choose_display
 from quorum.images.geometry import Geometry
 from quorum.images.legend import Channel, Legend, ObjectKind
 from quorum.images.lesions import MIN_COVERED_SHARE
 from quorum.images.mask import Mask
 from quorum.images.orientation import upright_orientation
+from quorum.images.shareable import shareable
 from quorum.inference.postprocessing import describe_confidence
 from quorum.inference.results import CloseUp
 from quorum.metrics.scale import MICROMETRE, length_factor
 from quorum.pages.formatting import Record
 from quorum.pages.parts import Gallery, Paragraph, Part
 from quorum.pages.pictures import structure_color
+from quorum.pages.pixels import ShareablePixels
 
 MAX_ERRORS = 8
 """A page shows this many misses, and as many false positives."""
@@ -61,12 +62,12 @@ class ScoredImage:
     channels: tuple[Channel, ...]
     geometry: Geometry
     outlines: Sequence[Outline]
-    _covered_by_index: dict[int, Array] = field(default_factory=dict, init=False, repr=False)
+    _slices: dict[int, ShareablePixels] = field(default_factory=dict, init=False, repr=False)
 
     def draw_whole(self) -> list[Markup]:
         """Return the planes that show most of the masks."""
         box = tuple(slice(0, length) for length in self.geometry.shape)
-        return draw_planes(self._case, self.read(box), self.geometry, self.outlines)
+        return draw_planes(self._case, shareable(self.read(box)), self.geometry, self.outlines)
 
     def close_up(self, error: Record, unit: str) -> CloseUp:
         """Return one of the `worst_errors` with its surroundings, given the unit of lengths."""
@@ -101,22 +102,22 @@ class ScoredImage:
         outlines = self._outlines_in(box, lesion["outcome"], center_vox)
         # The display is chosen by the first slice along z, so this slice has to be that one.
         display = choose_display(
-            np.moveaxis(image, 1 + normal, 1),
+            np.moveaxis(image.values, 1 + normal, 1),
             [Mask.of(np.moveaxis(outline.mask.to_array(), normal, 0)) for outline in outlines],
             self.channels,
             is_slice=1 not in shape,
         )
         return draw_planes(self._case, image, geometry.part(ranges), outlines, display)[0]
 
-    def _read_without_text(self, box: tuple[slice, ...], normal: int) -> Array:
+    def _read_without_text(self, box: tuple[slice, ...], normal: int) -> ShareablePixels:
         """Return a part of one slice. Text is sought in all of it, since the box may cut a name."""
         whole = [slice(0, length) for length in self.geometry.shape]
         whole[normal] = box[normal]
         part = [slice(None) if axis == normal else side for axis, side in enumerate(box)]
         index = box[normal].start
-        if index not in self._covered_by_index:
-            self._covered_by_index[index] = cover_text(self.read(tuple(whole)), normal)
-        return self._covered_by_index[index][:, *part]
+        if index not in self._slices:
+            self._slices[index] = shareable(self.read(tuple(whole)))
+        return self._slices[index].crop(part)
 
     @property
     def _case(self) -> FolderCase:

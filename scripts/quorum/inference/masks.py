@@ -28,6 +28,7 @@ from quorum.images.instances import PredictedObject
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend, Structure
 from quorum.images.scans import Scan
+from quorum.images.shareable import shareable
 from quorum.images.whole_series import uneven_slices
 from quorum.inference.coco import coco_image
 from quorum.inference.description import SegmenterDescription
@@ -492,7 +493,7 @@ def draw_objects(
         for each in shown
     ]
     case = replace(case, legend=Legend(case.legend.channels, legend.structures))
-    pictures = draw_close_ups(case, original.values, original.geometry, outlines)
+    pictures = draw_close_ups(case, shareable(original.values), original.geometry, outlines)
     return [
         CloseUp(
             picture,

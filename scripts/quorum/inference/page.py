@@ -16,6 +16,7 @@ from quorum.core.errors import DropReason
 from quorum.images.display import Display
 from quorum.images.legend import Legend, Structure
 from quorum.images.mask import Mask
+from quorum.images.shareable import shareable
 from quorum.inference.heat_maps import HOT_REGION
 from quorum.inference.results import MAX_DROPPED_CLOSE_UPS, MAX_KEPT_CLOSE_UPS, CaseResult
 from quorum.inference.structure_table import StructureTable
@@ -184,7 +185,7 @@ def draw_contours(
     ]
     legend = Legend(case.legend.channels, tuple(map(Structure, all_names)))
     return draw_planes(
-        replace(case, legend=legend), image.values, image.geometry, outlines, display
+        replace(case, legend=legend), shareable(image.values), image.geometry, outlines, display
     )
 
 

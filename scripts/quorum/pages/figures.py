@@ -14,11 +14,13 @@ from xml.etree import ElementTree
 
 import matplotlib.figure
 import matplotlib.style
+import numpy as np
 from markupsafe import Markup
 from matplotlib.axes import Axes
 
 from quorum.core.data_kinds import label_of
 from quorum.core.terminal import printable_lines
+from quorum.pages.pixels import ShareablePixels
 from quorum.pages.templating import read_style, render_fragment
 
 # The palette. These are the light theme's values of the variables in charts.css.
@@ -223,6 +225,12 @@ def open_canvas(name: str, width: float = WIDTH, height: float = HEIGHT) -> Iter
     with matplotlib.style.context(style, after_reset=True), warnings.catch_warnings():
         warnings.filterwarnings("ignore", "(?s)Glyph .* missing")  # the browser has the fonts
         yield Canvas(name, width, height)
+
+
+def show_pixels(axes: Axes, pixels: ShareablePixels) -> None:
+    """Fill some axes with a picture: uint8 (rows, columns, 1 or 3)."""
+    values = pixels.values
+    axes.imshow(np.broadcast_to(values, (*values.shape[:2], 3)), interpolation="none")
 
 
 def series_color(number: int) -> str:

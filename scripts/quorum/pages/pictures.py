@@ -16,6 +16,7 @@ from PIL import Image
 
 from quorum.core.arrays import Array, BoolArray, paste, strips
 from quorum.core.data_kinds import DATA_LABELS
+from quorum.pages.pixels import ShareablePixels
 from quorum.pages.templating import read_style, render_fragment
 
 Volume: TypeAlias = Array | list[Array]
@@ -58,6 +59,7 @@ class PictureView:
         side_px: The side of the square window.
         is_2d: Whether only the slice across z is shown.
         zoom_zyx: The pixels per voxel along each axis, which give the planes true proportions.
+        bars: Those of each shown slice, if they are known. No contour is drawn there.
     """
 
     slices_zyx: Sequence[int]
@@ -65,6 +67,7 @@ class PictureView:
     side_px: int
     is_2d: bool = False
     zoom_zyx: Sequence[float] = (1, 1, 1)
+    bars: Sequence[BoolArray] = ()
 
     @staticmethod
     def around(center_zyx: Sequence[int], side_px: int, spacing_mm: Sequence[float]) -> PictureView:
@@ -111,7 +114,7 @@ class Picture:
     """
 
     title: str
-    pixels: Array
+    pixels: ShareablePixels
     contours: Sequence[ContourPath] = ()
     view: PictureView | None = None
     is_resized: bool = False
@@ -119,7 +122,7 @@ class Picture:
 
     def inline(self) -> Markup:
         """Return the SVG element for a page."""
-        height, width = self.pixels.shape[:2]
+        height, width = self.pixels.values.shape[:2]
         font_size = min(width / _LETTERS_PER_WIDTH, max(height / _LINES_PER_HEIGHT, _MIN_FONT_PX))
         return render_fragment(
             "picture.svg.j2",
@@ -136,12 +139,9 @@ class Picture:
 
     def _data_url(self) -> str:
         """Return the pixels as a URL that holds them: PNG for exact grey values, or else JPEG."""
-        image = Image.fromarray(self.pixels.squeeze())
-        if self.view and self.view.is_2d:
-            # This shrinks a larger image in place.
-            image.thumbnail((MAX_SIDE_PX, MAX_SIDE_PX))
-        is_exact = self.pixels.shape[-1] == 1 and not self.is_resized
-        return data_url(image, "png" if is_exact else "jpeg")
+        is_exact = self.pixels.values.shape[-1] == 1 and not self.is_resized
+        max_side_px = MAX_SIDE_PX if self.view and self.view.is_2d else None
+        return data_url(self.pixels, "png" if is_exact else "jpeg", max_side_px)
 
     def _labels(self, font_size: float) -> list[tuple[float, float, str]]:
         """Return x, y and text of the planes' names and of the warning."""
@@ -152,7 +152,7 @@ class Picture:
                 labels.append((self.view.left_of(number) + margin, 1.2 * font_size, plane))
         for warning in (label.tag for label in DATA_LABELS.values() if label.tag):
             if self.title.startswith(warning):
-                labels.append((margin, len(self.pixels) - margin, warning))
+                labels.append((margin, len(self.pixels.values) - margin, warning))
         return labels
 
 
@@ -234,20 +234,26 @@ def resize_plane(plane: Array, height: int, width: int) -> Array:
     return resize(plane, height)
 
 
-def join_planes(levels: Volume, coverage: Volume, view: PictureView) -> Array:
-    """Return the planes of `display_levels` side by side: uint8 (rows, columns, colours).
+def join_planes(
+    slices: Sequence[ShareablePixels], coverage: Volume, view: PictureView
+) -> ShareablePixels:
+    """Return a view's slices of `display_levels` side by side: uint8 (rows, columns, colours).
 
     Voxels without `coverage` (z, y, x) are dark grey.
     """
-    planes = cut_planes(levels, view)
-    width = view.left_of(len(planes)) - _GAP_PX
-    pixels = np.full((view.side_px, width, planes[0].shape[-1]), GAP_GREY, np.uint8)
-    for number, is_covered in enumerate(cut_planes(coverage, view)):
-        left = view.left_of(number)
-        shown = pixels[:, left : left + view.side_px]
-        shown[:] = planes[number]
-        shown[is_covered < 0.5] = UNCOVERED_GREY
-    return pixels
+
+    def join(*levels: Array) -> Array:
+        planes = cut_planes(list(levels), view)
+        width = view.left_of(len(planes)) - _GAP_PX
+        pixels = np.full((view.side_px, width, planes[0].shape[-1]), GAP_GREY, np.uint8)
+        for number, is_covered in enumerate(cut_planes(coverage, view)):
+            left = view.left_of(number)
+            shown = pixels[:, left : left + view.side_px]
+            shown[:] = planes[number]
+            shown[is_covered < 0.5] = UNCOVERED_GREY
+        return pixels
+
+    return slices[0].map(join, *slices[1:])
 
 
 def contour_path(volume: Volume, view: PictureView) -> str:
@@ -256,7 +262,7 @@ def contour_path(volume: Volume, view: PictureView) -> str:
     Units are pixels from the picture's upper left corner. The contour lies halfway between the
     centres of the voxels inside and outside.
     """
-    return _planes_contour(cut_planes(volume, view), view)
+    return _planes_contour(_slices(volume, view), view)
 
 
 def label_contours(labels: Volume, table: Array, view: PictureView) -> list[str]:
@@ -265,7 +271,7 @@ def label_contours(labels: Volume, table: Array, view: PictureView) -> list[str]
     paths = []
     for is_inside in table.T > 0:
         masks = [is_inside[values] for values in slices]
-        paths.append(_planes_contour(_fit_to_view(masks, view), view))
+        paths.append(_planes_contour(masks, view))
     return paths
 
 
@@ -283,6 +289,8 @@ def object_path(inside: BoolArray, corners: Array, view: PictureView, *, is_box:
     for normal, position in enumerate(view.slices_zyx[: 1 if view.is_2d else 3]):
         start, stop = corners[:, normal]
         if not start <= position + 0.5 < stop:
+            continue
+        if view.bars and not is_box and _is_under_bar(corners, view.bars[normal], normal):
             continue
         rows, columns = np.delete(corners_px, normal, axis=1).T
         top, bottom = view.side_px - rows if normal else rows
@@ -324,45 +332,63 @@ def plane_contour(
     return "".join(_closed_path((offset + points) * zoom_xy + start_xy) for points in lines)
 
 
-def data_url(image: Image.Image, image_format: str) -> str:
-    """Return a URL that holds an image, as `png` or `jpeg`."""
+def data_url(pixels: ShareablePixels, image_format: str, max_side_px: int | None = None) -> str:
+    """Return a URL that holds uint8 (rows, columns, 1 or 3), as `png` or `jpeg`."""
+    values = pixels.values
+    image = Image.fromarray(values[..., 0] if values.shape[-1] == 1 else values)
+    if max_side_px:
+        # This shrinks a larger image in place.
+        image.thumbnail((max_side_px, max_side_px))
     stream = io.BytesIO()
     image.save(stream, image_format, quality=90)
     return f"data:image/{image_format};base64,{base64.b64encode(stream.getvalue()).decode()}"
 
 
 def stored_images(table: pd.DataFrame, column: str) -> list[Array]:
-    """Return one image (y, x) per row of a table, which stores its pixels flattened in `column`.
+    """Return an image (1, 1, y, x) per row of a table, whose `column` has its flattened pixels.
 
     The table's columns `num_rows` and `num_columns` give each image's shape.
     """
     rows = table[[column, "num_rows", "num_columns"]].itertuples(index=False)
-    return [np.reshape(values, shape) for values, *shape in rows]
+    return [np.reshape(values, (1, 1, *shape)) for values, *shape in rows]
 
 
 def mosaic(
-    images: Sequence[Array], title: str, *, zoom: int | None = None, frame_grey: int = 0
+    images: Sequence[ShareablePixels], title: str, *, zoom: int | None = None, frame_grey: int = 0
 ) -> Markup:
-    """Return grey images (y, x), with values from 0 to 255, as a grid of tiles in one SVG element.
+    """Return grey images (1, 1, y, x), with values from 0 to 255, as a grid in one SVG element.
 
     Each image is enlarged `zoom` times; by default as often as fits into `_MOSAIC_TILE_PX`, but at
     least once. Black tiles fill up the last row.
     """
-    zoom = zoom or max(1, _MOSAIC_TILE_PX // max(images[0].shape))
-    enlarged = [np.kron(image, np.ones((zoom, zoom))) for image in images]
-    tiles = [np.pad(image, _MOSAIC_FRAME_PX, constant_values=frame_grey) for image in enlarged]
-    while len(tiles) % _MOSAIC_COLUMNS:
-        tiles.append(np.zeros_like(tiles[0]))
-    starts = range(0, len(tiles), _MOSAIC_COLUMNS)
-    pixels = np.block([tiles[start : start + _MOSAIC_COLUMNS] for start in starts])
-    return Picture(title, pixels.astype(np.uint8)[..., None]).inline()
+    factor = zoom or max(1, _MOSAIC_TILE_PX // max(images[0].values.shape))
+
+    def lay_out(*values: Array) -> Array:
+        enlarged = [np.kron(image[0, 0], np.ones((factor, factor))) for image in values]
+        tiles = [np.pad(image, _MOSAIC_FRAME_PX, constant_values=frame_grey) for image in enlarged]
+        while len(tiles) % _MOSAIC_COLUMNS:
+            tiles.append(np.zeros_like(tiles[0]))
+        starts = range(0, len(tiles), _MOSAIC_COLUMNS)
+        pixels = np.block([tiles[start : start + _MOSAIC_COLUMNS] for start in starts])
+        return pixels.astype(np.uint8)[..., None]
+
+    return Picture(title, images[0].map(lay_out, *images[1:])).inline()
 
 
-def _planes_contour(planes: Sequence[Array], view: PictureView) -> str:
+def _planes_contour(masks: Sequence[Array], view: PictureView) -> str:
+    """Return the contour of a mask's slices across z, y and x."""
+    if view.bars:
+        masks = [mask * ~bars for mask, bars in zip(masks, view.bars, strict=True)]
     return "".join(
         plane_contour(plane, 0.5, start_xy=(view.left_of(number), 0))
-        for number, plane in enumerate(planes)
+        for number, plane in enumerate(_fit_to_view(masks, view))
     )
+
+
+def _is_under_bar(corners: Array, bars: BoolArray, normal: int) -> bool:
+    """Return whether the centre of a box (2, zyx) is under a bar of the slice across an axis."""
+    center = np.delete(corners.mean(axis=0), normal).astype(int)
+    return bool(bars[*center.clip(0, np.subtract(bars.shape, 1))])
 
 
 def _slices(volume: Volume, view: PictureView) -> list[Array]:

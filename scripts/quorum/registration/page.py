@@ -1,6 +1,7 @@
 """The page of a registration: its figures, checkerboards before and after, and the warped masks."""
 
 from collections.abc import Sequence
+from functools import partial
 
 import numpy as np
 
@@ -10,13 +11,14 @@ from quorum.cases.reading import split_labels
 from quorum.core.arrays import Array, BoolArray
 from quorum.images.alignment.registration import Registration, Stage, mean_distance_mm
 from quorum.images.alignment.volumes import Volume, limited_grid, normalized
-from quorum.images.burned_in_text import cover_text
 from quorum.images.display import Display, best_slices
 from quorum.images.geometry import Geometry
 from quorum.images.mask import Mask
+from quorum.images.shareable import shareable
 from quorum.pages.page import Page
 from quorum.pages.parts import CasePicture, Gallery, PageSection, Paragraph
 from quorum.pages.pictures import structure_color
+from quorum.pages.pixels import ShareablePixels
 from quorum.pages.tables import Table
 from quorum.registration.inputs import MovingMask
 
@@ -59,24 +61,26 @@ def registration_page(
 ) -> Page:
     """Return the page. It names no file and no structure, as these names may be a patient's."""
     grid = limited_grid(fixed.geometry, _MAX_SHOWN_VOXELS)
-    moving = _without_text(moving)
-    shown_fixed = _without_text(fixed).on_grid(grid)
-    before, after = (
-        moving.on_grid(grid, stage.transform) for stage in (registration.before, registration.after)
-    )
+    (shown_fixed,) = _shown_on(grid, fixed, [None])
+    before, after = _shown_on(grid, moving, [registration.before, registration.after])
     outlines = _outlines(warped_masks, fixed.geometry, grid)
     slices = best_slices([outline.mask for outline in outlines], grid.shape)
     is_fixed = _checkerboard(grid)
 
-    def picture(title: str, values: Array, shown_outlines: Sequence[Outline] = ()) -> CasePicture:
+    def in_turn(first: Array, second: Array) -> Array:
+        return np.where(is_fixed, first, second)
+
+    def picture(
+        title: str, image: ShareablePixels, shown_outlines: Sequence[Outline] = ()
+    ) -> CasePicture:
         case = FolderCase(title, title)
         return CasePicture(
-            title, draw_planes(case, values[None], grid, shown_outlines, _WINDOW, slices=slices)
+            title, draw_planes(case, image, grid, shown_outlines, _WINDOW, slices=slices)
         )
 
     checkerboards = [
-        picture("Before", np.where(is_fixed, shown_fixed, before)),
-        picture("After", np.where(is_fixed, shown_fixed, after)),
+        picture("Before", shown_fixed.map(in_turn, before)),
+        picture("After", shown_fixed.map(in_turn, after)),
     ]
     images = [
         picture("Fixed image", shown_fixed, outlines),
@@ -104,12 +108,17 @@ def registration_page(
     return Page("Registration", " ".join(summary), sections, header)
 
 
-def _without_text(image: Volume) -> Volume:
-    """Return an image from 0 to 1. Once warped or cut up, burned-in text couldn't be found."""
+def _shown_on(
+    grid: Geometry, image: Volume, stages: Sequence[Stage | None]
+) -> list[ShareablePixels]:
+    """Return an image from 0 to 1 on a grid, as each stage warps it, or else where it is."""
     values, geometry = normalized(image)
-    if geometry.shape[0] == 1:
-        values = cover_text(values[None])[0]
-    return Volume(values, geometry)
+
+    def warp(stage: Stage | None, covered: Array) -> Array:
+        return Volume(covered[0], geometry).on_grid(grid, stage.transform if stage else None)[None]
+
+    whole = shareable(values[None])
+    return [whole.map(partial(warp, stage)) for stage in stages]
 
 
 def _row(name: str, stage: Stage) -> dict[str, object]:

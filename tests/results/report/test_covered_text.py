@@ -14,14 +14,15 @@ from PIL import Image
 from report_inputs import settings_for
 from sample_steps import CHECKED_TABLES, make_data_set, make_single_shard
 
-from quorum.cases import planes
 from quorum.cases.case import FolderCase
 from quorum.cases.planes import Outline, draw_close_ups
 from quorum.cli import main
 from quorum.data.samples.shards import open_shards
+from quorum.images import burned_in_text
 from quorum.images.geometry import Geometry
 from quorum.images.legend import Legend, Structure
 from quorum.images.mask import Mask
+from quorum.images.shareable import shareable
 from quorum.inference.heat_maps import write_heat_map
 from quorum.inference.lesion_errors import CENTER_COLUMNS, MISSED, ScoredImage, mask_outlines
 from quorum.pages.pictures import PictureView
@@ -76,10 +77,10 @@ def test_the_volume_of_the_viewer_and_a_window_of_it(tmp_path):
     make_single_shard(tmp_path, kind="folder", root=tmp_path / "data")
     samples = open_shards([tmp_path / "shard00.h5"])
     assert samples.image(0).max() > 1000
-    assert shown_volume(samples, 0).max() < 200
+    assert shown_volume(samples, 0).values.max() < 200
     z = int(samples.image(0)[0].max(axis=(1, 2)).argmax())
     view = PictureView.around([z, 30, 100], 40, samples.spacing_zyx_mm)
-    assert shown_slices(samples, 0, view)[0].max() < 200
+    assert shown_slices(samples, 0, view)[0].values.max() < 200
 
 
 def test_the_pictures_of_compare(tmp_path):
@@ -100,7 +101,9 @@ def test_close_ups(page):
     lesion = Mask.of(LESION[None])
     if page == "predict":
         case = FolderCase("a", "a", legend=Legend(structures=(Structure("spot"),)))
-        pictures = draw_close_ups(case, image, geometry, [Outline("spot", "spot", lesion)])
+        pictures = draw_close_ups(
+            case, shareable(image), geometry, [Outline("spot", "spot", lesion)]
+        )
     else:
         outlines = mask_outlines(reference=lesion, prediction=Mask.of(np.zeros_like(LESION[None])))
         scored = ScoredImage("a", lambda box: image[:, *box], (), geometry, outlines)
@@ -116,11 +119,13 @@ def test_close_ups_share_the_search_of_their_own_slice(monkeypatch):
     nothing = np.zeros_like(LESION)
     lesions = [[LESION, nothing], [nothing, LESION], [nothing, LESION]]
     outlines = [Outline("spot", "spot", Mask.of(np.array(lesion))) for lesion in lesions]
-    search = Mock(wraps=planes.cover_text)
-    monkeypatch.setattr(planes, "cover_text", search)
+    search = Mock(wraps=burned_in_text.find_bars)
+    monkeypatch.setattr("quorum.images.shareable.find_bars", search)
 
     case = FolderCase("a", "a", legend=Legend(structures=(Structure("spot"),)))
-    pictures = draw_close_ups(case, image, Geometry.regular(image.shape[1:], (5, 1, 1)), outlines)
+    pictures = draw_close_ups(
+        case, shareable(image), Geometry.regular(image.shape[1:], (5, 1, 1)), outlines
+    )
     assert_nothing_is_red(pictures)
     assert pictures[0] != pictures[1] == pictures[2]
     assert search.call_count == 2

@@ -12,6 +12,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from matplotlib.textpath import TextPath
 
+from quorum.images.shareable import shareable
 from quorum.metrics.bootstrap import Estimate
 from quorum.pages import charts, figures, pictures
 from quorum.pages.formatting import enough_digits
@@ -85,8 +86,11 @@ def test_what_is_not_covered_is_dark():
     coverage = np.zeros((40, 80, 80), np.uint8)
     coverage[:, :, 40:] = 1
     view = pictures.choose_view(np.zeros(coverage.shape, bool), (20, 40, 40), (1, 1, 1))
-    levels = pictures.display_levels(np.full((1, 40, 80, 80), 400, np.int16), (-1000, 400))
-    axial = pictures.join_planes(levels, coverage, view)[:, : view.side_px, 0]
+    white = shareable(np.full((1, 40, 80, 80), 255, np.uint8))
+    levels = [
+        white.plane(normal, 0).map(lambda plane: plane.squeeze()[..., None]) for normal in range(3)
+    ]
+    axial = pictures.join_planes(levels, coverage, view).values[:, : view.side_px, 0]
     # The view is centred, so the coverage begins in its middle.
     middle = view.side_px // 2
     assert set(axial[:, :middle].ravel()) == {pictures.UNCOVERED_GREY}

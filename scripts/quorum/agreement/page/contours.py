@@ -3,13 +3,13 @@
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass
+from functools import partial
 from typing import NamedTuple
 
 import matplotlib
 import numpy as np
 from markupsafe import Markup
 from matplotlib.colors import to_hex
-from PIL import Image
 from scipy import ndimage
 
 from quorum.agreement.objects import CaseObjects
@@ -17,12 +17,13 @@ from quorum.agreement.structure import StructureMasks
 from quorum.cases.case import FolderCase
 from quorum.cases.planes import Outline, draw_planes
 from quorum.core.arrays import Array, BoolArray, IntArray, paste
-from quorum.images.burned_in_text import cover_text
 from quorum.images.geometry import Geometry, flip_array, tight_box
 from quorum.images.lesions import find_lesions, largest_missed, number_masks
 from quorum.images.mask import Mask
+from quorum.images.shareable import shareable
 from quorum.images.whole_series import axial_geometry
 from quorum.pages.pictures import data_url, display_levels, plane_contour
+from quorum.pages.pixels import ShareablePixels
 
 PANEL_PX = 280
 """The side of each of a picture's four panels."""
@@ -128,8 +129,9 @@ def draw_objects(
         "all objects": list(outlines.values()),
         "unmatched in any pair": [outlines[each] for each in outlines if each in unmatched],
     }
+    pixels = shareable(image)
     return {
-        title: draw_planes(case, image, geometry, shown) for title, shown in views.items() if shown
+        title: draw_planes(case, pixels, geometry, shown) for title, shown in views.items() if shown
     }
 
 
@@ -161,6 +163,11 @@ class _Window(NamedTuple):
     start: IntArray
     shape: IntArray
 
+    @property
+    def slice_start(self) -> IntArray:
+        """The first voxel of the whole slice in which it lies."""
+        return np.where(np.arange(3) == self.normal, self.start, 0)
+
     def cut(self, array: Array, array_start: IntArray | int = 0) -> Array:
         """Return its part of an array (z, y, x) as (rows, columns), with the head at the top."""
         plane = paste(array, array_start - self.start, self.shape).squeeze(self.normal)
@@ -190,8 +197,7 @@ class _Scene:
         self.start = np.where(flips, flipped_start, structure.start[order])
         masks = structure.readers | structure.models
         self.masks = {name: reorient(mask.mask) for name, mask in masks.items()}
-        self.image = None if image is None else reorient(image)
-        self._slices: dict[tuple[int, int], Array] = {}
+        self.image = None if image is None else shareable(reorient(image[:3]))
         self.vote_counts = reorient(structure.votes)
         self.num_readers = len(structure.readers)
 
@@ -230,36 +236,37 @@ class _Scene:
 
     def contours(self, title: str, window: _Window) -> PlaneView:
         """Return the image with all contours."""
-        paths = {
-            name: plane_contour(window.cut(mask, self.start)) for name, mask in self.masks.items()
-        }
-        if self.image is None:
-            return self._panel(title, window, "", paths)
-        plane, start = self._slice_without_text(self.image[:3], window)
-        channels = np.stack([window.cut(channel, start) for channel in plane])
+        masks = {name: window.cut(mask, self.start) for name, mask in self.masks.items()}
+        image_url = ""
+        if self.image is not None:
+            plane = self.image.plane(window.normal, window.start[window.normal])
+            image_url = _encode(plane.map(partial(self._levels, window)), "jpeg")
+            bars = window.cut(plane.bars, window.slice_start)
+            masks = {name: mask & ~bars for name, mask in masks.items()}
+        paths = {name: plane_contour(mask) for name, mask in masks.items()}
+        return self._panel(title, window, image_url, paths)
+
+    def votes(self, window: _Window) -> PlaneView:
+        """Return the map of how many readers drew each voxel."""
+        palette = matplotlib.colors.ListedColormap(["black", *vote_colors(self.num_readers)])
+        counts = window.cut(self.vote_counts, self.start)
+        if self.image is not None:
+            plane = self.image.plane(window.normal, window.start[window.normal])
+            counts = counts * ~window.cut(plane.bars, window.slice_start)
+        votes = shareable(counts[None, None], may_have_text=False)
+        pixels = votes.map(lambda values: palette(values[0, 0], bytes=True)[..., :3])
+        return self._panel("readers’ votes", window, _encode(pixels, "png"), {})
+
+    def _levels(self, window: _Window, plane: Array) -> Array:
+        """Return a window's picture (rows, columns, 3), given its whole slice of the image."""
+        channels = np.stack([window.cut(channel, window.slice_start) for channel in plane])
         is_covered = window.cut(np.broadcast_to(True, tuple(self.shape)))
         # The grey levels follow what the window shows of the image.
         levels = display_levels(channels[:, is_covered][:, None])[0]
         pixels = np.zeros((*is_covered.shape, 3), np.uint8)
         # Dimmed, muted colours let the contours stand out.
         pixels[is_covered] = 0.3 * levels + 0.5 * levels.mean(axis=-1, keepdims=True)
-        return self._panel(title, window, _encode(pixels, "jpeg"), paths)
-
-    def votes(self, window: _Window) -> PlaneView:
-        """Return the map of how many readers drew each voxel."""
-        palette = matplotlib.colors.ListedColormap(["black", *vote_colors(self.num_readers)])
-        pixels = palette(window.cut(self.vote_counts, self.start), bytes=True)
-        return self._panel("readers’ votes", window, _encode(pixels[..., :3], "png"), {})
-
-    def _slice_without_text(self, image: Array, window: _Window) -> tuple[Array, IntArray]:
-        """Return the whole slice of a window, with burned-in text covered, and where it starts."""
-        start = np.zeros(3, int)
-        start[window.normal] = window.start[window.normal]
-        key = (window.normal, start[window.normal])
-        if key not in self._slices:
-            plane = image.take([start[window.normal]], axis=1 + window.normal)
-            self._slices[key] = cover_text(plane, window.normal)
-        return self._slices[key], start
+        return pixels
 
     def _window(self, normal: int, center: IntArray, side_mm: float) -> _Window:
         in_plane_mm = np.delete(self.spacing_mm, normal)
@@ -277,8 +284,6 @@ class _Scene:
         return PlaneView(title, shape, image_url, paths, side)
 
 
-def _encode(pixels: Array, image_format: str) -> str:
-    image = Image.fromarray(pixels)
-    image.thumbnail((_MAX_IMAGE_PX, _MAX_IMAGE_PX))
-    is_small = max(image.size) < PANEL_PX
-    return data_url(image, "png" if is_small else image_format)
+def _encode(pixels: ShareablePixels, image_format: str) -> str:
+    is_small = max(pixels.values.shape[:2]) < PANEL_PX
+    return data_url(pixels, "png" if is_small else image_format, _MAX_IMAGE_PX)

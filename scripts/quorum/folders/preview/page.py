@@ -15,6 +15,7 @@ from quorum.core.logs import progress
 from quorum.folders.described import FolderDescription
 from quorum.folders.preview.outliers import StatisticsByStructure
 from quorum.folders.summary import list_facts
+from quorum.images.shareable import shareable
 from quorum.names.files import shared_folders
 from quorum.pages.formatting import MISSING, Record, capitalize
 from quorum.pages.page import Page
@@ -182,4 +183,4 @@ def _draw_case(case: FolderCase, root: Path) -> list[Markup]:
     image: Array = np.zeros((1, *masks.geometry.shape), np.uint8)
     if case.images:
         image = read_channels(case, root, scans).values
-    return draw_planes(case, image, masks.geometry, list(case_outlines(case, masks)))
+    return draw_planes(case, shareable(image), masks.geometry, list(case_outlines(case, masks)))

@@ -9,8 +9,9 @@ from matplotlib.patches import Patch
 
 from quorum.core.arrays import Array
 from quorum.core.many_structures import MAX_LISTED
-from quorum.pages.figures import RenderedChart, open_canvas
+from quorum.pages.figures import RenderedChart, open_canvas, show_pixels
 from quorum.pages.pictures import structure_color
+from quorum.pages.pixels import ShareablePixels
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.sample_pictures import compared_slices
 
@@ -59,8 +60,8 @@ def draw_methods(
         return canvas.finish("The reference and each method’s masks", description)
 
 
-def _draw_panel(axes: Axes, pixels: Array, masks: Sequence[Array]) -> None:
-    axes.imshow(np.broadcast_to(pixels, (*pixels.shape[:2], 3)), interpolation="none")
+def _draw_panel(axes: Axes, pixels: ShareablePixels, masks: Sequence[Array]) -> None:
+    show_pixels(axes, pixels)
     axes.set(xticks=[], yticks=[], frame_on=False)
     for number, mask in enumerate(masks):
         if mask.any():

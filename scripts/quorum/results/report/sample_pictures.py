@@ -12,13 +12,13 @@ from quorum.agreement.voting import reader_indices
 from quorum.cases.planes import Outline
 from quorum.core.arrays import Array, BoolArray, ReaderBits
 from quorum.data.samples.shards import CONSENSUS_VALUES, SampleSet
-from quorum.images.burned_in_text import cover_text, cover_text_in_volume
 from quorum.images.display import LUNG, Display, best_slices, choose_display
 from quorum.images.instances import majority_instances
 from quorum.images.label_map import LabelMap
 from quorum.images.lesions import find_lesions, largest_missed
 from quorum.images.mask import Mask
 from quorum.images.orientation import plane_name
+from quorum.images.shareable import shareable
 from quorum.inference.lesion_errors import match_outlines
 from quorum.pages.pictures import (
     MAX_SIDE_PX,
@@ -34,6 +34,7 @@ from quorum.pages.pictures import (
     object_path,
     structure_color,
 )
+from quorum.pages.pixels import ShareablePixels
 from quorum.results.evaluation.object_scores import instance_scorer
 from quorum.results.prediction.prediction_files import Predictions
 from quorum.results.report.inputs import ReportInputs
@@ -72,7 +73,9 @@ def draw_sample(inputs: ReportInputs, index: int) -> Picture:
     view = painter.view(index)
     labels = view.read_slices(partial(samples.array, "label_map", index))
     consensus = painter.consensus(index, labels, view)
-    display, levels = _displayed_slices(samples, index, consensus, view)
+    slices = shown_slices(samples, index, view)
+    display, levels = _displayed_slices(samples, slices, consensus)
+    view = replace(view, bars=[image.bars[0] for image in slices])
     # Sparse masks leave most of the image uncovered, although it has data.
     is_sparse = samples.is_sparse[index]
     coverage = view.read_slices(lambda box: samples.array("coverage", index, box) | is_sparse)
@@ -87,7 +90,7 @@ def draw_sample(inputs: ReportInputs, index: int) -> Picture:
 
 def compared_slices(
     inputs: ReportInputs, sample_id: str, experiments: Sequence[str]
-) -> tuple[Array, list[list[Array]]]:
+) -> tuple[ShareablePixels, list[list[Array]]]:
     """Return the slice that shows most of a sample's reference, in a window around all its masks.
 
     Returns:
@@ -105,9 +108,11 @@ def compared_slices(
     masks = [column.table.T[:, column.values[0]] > 0 for column in columns]
     shown[view.slices_zyx[0]] = np.any(masks, axis=(0, 1))
     view = replace(choose_view(shown, view.slices_zyx, samples.spacing_zyx_mm), is_2d=True)
-    _, levels = _displayed_slices(samples, index, columns[0], view)
-    pixels = cut_planes(levels, view)[0].astype(np.uint8)
-    return pixels, [[cut_planes([mask], view)[0] for mask in column] for column in masks]
+    (image,) = shown_slices(samples, index, view)
+    _, (levels,) = _displayed_slices(samples, [image], columns[0])
+    pixels = levels.map(lambda values: cut_planes([values], view)[0].astype(np.uint8))
+    is_free = ~image.bars[0]
+    return pixels, [[cut_planes([mask & is_free], view)[0] for mask in column] for column in masks]
 
 
 def sample_display(samples: SampleSet, image: Array, references: Sequence[Mask]) -> Display:
@@ -117,25 +122,23 @@ def sample_display(samples: SampleSet, image: Array, references: Sequence[Mask])
     return choose_display(image, references, samples.channels, is_slice=1 not in samples.shape_vox)
 
 
-def shown_volume(samples: SampleSet, index: int) -> Array:
-    """Return a sample's whole image (channel, z, y, x), with its burned-in text covered."""
-    image = samples.image(index)
-    return image if are_lung_nodules(samples) else cover_text_in_volume(image)
+def shown_volume(samples: SampleSet, index: int) -> ShareablePixels:
+    """Return a sample's whole image (channel, z, y, x)."""
+    return shareable(samples.image(index), may_have_text=not are_lung_nodules(samples))
 
 
-def shown_slices(samples: SampleSet, index: int, view: PictureView) -> list[Array]:
-    """Return a view's slices of a sample, each (channel, 1, rows, columns), with text covered."""
+def shown_slices(samples: SampleSet, index: int, view: PictureView) -> list[ShareablePixels]:
+    """Return a view's whole slices of a sample, each (channel, 1, rows, columns)."""
 
     def read_channels_last(box: tuple[slice, ...]) -> Array:
         return np.moveaxis(samples.array("image", index, box), 0, -1)
 
     slices = [np.moveaxis(image, -1, 0)[:, None] for image in view.read_slices(read_channels_last)]
-    if are_lung_nodules(samples):
-        return slices
     # The window may show only a part of a slice, which is then shrunk less.
     longer_side = max(slices[0].shape)
     shown_px = MAX_SIDE_PX * max(longer_side, view.side_px) // view.side_px if view.is_2d else None
-    return [cover_text(image, shown_px=shown_px) for image in slices]
+    may_have_text = not are_lung_nodules(samples)
+    return [shareable(image, may_have_text=may_have_text).plane(0, 0, shown_px) for image in slices]
 
 
 def are_lung_nodules(samples: SampleSet) -> bool:
@@ -324,13 +327,12 @@ def _view_of_organs(samples: SampleSet, index: int) -> PictureView:
 
 
 def _displayed_slices(
-    samples: SampleSet, index: int, consensus: _LabelSlices, view: PictureView
-) -> tuple[Display, list[Array]]:
-    """Return the display that suits a view's first slice, and all its slices in that display."""
-    volumes = shown_slices(samples, index, view)
+    samples: SampleSet, slices: Sequence[ShareablePixels], consensus: _LabelSlices
+) -> tuple[Display, list[ShareablePixels]]:
+    """Return the display that suits the first of `shown_slices`, and all in that display."""
     first_consensus = LabelMap(consensus.values[0][None], consensus.table)
-    display = sample_display(samples, volumes[0], first_consensus.masks())
-    return display, [display.levels(volume)[0] for volume in volumes]
+    display = sample_display(samples, slices[0].values, first_consensus.masks())
+    return display, [image.map(lambda values: display.levels(values)[0]) for image in slices]
 
 
 def _predicted_slices(

@@ -113,7 +113,7 @@ def _cube_json(inputs: ReportInputs, sample_id: str) -> str:
 def _sample_layers(inputs: ReportInputs, index: int) -> Iterator[_Layer]:
     """Yield the viewer's volumes (z, y, x) of a sample. A reader's structures are joined."""
     samples = inputs.require_samples()
-    image = shown_volume(samples, index)
+    image = shown_volume(samples, index).values
     consensus = inputs.consensus_masks(index)
     grey = _layer("image", "image", image[0])
     grey["window_hu"] = sample_display(samples, image, consensus.masks()).window

@@ -9,6 +9,8 @@ from PIL import Image
 
 from quorum.core.arrays import Array, FloatArray
 from quorum.images.legend import COLOURS
+from quorum.images.shareable import shareable
+from quorum.pages.pixels import ShareablePixels
 from quorum_restoration.measures import Reference
 
 # Noise only shows pixel by pixel, so a large slice is cropped, and never shrunk.
@@ -28,10 +30,12 @@ def draw_panels(versions: Sequence[FloatArray], reference: Reference) -> tuple[l
     """
     index = reference.shown_slice
     box = _box_around(reference.is_lesion[index], reference.is_counted[index])
-    is_counted = reference.is_counted[index][box]
-    rows, columns = box
-    target = reference.target[:, index, rows, columns]
-    planes = [version[:, index, rows, columns] for version in versions]
+    # As channels of one image, all get a bar where any has text: noise may hide a name from the
+    # search in one version, and a network may bring it out in another.
+    slices = np.concatenate([image[:, index, None] for image in (*versions, reference.target)])
+    shown = shareable(slices).crop([slice(None), *box])
+    is_counted = reference.is_counted[index][box] & ~shown.bars[0]
+    *planes, target = np.split(shown.values[:, 0], len(versions) + 1)
     window = np.percentile(target, _WINDOW_PERCENTILES)
     differences = [(plane - target).mean(axis=0) * is_counted for plane in planes]
     limit = float(np.percentile(np.abs(differences), _DIFFERENCE_PERCENTILE)) or 1.0
@@ -64,10 +68,12 @@ def encode_panels(panels: Sequence[Array]) -> str:
     return " ".join(files)
 
 
-def decode_panels(text: str) -> list[Array]:
+def decode_panels(text: str) -> list[ShareablePixels]:
     """Undo `encode_panels`."""
     files = (io.BytesIO(base64.b64decode(each)) for each in text.split())
-    return [np.atleast_3d(np.asarray(Image.open(file, formats=["png"]))) for file in files]
+    panels = (np.atleast_3d(np.asarray(Image.open(file, formats=["png"]))) for file in files)
+    images = (shareable(np.moveaxis(panel, -1, 0)[:, None]) for panel in panels)
+    return [image.map(lambda values: np.moveaxis(values[:, 0], 0, -1)) for image in images]
 
 
 def _box_around(is_lesion: Array, is_counted: Array) -> tuple[slice, ...]:

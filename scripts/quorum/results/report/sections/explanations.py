@@ -1,10 +1,14 @@
 """Heat maps: which voxels the networks relied on, with a sanity check on random weights."""
 
+from dataclasses import replace
+from functools import partial
 from typing import NamedTuple
 
 import pandas as pd
 from markupsafe import Markup
 
+from quorum.core.arrays import Array
+from quorum.images.display import Display
 from quorum.inference.heat_maps import LESION_MAP_MEANING
 from quorum.metrics.bootstrap import Bootstrap, significant_signs
 from quorum.pages import charts, pictures
@@ -14,7 +18,7 @@ from quorum.pages.heat_colors import color_scale, overlay
 from quorum.results.prediction.explanations.files import METHOD_LABELS, TEST_SIGNS, Explanations
 from quorum.results.report import SECTIONS
 from quorum.results.report.labels import IS_BETTER, Terms
-from quorum.results.report.sample_pictures import sample_display, sample_view, shown_volume
+from quorum.results.report.sample_pictures import sample_display, sample_view, shown_slices
 from quorum.results.report.section import Content, File, Section
 
 
@@ -91,18 +95,23 @@ class HeatMaps(Section):
         reference = self.inputs.consensus_masks(index).mask(0)
         consensus = reference.to_array()
         view = sample_view(samples, index, samples.label_map(index).mask(0).to_array(), [reference])
+        slices = shown_slices(samples, index, view)
+        view = replace(view, bars=[image.bars[0] for image in slices])
         contour = pictures.ContourPath(
             "consensus", "consensus", pictures.contour_path(consensus, view)
         )
         if samples.legend.object_kind:
             contour = contour._replace(path="")  # the shard has painted objects, not the readers'
-        image = shown_volume(samples, index)
-        levels = sample_display(samples, image, [reference]).levels(image)
+        display = sample_display(samples, samples.image(index), [reference])
         stem = f"explanations/{run.experiment}_fold{run.fold}_seed{run.seed}_{sample_id}"
         model = self.terms.title_of(run.experiment)
         heat_maps = []
         for number, (label, shares) in enumerate(run.of_sample(sample_id, consensus.shape, model)):
-            pixels = pictures.join_planes(overlay(levels, shares), samples.coverage(index), view)
+            heated = [
+                image.map(partial(_with_heat, display, heat * ~image.bars[0]))
+                for image, heat in zip(slices, view.read_slices(shares.__getitem__), strict=True)
+            ]
+            pixels = pictures.join_planes(heated, samples.coverage(index), view)
             title = self.inputs.picture_title(f"{label}, {self.terms.sample} {sample_id}")
             picture = pictures.Picture(title, pixels, [contour], view)
             heat_maps.append(_HeatMap(label, f"{stem}_{number}.svg", picture.inline()))
@@ -134,6 +143,10 @@ def judge_heat_maps(tests: pd.DataFrame) -> list[Record]:
     for row, sign in zip(rows, significant_signs(gains), strict=True):
         row["is_better"] = IS_BETTER[sign]
     return rows
+
+
+def _with_heat(display: Display, shares: Array, image: Array) -> Array:
+    return overlay(display.levels(image)[0], shares)
 
 
 def _draw_similarity(similarity: pd.DataFrame, terms: Terms) -> RenderedChart:

@@ -157,7 +157,8 @@ class FailureGalleries(Section):
             nearest_voxel.tolist(), _SURROUNDINGS_VOX, geometry.spacing_mm
         )
         display = LUNG if samples.is_hu else Display()
-        grey_values = [display.levels(image)[0] for image in shown_slices(samples, index, view)]
+        slices = shown_slices(samples, index, view)
+        grey_values = [image.map(lambda values: display.levels(values)[0]) for image in slices]
         pixels = pictures.join_planes(grey_values, samples.coverage(index), view)
         return pictures.Picture(self.inputs.picture_title(title), pixels, view=view).inline()
 

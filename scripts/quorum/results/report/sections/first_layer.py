@@ -5,6 +5,7 @@ from typing import NamedTuple
 import numpy as np
 from markupsafe import Markup
 
+from quorum.images.shareable import shareable
 from quorum.pages.pictures import mosaic, stored_images
 from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section
@@ -31,7 +32,9 @@ class FirstLayer(Section):
         for name, units in self.inputs.ordered("first_layer").groupby("experiment", sort=False):
             # From black for the most negative weight to white for the most positive.
             images = [
-                128 + 127 * weights / max(np.abs(weights).max(), 1e-9)
+                shareable(
+                    128 + 127 * weights / max(np.abs(weights).max(), 1e-9), may_have_text=False
+                )
                 for weights in stored_images(units, "weights")
             ]
             title = self.terms.title_of(name)
@@ -45,4 +48,4 @@ class FirstLayer(Section):
             return None
         images = stored_images(table[table["experiment"] == experiment], "pixels")
         title = self.inputs.picture_title(f"{self.terms.title_of(experiment)}: generated")
-        return mosaic([255 * image for image in images], title) if images else None
+        return mosaic([shareable(255 * image) for image in images], title) if images else None

@@ -6,9 +6,10 @@ import numpy as np
 import pandas as pd
 from markupsafe import Markup
 
-from quorum.core.arrays import Array
+from quorum.images.shareable import shareable
 from quorum.pages.formatting import Record, python_rows
 from quorum.pages.pictures import GAP_GREY, mosaic, stored_images
+from quorum.pages.pixels import ShareablePixels
 from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section
 from quorum_generation.tasks.generation import GENERATED, REAL
@@ -76,7 +77,7 @@ class GeneratedNodules(Section):
             for subject in _CAPTIONS
         }
         images = {
-            caption: [255 * image for image in stored_images(shown[subject], "pixels")]
+            caption: [shareable(255 * image) for image in stored_images(shown[subject], "pixels")]
             for subject, caption in _CAPTIONS.items()
         }
         if self.inputs.samples:
@@ -88,16 +89,18 @@ class GeneratedNodules(Section):
             strips.append(Strip(title, mosaic(row_images, title, zoom=2, frame_grey=GAP_GREY)))
         return strips
 
-    def _nearest_training_slice(self, nodule: Record) -> Array:
-        """Return the middle slice (y, x) of the training nodule most like a generated one.
+    def _nearest_training_slice(self, nodule: Record) -> ShareablePixels:
+        """Return the middle slice of the training nodule most like a generated one.
 
         It is cropped to the size of the generated nodule's picture, in grey values from 0 to 255.
         """
         samples = self.inputs.require_samples()
-        volume = samples.image(samples.index_of[nodule["nearest_id"]])[0]
-        plane = volume[len(volume) // 2]
-        top = (plane.shape[0] - nodule["num_rows"]) // 2
-        left = (plane.shape[1] - nodule["num_columns"]) // 2
-        crop = plane[top : top + nodule["num_rows"], left : left + nodule["num_columns"]]
+        volume = samples.image(samples.index_of[nodule["nearest_id"]])
+        _, depth, height, width = volume.shape
+        top = (height - nodule["num_rows"]) // 2
+        left = (width - nodule["num_columns"]) // 2
+        rows = slice(top, top + nodule["num_rows"])
+        columns = slice(left, left + nodule["num_columns"])
+        crop = shareable(volume).plane(0, depth // 2).crop([slice(None), rows, columns])
         low, high = self.inputs.study.train_model.first_window
-        return np.asarray(255 * np.clip((crop - low) / (high - low), 0, 1))
+        return crop.map(lambda values: 255 * np.clip((values - low) / (high - low), 0, 1))
