@@ -17,7 +17,7 @@ from quorum.images.limits import MAX_VALUES
 from quorum.images.nifti_forms import are_alike
 from quorum.images.resampling import average_to_voxel_size
 from quorum.images.scans import Scan
-from quorum.images.suffixes import NRRD_SUFFIXES, RASTER_SUFFIXES
+from quorum.images.suffixes import NRRD_SUFFIXES, RASTER_SUFFIXES, SLICER_SUFFIX
 from quorum.images.usable_files import require_same_grid
 from quorum.images.whole_series import acquired_geometry, axial_array, axial_geometry, series_slices
 
@@ -89,6 +89,9 @@ def labels_on_grid(
     """
     layers, geometry = file.layers, by_same_form(file.geometry, grid.stored)
     placement: Placement = "as stored"
+    if path.lower().endswith(SLICER_SUFFIX) and geometry.shape == (1, 1, 1) and not layers.any():
+        # This is how 3D Slicer saves segments that are all empty. The header means nothing.
+        return np.zeros((len(layers), *grid.geometry.shape), layers.dtype), placement
     if grid.scan and _is_on_stored_slices(geometry, grid.scan, grid.geometry):
         stored = from_canonical(to_canonical(layers, geometry), grid.geometry)
         return _from_stored_slices(stored, grid.scan, background), placement
@@ -267,7 +270,7 @@ def _find_placement(path: str, geometry: Geometry, grid: CaseGrid) -> Placement:
     if _are_identical(geometry, grid.stored):
         return "as stored"
     source, target = _canonical(geometry), _canonical(grid.stored)
-    is_segmentation = path.lower().endswith(".seg.nrrd")
+    is_segmentation = path.lower().endswith(SLICER_SUFFIX)
     if _has_no_position(path) or _has_no_position(grid.path):
         is_plausible = source.shape == target.shape
         placement: Placement = "as stored"

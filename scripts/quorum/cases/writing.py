@@ -9,6 +9,7 @@ from pydicom.dataset import Dataset
 
 from quorum.cases.label_files import write_labels
 from quorum.cases.outlines import NamedLabel
+from quorum.cases.slicer_files import SlicerSegment, write_segmentation
 from quorum.cases.soft_masks import WHITE
 from quorum.core.advice import install_package
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, paste
@@ -48,7 +49,8 @@ class MaskWriter:
         name: The case's name.
         legend: The data set's, so that every case gets the same layout.
         geometry: The case's grid.
-        file_format: `SEG`, `RTSTRUCT`, or a suffix such as `.nii.gz`. JPEG becomes PNG.
+        file_format: `SEG`, `RTSTRUCT`, or a suffix such as `.nii.gz`. JPEG becomes PNG. For
+            `.seg.nrrd`, pass the `grid_in_slicer` of the image as the geometry.
         scan: For DICOM, the case's series.
         image_2d: Instead of `scan`, the path of the case's 2D DICOM image.
         headers: Instead of `scan`, the `series_headers` of a series whose files are deleted.
@@ -69,6 +71,7 @@ class MaskWriter:
     ) -> None:
         self._is_model = is_model
         self._name = safe_file_name(name)
+        self._legend = legend
         self._structures = legend.structures
         self._background = legend.background[0]
         self._geometry = geometry
@@ -91,24 +94,26 @@ class MaskWriter:
                 self._format = ".nii.gz"
 
     def write_masks(self, folder: Path, masks: Iterable[NewMask], method: str) -> None:
-        """Write one DICOM file or label map or, for structures without labels, a file each.
+        """Write one file or, for structures without labels in a label map, a file each.
 
-        `method` says in a few words how the masks were made.
+        Every format but the raster images keeps the structures' names. `method` says in a few
+        words how the masks were made.
         """
         if self._format in _DICOM_FORMATS:
             self._write_dicom(self._path(folder, ".dcm"), masks, method)
         elif self._format == SLICER_SUFFIX:
-            for new in masks:
-                self._write_slicer_segment(self._path(folder, self._format, new.structure), new)
+            segments = map(self._slicer_segment, masks)
+            write_segmentation(self._path(folder, self._format), segments, self._geometry)
         elif all(structure.values for structure in self._structures):
-            write_labels(self._path(folder, self._format), self._label_map(masks), self._geometry)
+            path = self._path(folder, self._format)
+            write_labels(path, self._label_map(masks), self._geometry, self._label_names())
         else:
             inside = np.uint8(WHITE if self._format in RASTER_SUFFIXES else 1)
             for new in masks:
                 labels = paste(inside * new.mask, new.start, self._geometry.shape)
-                write_labels(
-                    self._path(folder, self._format, new.structure), labels, self._geometry
-                )
+                path = self._path(folder, self._format, new.structure)
+                names = [NamedLabel(new.structure.name, 0, 1)] if new.structure.has_own_name else []
+                write_labels(path, labels, self._geometry, names)
 
     def write_probabilities(self, folder: Path, masks: Sequence[NewMask], method: str) -> None:
         """Write a file per structure: from 0 to 1 in volumes, and from 0 to 255 in raster images.
@@ -159,10 +164,29 @@ class MaskWriter:
             highest[box][wins] = new.probability[wins]
         return labels
 
-    def _write_slicer_segment(self, path: Path, new: NewMask) -> None:
-        mask = paste(new.mask, new.start, self._geometry.shape)
-        segment = NamedLabel(new.structure.name, layer=0, value=1)
-        write_labels(path, mask.astype(np.uint8), self._geometry, [segment])
+    def _label_names(self) -> list[NamedLabel]:
+        """Return the names of the labels in `_label_map`; none if the user named no structure.
+
+        A region names each label that it contains. The innermost comes last, since programs that
+        keep one name per label take the last.
+        """
+        if not any(structure.has_own_name for structure in self._structures):
+            return []
+        written = {structure.label for structure in self._structures}
+        structures = self._structures
+        if not self._legend.has_disjoint_labels:
+            structures = tuple(sorted(structures, key=lambda structure: -len(structure.values)))
+        return [
+            NamedLabel(structure.name, layer=0, value=label)
+            for structure in structures
+            for label in structure.values
+            if label in written
+        ]
+
+    def _slicer_segment(self, new: NewMask) -> SlicerSegment:
+        box = tuple(map(slice, new.start, new.start + new.mask.shape))
+        mask = Mask(self._geometry.shape, box, new.mask)
+        return SlicerSegment.of(new.structure, mask, self._legend)
 
     def _write_dicom(
         self, path: Path, masks: Iterable[NewMask], method: str, *, is_soft: bool = False

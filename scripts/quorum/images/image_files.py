@@ -118,7 +118,7 @@ def write_volume(
 
     Args:
         path: The file.
-        array: The voxels.
+        array: The voxels. For NRRD, a fourth axis holds the layers of a segmentation.
         geometry: Their grid. If it was read from NIfTI, a NIfTI file gets the same qform and sform,
             so that every program shows the two files at the same place.
         note: A description, of which 79 characters are kept.
@@ -231,8 +231,12 @@ def _write_with_itk(
     if path.suffix.lower() == ".nrrd":
         # ITK reads the voxels even if gzip's last bytes, which hold their size, are missing.
         size = sitk.GetArrayViewFromImage(image).nbytes % 2**32
-        if not path.read_bytes().endswith(size.to_bytes(4, "little")):
+        content = path.read_bytes()
+        if not content.endswith(size.to_bytes(4, "little")):
             raise failure
+        if image.GetNumberOfComponentsPerPixel() > 1:
+            # ITK can only call that axis a vector. Readers of segmentations expect a list.
+            path.write_bytes(content.replace(b"\nkinds: vector ", b"\nkinds: list ", 1))
 
 
 @contextlib.contextmanager

@@ -10,7 +10,7 @@ from difflib import SequenceMatcher
 from quorum.cases.case import FolderCase, MaskSource
 from quorum.cases.patterns import names_match
 from quorum.cases.settings import OpenQuestionError, StructureRule
-from quorum.images.legend import Structure
+from quorum.images.legend import FIRST_COLOUR, Structure
 
 # ASSUME: a DICOM structure counts if at least half of the annotated series have it (choice).
 # Treatment plans have dozens of auxiliary ones.
@@ -120,6 +120,7 @@ def named_structures(
             f"structures: {json.dumps({'roi': '|'.join(map(re.escape, commonest))})}",
         )
     labels = [next(iter(labels_of[name])) if len(labels_of[name]) == 1 else None for name in rules]
+    labels = [_named_colour(name) or values for name, values in zip(rules, labels, strict=True)]
     if all(labels) and len(set(labels)) == len(labels):
         pairs = zip(rules, labels, strict=True)
         return tuple(Structure(name, values, values[0]) for name, values in pairs if values)
@@ -137,6 +138,12 @@ def fill_absent(case: FolderCase, structures: Sequence[Structure]) -> FolderCase
         if (reader, structure.name) not in present
     )
     return replace(case, masks=case.masks + empty_masks)
+
+
+def _named_colour(name: str) -> tuple[int, ...]:
+    """Return the label of a segment that is named after its colour in the other masks, if it is."""
+    match = re.fullmatch(r"colour ([0-9a-f]{6})", name)
+    return (FIRST_COLOUR + int(match[1], 16),) if match else ()
 
 
 def _may_be_synonyms(name: str, other: str) -> bool:
