@@ -21,7 +21,7 @@ from labelled_folders import (
 from PIL import Image
 
 from quorum.cases.loading import load_case
-from quorum.cases.slicer_files import grid_in_slicer
+from quorum.cases.slicer_files import SlicerSegment, grid_in_slicer, write_segmentation
 from quorum.cases.writing import MaskWriter, NewMask
 from quorum.images.geometry import Geometry
 from quorum.images.legend import Legend, Structure
@@ -121,6 +121,20 @@ def test_a_written_mask_can_replace_one_among_the_users(tmp_path, kind, suffix):
     before = read_cases(tmp_path, **settings)
     rewrite_first_mask(tmp_path, suffix, **settings)
     np.testing.assert_equal(read_cases(tmp_path, **settings), before)
+
+
+def test_a_segment_for_each_object_can_replace_a_numbered_mask(tmp_path):
+    save_pairs(tmp_path, [LABELS[SLICE]] * 3, photo, ".png")
+    (tmp_path / "masks/c0.png").unlink()
+    masks = [Mask.of(array[None, SLICE]) for array in (ORGAN, LESION)]
+    segments = [SlicerSegment(f"roi {k}", mask, k, "#ff0000") for k, mask in enumerate(masks, 1)]
+    grid = Geometry.regular(masks[0].shape, (1, 1, 1))
+    write_segmentation(tmp_path / "masks/c0.seg.nrrd", segments, grid)
+    for case in describe(tmp_path, instances=True).cases:
+        (objects,) = load_case(case, tmp_path).masks.instances.values()
+        assert [(each.structure, each.mask.num_voxels) for each in objects] == [
+            ("roi", mask.num_voxels) for mask in masks
+        ]
 
 
 def test_a_segmentation_that_slicer_saved_empty_is_a_negative(tmp_path):

@@ -1,21 +1,26 @@
 """A model to take away: one ONNX file, applied in Python or by the command, without torch."""
 
 import json
+import re
+import shlex
 import shutil
 import subprocess
 import sys
 import tracemalloc
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
+from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import Mock
 
 import nibabel
+import nrrd
 import numpy as np
 import onnx
 import pandas as pd
 import pydicom
 import pytest
+import scipy
 import SimpleITK as sitk
 import torch
 from dicom_factory import write_series
@@ -25,6 +30,8 @@ from simulated_gpu import simulated_gpu
 from workflow_copy import ROOT
 
 import quorum
+from quorum.cases.case import MaskSource
+from quorum.cases.label_files import read_labels
 from quorum.cases.reading import open_scans, read_grid
 from quorum.cases.writing import NewMask
 from quorum.cli.evaluate import evaluate
@@ -448,6 +455,53 @@ def run(exported, tmp_path):
         predict(images=tmp_path / "in" / name, **defaults | options)
 
     return run
+
+
+def test_the_uncertainty_is_written_and_shown_and_slicer_gets_the_masks(run, expected, tmp_path):
+    run("a.nii", out_folder=tmp_path / "plain")
+    run("a.nii", uncertainty=True, slicer=True)
+    out = tmp_path / "out"
+    probabilities = expected.probabilities.astype(float)
+    entropies = scipy.stats.entropy([probabilities, 1 - probabilities], base=2)
+    written = sitk.ReadImage(out / "uncertainty/a.nii.gz")
+    np.testing.assert_allclose(sitk.GetArrayFromImage(written), entropies.max(0), atol=2e-3)
+    assert written.GetSpacing() == pytest.approx(SPACING_MM[::-1])
+    assert not (out / "probabilities").exists()
+    pages = [(folder / "index.html").read_text() for folder in (out, tmp_path / "plain")]
+    assert ["uncertainty" in page for page in pages] == [True, False]
+    pictures = [set(re.findall(r"data:image/[^\"]+;base64,[^\"]+", page)) for page in pages]
+    assert len(pictures[0] - pictures[1]) == 3
+
+    labels, header = nrrd.read(str(out / "slicer/a.seg.nrrd"))
+    assert np.array_equal(labels.T, read(out / "masks/a.nii.gz"))
+    assert (header["Segment1_Name"], header["Segment1_LabelValue"]) == ("right", "7")
+    named = read_labels(MaskSource(str(out / "masks/a.nii.gz"))).segments
+    assert named == (("left", 0, 3), ("right", 0, 7))
+
+
+def test_each_instance_is_a_segment_for_slicer(run, tmp_path):
+    lesions = tuple(replace(each, is_lesion=True) for each in LEGEND.structures)
+    spec = RUN.replace(legend=replace(LEGEND, structures=lesions, object_kind="instances"))
+    save_runs(tmp_path, spec, 1, core_rule={"min_probability": 0.5, "min_size_vox": 2})
+    run("a.nii", models=[tmp_path], slicer=True, uncertainty=True)
+    file = read_labels(MaskSource(str(tmp_path / "out/slicer/a.seg.nrrd")))
+    objects = read_table(tmp_path / "out/objects.csv", "predicted_objects").query("not is_dropped")
+    assert len(objects) > 1
+    sizes = [(file.layers[layer] == value).sum() for _, layer, value in file.segments]
+    assert sizes == objects["num_voxels"].tolist()
+    assert [name.split()[0] for name, *_ in file.segments] == objects["structure"].tolist()
+
+
+def test_the_folder_that_is_suggested_for_several_experiments_works(tmp_path):
+    study = tmp_path / "studies/my folder"
+    for name in ("first", "second"):
+        save_runs(study, RUN.replace(experiment=RUN.experiment.replace(name=name)), 1)
+        (study / "train_model/tiny").rename(study / "train_model" / name)
+    with pytest.raises(InputError, match="2 experiments") as error:
+        load_ensembles([study])
+    suggested = shlex.split(error.value.fix)[-1]
+    assert suggested == str(study / "train_model/second")
+    assert [each.name for each in load_ensembles([Path(suggested)])] == ["second"]
 
 
 def test_a_loop_gives_the_folder_of_one_command_and_repeats_no_work(run, tmp_path, monkeypatch):

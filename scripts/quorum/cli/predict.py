@@ -48,7 +48,9 @@ def predict(
     scale: Scale = "auto",
     threshold: tyro.conf.UseAppendAction[tuple[str, ...]] = (),
     probabilities: bool = False,
+    uncertainty: bool = False,
     heat_maps: bool = False,
+    slicer: bool = False,
     dicom: DicomFormat = "seg",
     points: Path | None = None,
     point_lps_mm: Annotated[Sequence[Point], tyro.conf.UseAppendAction] = (),
@@ -90,7 +92,9 @@ def predict(
             the model's own; quorum evaluate shows what each gives. With several findings or
             classes, name one, as in `malignant=0.3`. Repeat the flag for more findings.
         probabilities: Also write each structure's probability, for segmenters of whole images.
+        uncertainty: Also write a map of where such a segmenter is unsure, and show it on the page.
         heat_maps: Also write a classifier's heat maps.
+        slicer: Also write each image's masks as a .seg.nrrd file, to correct them in 3D Slicer.
         dicom: How the masks of DICOM series are written besides NIfTI.
         points: A CSV with the columns image, x_lps_mm, y_lps_mm and z_lps_mm: a point in each
             lesion that a model of cubes or nodules is to segment.
@@ -104,7 +108,7 @@ def predict(
     """
     allow_classes(class_path, allow_changed_code=allow_changed_code)
     check_output_folder(out_folder, kind=ReviewPage.kind, source=images, adds=not overwrite)
-    outputs = Outputs(dicom, probabilities, heat_maps)
+    outputs = Outputs(dicom, probabilities, heat_maps, uncertainty, slicer)
     threads = resolve_threads(threads)
     files, ensembles = find_models(models, threads)
     predictor = open_any_predictor(files, ensembles, threads).with_options(

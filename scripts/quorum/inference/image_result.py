@@ -22,6 +22,13 @@ class Outputs(NamedTuple):
     dicom: DicomFormat = "none"
     probabilities: bool = False
     heat_maps: bool = False
+    uncertainty: bool = False
+    slicer: bool = False
+
+    @property
+    def need_probabilities(self) -> bool:
+        """Whether a segmenter has to keep its probabilities for them."""
+        return self.probabilities or self.uncertainty
 
 
 class ImageResult(ABC):

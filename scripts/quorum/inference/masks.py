@@ -16,6 +16,7 @@ from quorum.agreement.measurements.measuring import ImageMeasurer, source_column
 from quorum.cases.case import FolderCase
 from quorum.cases.planes import Outline, draw_close_ups, object_outlines
 from quorum.cases.reading import CaseImage
+from quorum.cases.slicer_files import SlicerSegment, grid_in_slicer, write_segmentation
 from quorum.cases.soft_masks import WHITE
 from quorum.cases.writing import MaskWriter, NewMask
 from quorum.core.arrays import FloatArray, IntArray, ReaderBits
@@ -29,6 +30,7 @@ from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend, Structure
 from quorum.images.scans import Scan
 from quorum.images.shareable import shareable
+from quorum.images.suffixes import SLICER_SUFFIX
 from quorum.images.whole_series import uneven_slices
 from quorum.inference.coco import coco_image
 from quorum.inference.description import SegmenterDescription
@@ -52,10 +54,12 @@ from quorum.inference.results import (
     lowest,
 )
 from quorum.inference.segmenting import Segmentation
+from quorum.inference.uncertainty import uncertainty_map
 from quorum.pages.formatting import Record
 from quorum.pages.pictures import structure_color
 
 _METHOD = "Quorum prediction"
+_SLICER = "slicer"
 
 
 class MaskFiles(NamedTuple):
@@ -68,9 +72,15 @@ class MaskFiles(NamedTuple):
     dicom_format: DicomFormat
     dicom_2d: str = ""
     """The path of its image, if that is a 2D DICOM image."""
+    slicer_grid: Geometry | None = None
+    """Its `grid_in_slicer`, if a file for 3D Slicer is wanted."""
 
     def write(self, folder: Path, legend: Legend, masks: Iterable[NewMask]) -> None:
-        """Write into `masks` in a folder and, for a DICOM image, into `dicom`."""
+        """Write into `masks` in a folder and, if they apply, into `slicer` and `dicom`."""
+        if self.slicer_grid:
+            masks = list(masks)
+            writer = MaskWriter(self.name, legend, self.slicer_grid, SLICER_SUFFIX)
+            writer.write_masks(folder / _SLICER, masks, _METHOD)
         formats = {"masks": self.suffix}
         is_2d = bool(self.dicom_2d) and self.geometry.shape[0] == 1
         if (self.scan or is_2d) and self.dicom_format != "none" and (masks := list(masks)):
@@ -114,6 +124,7 @@ class SegmentedImage(ImageResult):
         self._confidences = segmentation.confidences
         self._dropped_vox = segmentation.dropped_vox
         self._model = model
+        self._uncertainty: FloatArray | None = None
         self.removals = segmentation.removals
         self._num_specks = segmentation.num_specks
         self.objects = [
@@ -139,19 +150,27 @@ class SegmentedImage(ImageResult):
         return [*self.image.warnings, *describe_warnings(self._size_warnings), *removals]
 
     def write(self, folder: Path, name: str, outputs: Outputs) -> list[Prediction]:
-        """Write the masks and, if wanted, the probabilities; return the structures and lesions."""
-        self.write_masks(folder, name, outputs.dicom)
+        """Write the masks and the wanted maps; return the structures and lesions."""
+        self.write_masks(folder, name, outputs)
         if outputs.probabilities:
             self.write_probabilities(folder, name)
+        if outputs.uncertainty:
+            self._write_uncertainty(folder / "uncertainty", name)
         predictions = [self.summarize(), Prediction(MEASUREMENTS, self._measure(), None, [], {})]
         if self.legend.lesions:
             predictions.append(Prediction(OBJECTS_TABLE, self.object_rows(), None, [], {}))
         return predictions
 
     def draw(self, contours: Contours, all_names: Sequence[str]) -> list[Markup]:
-        """Return the image's planes with the contours, or with its `object_outlines`."""
+        """Return the image's planes with the contours, or with its `object_outlines`.
+
+        They show the uncertainty too, if that was written.
+        """
         case, original = self.image.case, self.image.original
-        return draw_contours(case, original, contours, all_names, objects=self.object_outlines())
+        objects = self.object_outlines()
+        return draw_contours(
+            case, original, contours, all_names, objects=objects, heat=self._uncertainty
+        )
 
     def object_rows(self) -> list[Row]:
         """Return the `objects` as rows of objects.csv."""
@@ -185,9 +204,12 @@ class SegmentedImage(ImageResult):
         probability *= self.image.original.coverage
         return probability
 
-    def write_masks(self, folder: Path, name: str, dicom_format: DicomFormat) -> None:
-        """Write the files of this name into `masks`, `dicom` and `instances` in a folder."""
+    def write_masks(self, folder: Path, name: str, outputs: Outputs) -> None:
+        """Write the files of this name into `masks`, `dicom`, `slicer` and `instances`."""
         image = self.image
+        slicer_grid = None
+        if outputs.slicer:
+            slicer_grid = grid_in_slicer(image.case.images[0], image.original.geometry)
         new_masks = (
             NewMask.of(structure, self.masks.mask(number))
             for number, structure in enumerate(self.legend.structures)
@@ -197,10 +219,13 @@ class SegmentedImage(ImageResult):
             image.original.geometry,
             image.suffix,
             image.scan,
-            dicom_format,
+            outputs.dicom,
             image.case.dicom_2d,
+            None if self.legend.object_kind else slicer_grid,
         )
         files.write(folder, self.legend, new_masks)
+        if slicer_grid and self.legend.object_kind:
+            self._write_objects_for_slicer(folder / _SLICER, name, slicer_grid)
 
         labels = [structure.label for structure in self.legend.structures]
         is_dark = min(labels) < WHITE / 2 and max(labels) <= WHITE
@@ -273,6 +298,32 @@ class SegmentedImage(ImageResult):
         for structure in [None] if is_one_file else lesions:
             objects = self._objects_of(structure.name) if structure else self.objects
             writer.write_instances(folder, instance_map(objects, self.masks.shape), structure)
+
+    def _write_objects_for_slicer(self, folder: Path, name: str, grid: Geometry) -> None:
+        """Write a segment for each kept object, such as `nucleus 12`, in its class's colour."""
+        names = [structure.name for structure in self.legend.structures]
+        segments = (
+            SlicerSegment(
+                f"{each.structure} {each.number}",
+                each.mask,
+                each.number,
+                structure_color(names.index(each.structure)),
+            )
+            for each in self.objects
+            if not each.is_dropped
+        )
+        folder.mkdir(exist_ok=True)
+        write_segmentation(folder / f"{safe_file_name(name)}{SLICER_SUFFIX}", segments, grid)
+
+    def _write_uncertainty(self, folder: Path, name: str) -> None:
+        """Write the map as a probability is written, and keep it for the pictures."""
+        probabilities = map(self.probability, range(len(self.legend.structures)))
+        self._uncertainty = values = uncertainty_map(probabilities, self.masks.shape)
+        structure = Structure("uncertainty")
+        legend = Legend(structures=(structure,))
+        writer = MaskWriter(name, legend, self.image.original.geometry, self.image.suffix)
+        new = NewMask(structure, values > 0, values, start=np.zeros(3, int))
+        writer.write_probabilities(folder, [new], "Quorum uncertainty: binary entropy in bits")
 
     def _objects_of(self, structure: str) -> list[PredictedObject]:
         return [each for each in self.objects if each.structure == structure]
@@ -446,7 +497,7 @@ class ImageWithInstances(SegmentedImage):
 class ImageWithBoxes(ImageWithInstances):
     """Its objects have no masks to write or to measure, and may overlap."""
 
-    def write_masks(self, folder: Path, name: str, dicom_format: DicomFormat) -> None:
+    def write_masks(self, folder: Path, name: str, outputs: Outputs) -> None:
         """Write nothing."""
 
     @property

@@ -12,6 +12,7 @@ from markupsafe import Markup
 from quorum.cases.case import FolderCase
 from quorum.cases.planes import Outline, contour_colors, draw_planes
 from quorum.cases.reading import CaseImage
+from quorum.core.arrays import FloatArray
 from quorum.core.errors import DropReason
 from quorum.images.display import Display
 from quorum.images.legend import Legend, Structure
@@ -20,6 +21,7 @@ from quorum.images.shareable import shareable
 from quorum.inference.heat_maps import HOT_REGION
 from quorum.inference.results import MAX_DROPPED_CLOSE_UPS, MAX_KEPT_CLOSE_UPS, CaseResult
 from quorum.inference.structure_table import StructureTable
+from quorum.inference.uncertainty import describe_uncertainty
 from quorum.pages.formatting import format_count
 from quorum.pages.page import Page
 from quorum.pages.parts import (
@@ -65,8 +67,14 @@ class ReviewPage:
     """The command that writes it, which replaces no other command's folder."""
 
     def __init__(
-        self, ensembles: Sequence[ShownEnsemble], contour_names: Sequence[str], max_pictured: int
+        self,
+        ensembles: Sequence[ShownEnsemble],
+        contour_names: Sequence[str],
+        max_pictured: int,
+        *,
+        shows_uncertainty: bool = False,
     ) -> None:
+        self._shows_uncertainty = shows_uncertainty
         self._ensembles = ensembles
         self.cases: list[CaseResult] = []
         self._legend = Legend(structures=tuple(map(Structure, contour_names)))
@@ -131,6 +139,8 @@ class ReviewPage:
         return self._ensembles[0].kind == "objects"
 
     def _heat_map_keys(self) -> list[Part]:
+        if self._shows_uncertainty:
+            return [Paragraph(describe_uncertainty())]
         if all(contour.name != HOT_REGION for contour in self._legend.structures):
             return []
         return [Paragraph(ensemble.heat_maps) for ensemble in self._ensembles if ensemble.heat_maps]
@@ -173,6 +183,7 @@ def draw_contours(
     all_names: Sequence[str],
     display: Display | None = None,
     objects: Sequence[Outline] = (),
+    heat: FloatArray | None = None,
 ) -> list[Markup]:
     """Return an image's planes with some of the page's contours; see `draw_planes`.
 
@@ -184,9 +195,8 @@ def draw_contours(
         *(Outline(name, f"{name}, predicted", contours[name]()) for name in names),
     ]
     legend = Legend(case.legend.channels, tuple(map(Structure, all_names)))
-    return draw_planes(
-        replace(case, legend=legend), shareable(image.values), image.geometry, outlines, display
-    )
+    case = replace(case, legend=legend)
+    return draw_planes(case, shareable(image.values), image.geometry, outlines, display, heat)
 
 
 def _without_pictures(case: CaseResult) -> CaseResult:

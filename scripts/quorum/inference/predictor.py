@@ -388,6 +388,21 @@ class Predictor:
                 "remove --probabilities (the probabilities of classes and boxes are always "
                 "written to the tables)",
             )
+        if outputs.uncertainty and not (self.segmenter and self.segmenter.model.has_masks):
+            raise InputError(
+                "--uncertainty was given, but no model segments whole images",
+                "a segmentation model of whole images in --models, since the map is made from "
+                "its probabilities",
+                "remove --uncertainty",
+            )
+        takes_points_or_nodules = self.shown[0].needs_points or self.shown[0].is_for_nodules
+        gives_masks = self.segmenter.model.has_masks if self.segmenter else takes_points_or_nodules
+        if outputs.slicer and not gives_masks:
+            raise InputError(
+                "--slicer was given, but no model predicts masks",
+                "a segmentation model in --models, since this flag writes its masks for 3D Slicer",
+                "remove --slicer",
+            )
         if outputs.heat_maps and all(each.kind != "classes" for each in self.shown):
             raise InputError(
                 "--heat-maps was given, but no model classifies images",
@@ -416,7 +431,8 @@ class Predictor:
 
     def page(self, outputs: Outputs, max_pictured: int) -> ReviewPage:
         """Return an empty page for its results, which shows pictures of so many images."""
-        return ReviewPage(self.shown, self.contour_names(outputs), max_pictured)
+        names = self.contour_names(outputs)
+        return ReviewPage(self.shown, names, max_pictured, shows_uncertainty=outputs.uncertainty)
 
     def batch(self, cases: Sequence[FolderCase], root: Path, outputs: Outputs) -> Batch:
         """Return what predicts the cases of `list_images`. Call it within a step or a command."""
@@ -442,12 +458,13 @@ class Predictor:
 
         def predict_case(folder: Path) -> CasePredictions:
             with collecting_warnings() as warnings, tempfile.TemporaryFile(dir=folder) as file:
-                parts = self._apply(images, file if outputs.probabilities else None)
+                parts = self._apply(images, file if outputs.need_probabilities else None)
                 rows = [each for part in parts for each in part.write(folder, case.name, outputs)]
             contours = {name: mask for each in rows for name, mask in each.contours.items()}
+            segmented = _find(SegmentedImage, parts) if outputs.uncertainty else None
             return CasePredictions(
                 rows,
-                draw=partial(parts[0].draw, contours, self.contour_names(outputs)),
+                draw=partial((segmented or parts[0]).draw, contours, self.contour_names(outputs)),
                 warnings=_join_warnings([*reading_warnings, *warnings], parts),
                 channels=channel_sources(case, root, self.models[0]),
                 draw_close_ups=parts[0].draw_close_ups,

@@ -95,7 +95,8 @@ class SegmentedPoints(ImageResult):
         legend, geometry = self._legend, original.geometry
         (structure,) = legend.structures
         union = Mask.merge(geometry.shape, (lesion.mask for lesion in self._objects))
-        files = MaskFiles(name, geometry, ".nii.gz", scan, outputs.dicom)
+        slicer_grid = geometry if outputs.slicer else None
+        files = MaskFiles(name, geometry, ".nii.gz", scan, outputs.dicom, slicer_grid=slicer_grid)
         files.write(folder, legend, [NewMask.of(structure, union)])
         writer = MaskWriter(name, legend, geometry, ".nii.gz")
         writer.write_instances(folder / "instances", instance_map(self._objects, union.shape), None)

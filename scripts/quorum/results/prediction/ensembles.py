@@ -2,6 +2,7 @@
 
 import itertools
 import json
+import shlex
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -97,14 +98,14 @@ def load_ensembles(locations: Sequence[Path]) -> list[Ensemble]:
     is_mixed = len({(is_for_nodules(model), is_for_own_cubes(model)) for _, model in models}) > 1
     if is_mixed or len({ensemble.kind for ensemble in ensembles}) < len(ensembles):
         names = [ensemble.name for ensemble in ensembles]
+        example = shlex.quote(str(_location_of(ensembles[-1])))
         raise InputError(
             f"the models come from {len(ensembles)} experiments ({', '.join(names)}) that can't "
             "be applied together",
             "at most one experiment per task (such as segmentation), and models that all take "
             "the same kind of input: whole images, crops of lung nodules, or crops of your own "
             "lesions",
-            "pass only the folder of the experiment that you want, as in --models "
-            "results/train_model/unet",
+            f"pass only the folder of the experiment that you want, as in --models {example}",
         )
     return ensembles
 
@@ -157,6 +158,12 @@ def without_flips(model: TrainedModel) -> TrainedModel:
         case WholeImageCalibration(is_flipped=True) as calibration:
             return replace(model, calibration=calibration.replace(is_flipped=False))
     return model
+
+
+def _location_of(ensemble: Ensemble) -> Path:
+    """Return its experiment's folder in a study or, for a copied model, its first file."""
+    folder = ensemble.files[0].parent.parent
+    return folder if folder.parent.name == "train_model" else ensemble.files[0]
 
 
 def _as_scored(model: TrainedModel, path: Path) -> TrainedModel:

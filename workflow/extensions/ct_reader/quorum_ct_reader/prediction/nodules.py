@@ -200,7 +200,8 @@ class _ReadScan(ImageResult):
                 mask = mask_on_grid(nodule.mask, nodule.geometry, grid)
                 masks.append(NewMask.of(structure, mask))
         scan = loaded.scans[0] if loaded.scans else None
-        files = MaskFiles(name, grid, ".nii.gz", scan, outputs.dicom)
+        slicer_grid = grid if outputs.slicer else None
+        files = MaskFiles(name, grid, ".nii.gz", scan, outputs.dicom, slicer_grid=slicer_grid)
         files.write(folder, Legend(structures=tuple(mask.structure for mask in masks)), masks)
 
 
