@@ -27,12 +27,14 @@ from quorum.core.errors import InputError
 from quorum.core.files import write_text
 from quorum.core.logs import LOG, recording_libraries
 from quorum.core.output_folders import check_output_folder, fill_folder
+from quorum.core.protected_inputs import protect, protects_inputs
 from quorum.folders.door import state
 from quorum.folders.purposes.comparison import ForComparison
 
 _CONSENSUS = "consensus"
 
 
+@protects_inputs
 def compare(
     folder: str | Path | None = None,
     out_folder: str | Path | None = None,
@@ -81,6 +83,7 @@ def compare(
         Path(ratings) if ratings else None,
         Path(subgroups) if subgroups else None,
     )
+    protect(filter(None, [folder, ratings, subgroups, *purpose.model_folders.values()]))
     folder = unpacked(Path(folder)) if folder else None
     _check_folders([folder, *purpose.model_folders.values()] if folder else [], out_folder)
     overrides = FolderSettings.parse(description or {}, "the description")
@@ -148,13 +151,6 @@ def _check_folders(folders: list[Path], out_folder: str | Path | None) -> None:
                 f"the output folder {out_folder} is inside the input folder {folder}, so the "
                 "consensus masks that are written there would later count as another reader's",
                 "separate folders",
-                "choose another --out-folder",
-            )
-        if out_folder and folder.resolve().is_relative_to(Path(out_folder, _CONSENSUS).resolve()):
-            raise InputError(
-                f"the masks in {folder} are a consensus that an earlier comparison wrote to "
-                f"{out_folder}, and this comparison would overwrite them",
-                "an input folder that isn't part of the output",
                 "choose another --out-folder",
             )
     if out_folder:

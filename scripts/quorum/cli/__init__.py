@@ -176,13 +176,16 @@ def _run(name: str, subcommand: Subcommand, flags: list[str]) -> None:
     """Run the subcommand `name` with its flags."""
     from quorum.core.command_line import as_command, parse_flags
 
+    from quorum.core.protected_inputs import protects_inputs
+
     with as_command():
         if subcommand.prepare:
             pkgutil.resolve_name(subcommand.prepare)()
         try:
             function = pkgutil.resolve_name(subcommand.function)
             rest = "snakemake_flags" if subcommand.passes_flags_on else None
-            function(**parse_flags(function, flags, program=f"quorum {name}", unknown_to=rest))
+            arguments = parse_flags(function, flags, program=f"quorum {name}", unknown_to=rest)
+            protects_inputs(function)(**arguments)
         except ModuleNotFoundError as error:
             remedy = install_package(error.name, subcommand.extra or "train")
             raise InputError(

@@ -31,6 +31,7 @@ from quorum.core.files import (
     temporary_next_to,
     write_text,
 )
+from quorum.core.protected_inputs import check_not_inputs
 
 MANIFEST_NAME = ".quorum-files.json"
 """The `Manifest` of an output folder. Only a complete output has one."""
@@ -100,9 +101,13 @@ class OutputFolder:
         """Check that writing or removing some files would destroy nothing of the user's.
 
         Raises:
-            InputError: If one was edited or isn't Quorum's, or its folder is a link or read-only.
+            InputError: If one was edited, isn't Quorum's or is an input of the command, or its
+                folder is a link or read-only.
         """
         names = sorted(names)
+        if replaced := [name for name in names if name in self.own_files]:
+            files = (self.path / name for name in replaced)
+            check_not_inputs([self.path, *self._subfolders_of(replaced), *files])
         for folder in self._subfolders_of(names):
             _check_subfolder(folder)
         for name in names:

@@ -23,6 +23,7 @@ from quorum.core.content_digests import DigestCache
 from quorum.core.extensions import extension_files
 from quorum.core.files import sha256_file, sha256_text
 from quorum.core.paths import PACKAGE
+from quorum.core.protected_inputs import protects_inputs
 from quorum.core.settings import Settings
 
 _PACKAGES = (
@@ -140,7 +141,8 @@ def _recording[**ParametersT, ResultT](
         finally:
             _running_step.reset(token)
 
-    return recorded
+    # Snakemake keeps a rule's inputs and outputs apart; its script is in no package.
+    return protects_inputs(recorded) if function.__module__.startswith("quorum") else recorded
 
 
 @dataclass

@@ -6,6 +6,7 @@ from typing import NamedTuple, Protocol
 from quorum.cases.data_set import StatedDataSet
 from quorum.cases.given_archives import refuse_archive
 from quorum.cases.settings import FolderSettings, read_settings
+from quorum.core.protected_inputs import protect
 
 
 class Given(NamedTuple):
@@ -47,4 +48,7 @@ def state(
     """
     refuse_archive(location)
     root = location.parent if location.is_file() else location
-    return purpose.state(Given(location, root, read_settings(root, settings), threads))
+    data_set = purpose.state(Given(location, root, read_settings(root, settings), threads))
+    # Links and tables may lead to files anywhere.
+    protect(root / name for case in data_set.all_cases for name in case.all_files())
+    return data_set
