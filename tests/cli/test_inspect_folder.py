@@ -26,6 +26,32 @@ def test_the_page_has_counts_sizes_and_the_odd_cases_first(tmp_path, capsys):
     assert "structures: label 1, label 2" in capsys.readouterr().out
 
 
+def remarks_on(images, folder):
+    """Return the page for some images."""
+    save_pairs(folder / "data", [ORGAN] * len(images), images.__getitem__)
+    inspect_folder(folder=folder / "data", out_folder=folder / "out", threads=1)
+    return (folder / "out/index.html").read_text()
+
+
+def test_an_mr_image_is_unusual_by_what_scaling_leaves_but_not_by_its_scale(tmp_path, capsys):
+    images = [ct(seed).astype(np.float32) + 1100 for seed in range(12)]
+    images[0] *= 1000
+    images[1] /= 10
+    images[2][4, 4, 4] = 1e6
+    images[3] = np.float32(1000) * (images[3] > 230)
+    page = remarks_on(images, tmp_path)
+    assert "unusual cases: 2\n" in capsys.readouterr().out
+    assert max(page.index("<b>c2</b>"), page.index("<b>c3</b>")) < page.index("<b>c0</b>")
+    assert "relative to that of most of its voxels" in page
+    assert "few grey levels" in page
+
+
+def test_a_ct_is_unusual_by_its_range(tmp_path, capsys):
+    images = [ct(seed) * (1 if seed else 10) for seed in range(8)]
+    assert "range of values: " in remarks_on(images, tmp_path)
+    assert "unusual cases: 1\n" in capsys.readouterr().out
+
+
 def test_itks_warnings_stay_in_the_log(tmp_path, capfd):
     """As in ACDC, the sform lacks the spacing."""
     for name, array in {"images": ct(0), "masks": np.uint8(ORGAN)}.items():

@@ -12,11 +12,13 @@ from typing import NamedTuple, TypeAlias
 import numpy as np
 
 from quorum.cases.case import FolderCase
+from quorum.cases.channel_values import ChannelValues
 from quorum.cases.reading import CaseMasks, read_masks
 from quorum.core.errors import Dropped, DropReason
 from quorum.core.logs import progress
 from quorum.folders.described import FolderDescription
-from quorum.images.legend import ObjectKind
+from quorum.images.intensities import MIN_GREY_LEVELS
+from quorum.images.legend import RELATIVE, ObjectKind
 
 # ASSUME: something is unusual if at most a quarter of the cases have it, and a size if it is three
 # times above or below the median and outside Tukey's far fences (choice).
@@ -134,7 +136,26 @@ def _unusual_images(description: FolderDescription) -> _Remarks:
     yield from ((name, "a blank image") for name, width in ranges.items() if not width)
     for channel, names in description.blank_channels().items():
         yield from ((name, f"the channel {channel} is blank") for name in names)
-    yield from _outliers("range of values", ranges)
+    if any(channel.unit == RELATIVE for channel in description.legend.channels[:1]):
+        yield from _unusual_at_any_scale({name: channels[name] for name in ranges if ranges[name]})
+    else:
+        yield from _outliers("range of values", ranges)
+
+
+def _unusual_at_any_scale(channels: Mapping[str, ChannelValues]) -> _Remarks:
+    """Yield what stays unusual after each image is scaled on its own, as MR images are."""
+    # `spot_limit` is a fixed multiple of the usual values' range above the lowest.
+    peaks = {
+        name: (values.high - values.low) / (values.spot_limit - values.low)
+        for name, values in channels.items()
+    }
+    yield from _outliers("range of values, relative to that of most of its voxels", peaks)
+    few_levels = [
+        name for name, values in channels.items() if values.num_sampled_values < MIN_GREY_LEVELS
+    ]
+    with_air = [name for name, values in channels.items() if values.has_air]
+    groups = {"few grey levels, like a mask": few_levels, "negative values, like a CT": with_air}
+    yield from _rare(groups, len(channels))
 
 
 def _unusual_masks(
@@ -145,15 +166,19 @@ def _unusual_masks(
         f"no {structure}": [name for name, mask in by_case.items() if not mask.size],
         f"one of the few with {structure}": [name for name, mask in by_case.items() if mask.size],
     }
-    for remark, group in groups.items():
-        if len(group) <= _MAX_RARE_SHARE * len(names):
-            yield from ((name, remark) for name in group)
+    yield from _rare(groups, len(names))
     yield from _outliers(
         f"size of {structure}", {name: mask.size for name, mask in by_case.items()}
     )
     for name, mask in by_case.items():
         if mask.lowest_dice < _MIN_READERS_DICE:
             yield name, f"two readers of {structure} have a Dice of {mask.lowest_dice:.2f}"
+
+
+def _rare(names_by_remark: Mapping[str, Sequence[str]], num_cases: int) -> _Remarks:
+    for remark, names in names_by_remark.items():
+        if len(names) <= _MAX_RARE_SHARE * num_cases:
+            yield from ((name, remark) for name in names)
 
 
 def _outliers(quantity: str, values: Mapping[str, float]) -> _Remarks:
