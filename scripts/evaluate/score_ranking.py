@@ -27,8 +27,8 @@ from quorum.core.tables import make_table, read_table, write_table
 from quorum.inference.classes import share_of_runs_agreeing
 from quorum.learning.tasks.classification import MULTI_LABEL
 from quorum.metrics.bootstrap import Bootstrap
+from quorum.metrics.risk_coverage import compare_rankings
 from quorum.results.evaluation.comparison import central_clicks
-from quorum.results.evaluation.ranking import compare_rankings
 from quorum.results.prediction.prediction_files import Predictions
 from quorum.results.prediction.quality import (
     ensemble_digest,

@@ -38,7 +38,7 @@ from quorum.learning.tasks.segmentation.calibration import (
 from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.task import create_task
 from quorum.metrics.bootstrap import Bootstrap
-from quorum.results.evaluation.ranking import compare_rankings
+from quorum.metrics.risk_coverage import compare_rankings
 from quorum.results.prediction.describing import describe_runs
 from quorum.results.prediction.ensembles import load_ensembles
 from quorum.results.prediction.quality import ensemble_digest

@@ -13,7 +13,7 @@ from quorum.core.tables import read_table, write_table
 from quorum.learning.tasks.detection.calibration import DetectionCalibration
 from quorum.metrics.bootstrap import Bootstrap
 from quorum.metrics.ranks import risk_coverage_curve
-from quorum.results.evaluation.ranking import compare_rankings, describe_ranking
+from quorum.metrics.risk_coverage import compare_rankings, describe_ranking
 from quorum.results.prediction.quality import f1_between_runs
 from scripts.evaluate.score_ranking import score_ranking
 

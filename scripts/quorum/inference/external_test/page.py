@@ -39,6 +39,7 @@ from quorum.core.terminal import printable
 from quorum.inference.batch import FAILED, TOO_LARGE
 from quorum.inference.description import describe_scales
 from quorum.inference.diagnostic_measures import ALL_CLASSES
+from quorum.inference.external_test import check_first
 from quorum.inference.external_test.scoring import (
     CLASS_SCORES,
     LESION_COUNTS,
@@ -200,6 +201,10 @@ class ExternalTestPage(ReviewPage):
     def _heat_maps(self) -> pd.DataFrame | None:
         return heat_map_scores(self.cases)
 
+    @functools.cached_property
+    def _check_first(self) -> str:
+        return check_first.describe_check_first(self.cases, self._criteria.bootstrap)
+
     def console_lines(self) -> list[str]:
         """Return a sentence and a table of the main measures for each model, after `write`."""
         lines = [f"warning: {printable(warning)}" for warning in self._poor_models()]
@@ -231,6 +236,8 @@ class ExternalTestPage(ReviewPage):
         else:
             for structure, verdict in self._verdicts.items():
                 lines += ["", f"Fifth-reader test of {structure}:", *verdict.lines()]
+        if self._check_first:
+            lines += ["", f"{check_first.QUESTION} {self._check_first}"]
         if self._heat_maps is not None:
             sentence = "The heat maps were compared with the masks (95 % CI)"
             lines += ["", *result_lines(sentence, format_heat_map_scores(self._heat_maps))]
@@ -270,6 +277,7 @@ class ExternalTestPage(ReviewPage):
             ),
             *self._measurement_sections(measurements),
             self._lesions_section(names),
+            PageSection(check_first.QUESTION, [self._check_first] if self._check_first else []),
             self._heat_maps_section(),
             self._thresholds_section(),
             self._cases_section(names),

@@ -21,7 +21,7 @@ from quorum.inference.diagnostic_measures import with_own_counts
 from quorum.learning.tasks.classification import ClassificationConfig
 from quorum.learning.training.records import load_record
 from quorum.learning.training.run_spec import RunSpec
-from quorum.results.evaluation.ranking import describe_ranking
+from quorum.metrics.risk_coverage import describe_ranking
 from quorum.results.prediction.ensembles import (
     Ensemble,
     is_for_own_cubes,

@@ -1,6 +1,6 @@
 """The expected quality of an ensemble's result: how well its runs agree, from 0 to 1.
 
-New images are ranked by it, and `quorum.results.evaluation.ranking` measures how well that works.
+New images are ranked by it, and `quorum.metrics.risk_coverage` measures how well that works.
 """
 
 import itertools

@@ -4,9 +4,9 @@ import numpy as np
 import pandas as pd
 
 from quorum.metrics.ranks import risk_coverage_curve
+from quorum.metrics.risk_coverage import confidence_by_ranking, describe_ranking
 from quorum.pages import charts
 from quorum.pages.figures import RenderedChart
-from quorum.results.evaluation.ranking import confidence_by_ranking, describe_ranking
 from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section
 

@@ -69,7 +69,7 @@ def describe_ranking(rankings: pd.DataFrame) -> str:
     """Return in a few sentences whether the ranking works, from one experiment's `rankings`."""
     rows = rankings.set_index("ranking")
     row = rows.loc[AGREEMENT]
-    cases = f"{row['num_cases']} test cases that none of the models learned from"
+    cases = f"{row['num_cases']:.0f} test cases that none of the models learned from"
     if row["num_patients"] < MIN_PATIENTS:
         return f"The ranking can't be judged: the test set has fewer than {MIN_PATIENTS} patients."
     if row["num_worst"] == 0:
@@ -78,9 +78,9 @@ def describe_ranking(rankings: pd.DataFrame) -> str:
     areas = " and ".join(f"{rows.loc[name, 'aurc']:.3f} by {name}" for name in others)
     return (
         f"{_verdict(rows)} On {cases}, its area under the risk-coverage curve (AURC, lower is "
-        f"better) is {row['aurc']:.3f}, compared with {areas}. The {row['num_checked']} least "
+        f"better) is {row['aurc']:.3f}, compared with {areas}. The {row['num_checked']:.0f} least "
         f"confident cases included {round(row['num_worst_found'], 1):g} of the worst "
-        f"{row['num_worst']}."
+        f"{row['num_worst']:.0f}."
     )
 
 
