@@ -55,6 +55,7 @@ def import_masks(
     masks: Path,
     listed: Path,
     description: Path | None = None,
+    statement: Path | None = None,
     splits: Path,
     shards: list[Path],
     frozen_plan: Path | None = None,
@@ -73,6 +74,7 @@ def import_masks(
             nnU-Net's `fold_0/validation` works too.
         listed: Table `listed_samples`, for the cases' names.
         description: The JSON file of list_samples; by default, the one beside `listed`.
+        statement: Its statement of your own folder. Without it, the folder's quorum.yaml is read.
         splits: Table `splits`.
         shards: The samples, from make_samples.
         frozen_plan: The file of freeze_plan. The test set needs it.
@@ -139,7 +141,7 @@ def import_masks(
         for index, case in zip(scored, names, strict=True)
     }
     source = read_description(description or listed.with_name("description.json")).source
-    model = _open_model(name, file_of, samples, source, masks)
+    model = _open_model(name, file_of, samples, masks, source, statement)
     with (
         atomic_file(out_predictions) as temporary,
         PredictionsWriter(temporary, attributes, samples, scored) as writer,
@@ -167,14 +169,19 @@ def _exported_names(table: Path, samples: SampleSet) -> dict[str, str]:
 
 
 def _open_model(
-    name: str, files: Mapping[int, MaskFile], samples: SampleSet, source: SourceConfig, masks: Path
+    name: str,
+    files: Mapping[int, MaskFile],
+    samples: SampleSet,
+    masks: Path,
+    source: SourceConfig,
+    statement: Path | None,
 ) -> ExternalMasks:
     """Apply the settings of the user's folder or, for another data set, of the masks' folder."""
-    folder, overrides = masks, None
+    folder, stated = masks, None
     if isinstance(source, FolderSource):
-        folder, overrides = source.require_root(), source
+        folder, stated = source.require_root(), source.stated_settings(statement)
     try:
-        return ExternalMasks(name, masks, files, samples, folder, overrides)
+        return ExternalMasks(name, masks, files, samples, stated)
     except OpenQuestionError as question:
         raise InputError(question.what, question.expected, f"{question.fix} {folder}") from None
 

@@ -26,7 +26,6 @@ from quorum.core.command_line import run_step
 import pandas as pd
 import yaml
 
-from quorum.cases.settings import read_settings
 from quorum.cases.shortcut_baseline import SHORTCUT_ADVICE
 from quorum.core.files import write_text
 from quorum.core.logs import LOG, progress
@@ -53,6 +52,7 @@ def check_samples(
     listed: Path,
     left_out: Path,
     description: Path,
+    statement: Path | None = None,
     splits: Path | None = None,
     shards: list[Path],
     samples: list[Path],
@@ -81,6 +81,7 @@ def check_samples(
         listed: Table `listed_samples` of list_samples.
         left_out: Its table `dropped_samples`.
         description: Its description of the data set.
+        statement: Its statement of your own folder. Without it, the folder's quorum.yaml is read.
         splits: Table `splits`, if the study has one.
         shards: The HDF5 files of make_samples.
         samples: Their tables `samples`.
@@ -128,7 +129,8 @@ def check_samples(
             assigned = sample_table.merge(split_table, on="patient_id").set_index("sample_id")
             part_of = assigned["part"].to_dict()
             groups = checks.duplicates_in_several_parts(checker.image_hashes, part_of)
-            are_kept = keeps_duplicates or bool(groups and _allows_duplicates(described.source))
+            are_allowed = bool(groups) and _allows_duplicates(described.source, statement)
+            are_kept = keeps_duplicates or are_allowed
             results.append(checks.check_duplicates(groups, part_of, are_kept=are_kept))
             duplicate_rows = [] if are_kept else _duplicate_rows(groups, assigned["patient_id"])
 
@@ -178,11 +180,11 @@ def _check_split(splits: pd.DataFrame, listed: pd.DataFrame) -> list[DataCheck]:
     return results
 
 
-def _allows_duplicates(source: SourceConfig) -> bool:
+def _allows_duplicates(source: SourceConfig, statement: Path | None) -> bool:
     """Return whether a folder says `joins_copies: false`, in the study or in its quorum.yaml."""
     if not isinstance(source, FolderSource):
         return False
-    return read_settings(source.require_root(), source).joins_copies is False
+    return source.stated_settings(statement).joins_copies is False
 
 
 def _duplicate_rows(groups: Sequence[Sequence[str]], patient_ids: pd.Series) -> list[Row]:

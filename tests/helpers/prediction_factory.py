@@ -84,7 +84,7 @@ def read_masks(path: Path) -> np.ndarray:
 def read_external(path: Path, samples: SampleSet, index: int, **more) -> LabelMap:
     """Return a sample's masks as import_masks reads them; `more` is for `MaskFile`."""
     files = {index: MaskFile(mask_sources(path), **more)}
-    return ExternalMasks("mine", path.parent, files, samples, path.parent).of_sample(index)
+    return ExternalMasks("mine", path.parent, files, samples).of_sample(index)
 
 
 def blank_samples(

@@ -104,6 +104,7 @@ def list_data_set(
         out_dropped=folder / "left_out.csv",
         out_description=folder / "description.json",
         out_names=folder / "names.csv",
+        out_statement=folder / "statement.json",
         source=DATASETS.parse(source),
         config=SamplesConfig(spacing_mm=spacing_mm, shape_vox=None),
     )
@@ -173,6 +174,7 @@ def make_data_set(
         listed=listed,
         left_out=folder / "left_out.csv",
         description=description,
+        statement=folder / "statement.json",
         splits=split_table,
         shards=shards,
         samples=[paths["out_samples"] for paths in outputs],

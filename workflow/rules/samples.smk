@@ -82,6 +82,7 @@ rule check_samples:
         listed=rules.list_samples.output.samples,
         left_out=rules.list_samples.output.dropped,
         description=rules.list_samples.output.description,
+        statement=branch(SOURCE.kind == "folder", rules.list_samples.output.statement),
         splits=branch(CONFIG.uses_folds, "<results>/split_patients/splits.csv"),
         shards=SHARD_FILES,
         samples=DATA.all_shards("<results>/make_samples/{shard}.samples.csv"),

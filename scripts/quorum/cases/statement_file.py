@@ -3,6 +3,7 @@
 import dataclasses
 import json
 from collections.abc import Iterable
+from contextlib import AbstractContextManager
 from dataclasses import replace
 from pathlib import Path
 
@@ -49,12 +50,7 @@ def read_statement(path: Path) -> StatedDataSet:
     Raises:
         InputError: If the file is missing or damaged.
     """
-    with reading(
-        path,
-        "the JSON file in which Quorum states the cases of your data folder",
-        "delete that file, and run your training command again, which writes it anew",
-        (OSError, *MALFORMED),
-    ):
+    with _reading_statement(path):
         content = json.loads(path.read_bytes())
         legend = TypeAdapter(Legend).validate_python(content["legend"])
         to_cases = TypeAdapter(tuple[FolderCase, ...]).validate_python
@@ -72,6 +68,21 @@ def read_statement(path: Path) -> StatedDataSet:
             settings=FolderSettings.parse(content["settings"], str(path)),
             is_private=content["is_private"],
         )
+
+
+def read_stated_settings(path: Path) -> FolderSettings:
+    """Do `read_statement` for only the settings, which is quick however many cases there are."""
+    with _reading_statement(path):
+        return FolderSettings.parse(json.loads(path.read_bytes())["settings"], str(path))
+
+
+def _reading_statement(path: Path) -> AbstractContextManager[None]:
+    return reading(
+        path,
+        "the JSON file in which Quorum states the cases of your data folder",
+        "delete that file, and run your training command again, which writes it anew",
+        (OSError, *MALFORMED),
+    )
 
 
 def _json(value: object) -> str:

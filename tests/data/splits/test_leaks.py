@@ -2,6 +2,7 @@
 
 import pandas as pd
 import pytest
+import sample_steps
 from labelled_folders import ORGAN, SLICE, photo, save
 from sample_steps import make_data_set
 
@@ -50,6 +51,13 @@ def test_the_training_copies_are_left_out_and_nobody_moves(tmp_path, fold, train
     assert patients(2, "fold0", "fold1") == "cdef"
 
 
-def test_a_folder_can_ask_to_keep_them(tmp_path):
+def test_a_folder_can_ask_to_keep_them_and_its_statement_says_so(tmp_path, monkeypatch):
+    list_data_set = sample_steps.list_data_set
+
+    def list_and_remove_the_settings(*args, **source):
+        list_data_set(*args, **source)
+        (tmp_path / "data/quorum.yaml").unlink()
+
+    monkeypatch.setattr(sample_steps, "list_data_set", list_and_remove_the_settings)
     _, splits, duplicates = check(tmp_path, "joins_copies: false")
     assert read_run_splits(splits, duplicates, 0).equals(read_table(splits, "splits"))

@@ -231,6 +231,18 @@ def test_a_perfect_model_stays_perfect_with_any_labels(tmp_path, settings, predi
     assert np.array_equal(imported(tmp_path, folder).masks("c0"), samples.readers(0))
 
 
+def test_a_models_labels_mean_what_the_studys_statement_says(tmp_path):
+    save_pairs(tmp_path / "data", [SWAPPED_LABELS] * 2)
+    settings = tmp_path / "data/quorum.yaml"
+    settings.write_text("structures: {a: 7, b: 3}\nstructures_of: {mine: {a: 70, b: 30}}")
+    samples = make_single_shard(tmp_path, kind="folder", root=tmp_path / "data")
+    settings.write_text("structures_of: {mine: {a: 30, b: 70}}\nno such: setting")
+    folder = tmp_path / split(tmp_path, num_folds=2)["c0"]
+    save(folder / "c0.nii.gz", 10 * SWAPPED_LABELS)
+    predictions = imported(tmp_path, folder, statement=tmp_path / "statement.json")
+    assert np.array_equal(predictions.masks("c0"), samples.readers(0))
+
+
 @pytest.mark.parametrize(
     "settings",
     [

@@ -39,6 +39,7 @@ rule import_masks:
         rules.accept_samples.output.accepted,
         listed=rules.list_samples.output.samples,
         description=rules.list_samples.output.description,
+        statement=branch(SOURCE.kind == "folder", rules.list_samples.output.statement),
         splits=rules.split_patients.output.splits,
         shards=SHARD_FILES,
         frozen_plan=RUNS.frozen_plan,

@@ -123,8 +123,8 @@ class ExternalMasks:
         folder: Where its files are.
         files: By the index of their sample.
         samples: A study's samples.
-        root: The folder whose `structures_of` and `scale_of` say how it differs from the readers.
-        settings: What overrides that folder's quorum.yaml.
+        settings: Their `structures_of` and `scale_of` say how it differs from the readers. They
+            override any quorum.yaml in its folder.
 
     Raises:
         InputError: If a mask is unusable or missing, or it is unclear what a label means.
@@ -136,7 +136,6 @@ class ExternalMasks:
         folder: Path,
         files: Mapping[int, MaskFile],
         samples: SampleSet,
-        root: Path,
         settings: FolderSettings | None = None,
     ) -> None:
         self._name = name
@@ -153,7 +152,7 @@ class ExternalMasks:
             references=self._references,
             place=lambda case: self._placed(case).masks(),
         )
-        self._cases = {case.name: case for case in state(root, purpose, settings).cases}
+        self._cases = {case.name: case for case in state(folder, purpose, settings).cases}
 
     def of_sample(self, index: int) -> LabelMap:
         """Return a sample's masks of all structures, on the grid of its `native_masks`.

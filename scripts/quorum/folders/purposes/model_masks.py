@@ -19,8 +19,6 @@ from quorum.images.mask import Mask
 class ForModelMasks:
     """A model's masks, whose labels and names are read as by `quorum compare`.
 
-    The door is given the folder whose `structures_of` and `scale_of` apply.
-
     Attributes:
         name: The model's.
         folder: Where its files are.

@@ -8,7 +8,7 @@ from pathlib import Path
 from snakemake.io import ancient
 from snakemake.iocontainers import Wildcards
 
-from quorum.cases.settings import SETTINGS_FILE, read_settings
+from quorum.cases.settings import read_settings
 from quorum.config.nnunet import NNUNET_VARIANTS
 from quorum.config.training import NAMED_FILES, TrainingConfig
 from quorum.core.content_digests import content_digest
@@ -363,10 +363,8 @@ class RunInputs:
         return folder
 
     def masks_digest(self, wildcards: Wildcards) -> str:
-        """Return a digest of a `mask_folder`, and of the file that may say how to read it."""
-        root = self._config.source.root_folder
-        settings = root.glob(SETTINGS_FILE) if root else []
-        return content_digest([self.mask_folder(wildcards), *settings])
+        """Return a digest of a `mask_folder`."""
+        return content_digest([self.mask_folder(wildcards)])
 
     def frozen_plan(self, wildcards: Wildcards) -> Paths:
         """Return the frozen analysis plan if the run is "ensemble", which sees the test set."""

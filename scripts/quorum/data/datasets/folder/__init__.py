@@ -122,6 +122,14 @@ class FolderSource(FolderSettings, CaseSource):
         """The folder's cases. All of its files are read for them."""
         return self._state(threads=1)
 
+    def stated_settings(self, statement: Path | None) -> FolderSettings:
+        """Return the settings in a study's statement or, outside a study, those of the folder."""
+        from quorum.cases.statement_file import read_stated_settings
+
+        if statement:
+            return read_stated_settings(statement)
+        return read_settings(self.require_root(), self)
+
     def check_samples(self, samples: SamplesConfig) -> None:
         """Refuse `cubes` without a cube's grid, and a cube's size without `cubes`."""
         if self.cubes:
