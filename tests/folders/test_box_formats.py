@@ -16,6 +16,7 @@ from quorum.cases.settings import FolderSettings
 from quorum.core.errors import InputError
 from quorum.folders.description import describe_folder
 from quorum.folders.file_table import to_csv
+from quorum.folders.model_objects import find_boxes
 from quorum.folders.summary import final_rows, summarize, to_yaml
 
 # In images of 40 x 36 pixels: the class, xmin, ymin, xmax and ymax.
@@ -701,3 +702,66 @@ def test_yolos_class_names_survive_other_editors(tmp_path, line_end, encoding):
     text = line_end.join(["nc: 2", "names:", "  0: mass", "  1: cyst"])
     (tmp_path / "data.yaml").write_bytes(text.encode(encoding))
     assert boxes_of(describe(tmp_path)) == TRUTH
+
+
+SPELLINGS = {"P1": "p1", "p002": "p2", "P-3": "p3"}
+MISSPELLED = dict(zip(SPELLINGS, TRUTH.values(), strict=True))
+RESPELLED = dict(zip(SPELLINGS.values(), TRUTH.values(), strict=True))
+
+
+def save_numbered(folder, names=tuple(RESPELLED)):
+    for number, name in enumerate(names):
+        save(folder / f"{name}.png", photo(number))
+
+
+@pytest.mark.parametrize("write_boxes", [as_voc, as_yolo, as_coco])
+def test_boxes_and_lists_of_parts_may_spell_their_images_differently(tmp_path, write_boxes):
+    save_numbered(tmp_path / "images")
+    write_boxes(tmp_path, MISSPELLED)
+    write(tmp_path / "test.txt", "images/P02.png")
+    description = describe(tmp_path)
+    assert boxes_of(description) == RESPELLED
+    assert [case.name for case in description.cases if case.published_part == "test"] == ["p2"]
+    assert "warning" not in summary(description)
+
+
+@pytest.mark.parametrize("write_boxes", [as_voc, as_yolo, as_coco])
+def test_an_exact_name_wins_and_an_ambiguous_one_finds_no_image(tmp_path, write_boxes):
+    save_numbered(tmp_path / "images", ["p1", "p2", "p02", "p3"])
+    write_boxes(tmp_path, {"p1": [CYST], "p01": [MASS], "p2": [MASS], "p002": [CYST], "p3": [CYST]})
+    assert boxes_of(describe_folder(tmp_path)) == {"p1": [CYST], "p2": [MASS], "p3": [CYST]}
+
+
+@pytest.mark.parametrize("write_boxes", [as_voc, as_yolo, as_coco])
+def test_a_second_reader_and_a_model_may_spell_the_images_differently(tmp_path, write_boxes):
+    save_numbered(tmp_path / "data/images")
+    for name, boxes in RESPELLED.items():
+        write_voc(tmp_path / f"data/ann/{name}.xml", boxes)
+    for name, boxes in MISSPELLED.items():
+        write_voc(tmp_path / f"data/bob/{name}.xml", boxes)
+    description = describe(tmp_path / "data")
+    assert description.readers == ("ann", "bob")
+    assert boxes_of(description, "bob") == RESPELLED
+
+    write_boxes(tmp_path / "model", MISSPELLED)
+    files = find_boxes(tmp_path / "model", description.cases)
+    found = {case: [box.name for box in file.read().boxes] for case, file in files.items()}
+    assert found == {"p1": ["cyst", "mass"], "p2": ["mass"], "p3": []}
+
+
+def test_a_patients_folder_may_be_spelled_differently(tmp_path):
+    for number, patient in enumerate(RESPELLED):
+        save(tmp_path / f"images/{patient}/slice1.png", photo(number))
+    as_coco(tmp_path, MISSPELLED)
+    coco = tmp_path / "coco.json"
+    coco.write_text(coco.read_text().replace(".png", "/Slice01.png"))
+    description = describe(tmp_path, patients_from="folder 2")
+    assert list(boxes_of(description).values()) == list(TRUTH.values())
+
+
+def test_two_sources_that_spell_a_class_differently_are_two_readers(tmp_path):
+    save_images(tmp_path / "images", "a")
+    write_voc(tmp_path / "heidelberg/a.xml", [MASS])
+    write_voc(tmp_path / "leiden/a.xml", [("Mass", *MASS[1:])])
+    description = describe(tmp_path)
+    assert (description.readers, len(description.structures)) == (("heidelberg", "leiden"), 1)

@@ -8,6 +8,7 @@ from dataclasses import replace
 from itertools import chain, combinations
 from pathlib import Path, PurePosixPath
 
+from quorum.cases.aliases import with_spellings
 from quorum.cases.outlines import CocoFile, file_of, is_yolo
 from quorum.core.errors import Dropped, InputError, reading
 from quorum.core.facts import joined
@@ -18,7 +19,8 @@ from quorum.folders.file_table import FileRow, FileTable, FolderQuery, match_pat
 from quorum.folders.files import layouts
 from quorum.folders.files.file_tree import find_masks
 from quorum.folders.files.formats import annotations, dicom, nnunet
-from quorum.folders.files.formats.annotations import ImageIndex, find_files, part_in, stem_of
+from quorum.folders.files.formats.annotations import find_files, part_in
+from quorum.folders.files.formats.image_index import ImageIndex, ImageMention, num_shared, stem_of
 from quorum.folders.files.grouping import CASE_FIELDS, RowsByCase, group_by_case
 from quorum.folders.files.layouts.name_clues import are_readers
 from quorum.folders.parsers import boxes
@@ -29,6 +31,7 @@ from quorum.folders.tables.side_columns import mentions_sides
 from quorum.folders.tables.table_join import Join
 from quorum.images.suffixes import IMAGE_SUFFIXES
 from quorum.names.files import NUMBER, PART_NAME
+from quorum.names.spellings import person_key, spelling_key
 from quorum.spreadsheets.reading import sniff_csv
 
 _VOC = re.compile(r"<annotation\b.*<bndbox>", re.DOTALL)
@@ -173,7 +176,7 @@ class AnnotatedImages:
         """
 
         def nearness(other: str) -> tuple[int, int]:
-            return annotations.num_shared(path.split("/"), other.split("/")), -other.count("/")
+            return num_shared(path.split("/"), other.split("/")), -other.count("/")
 
         best = max(map(nearness, self._yolo_declarations), default=None)
         nearest = [other for other in self._yolo_declarations if nearness(other) == best]
@@ -212,7 +215,9 @@ class AnnotatedImages:
             return {}
         paths = [path for path in self._paths if path.lower().endswith(suffix)]
         names = {name for row in self._images for name in (stem_of(row.path), row.case)}
-        named = {path for path in paths if stem_of(Path(path).stem) in names}
+        stems = {path: stem_of(Path(path).stem) for path in paths}
+        known = with_spellings({name: name for name in names}, stems.values())
+        named = {path for path, stem in stems.items() if stem in known}
         if names and signed.isdisjoint(named):
             return {}
         return {path: path for path in paths if path in signed or path in named}
@@ -302,14 +307,20 @@ class AnnotatedImages:
     def _image_of(self) -> dict[str, str | None]:
         index = ImageIndex(row.path for row in self._images if row.path not in self._mask_files)
         names = ChainMap(*self._formats.values())
-        return {path: index.find(name, file_of(path)) for path, name in names.items()}
+        mentions = [
+            ImageMention(name, file_of(path), _source_of(path)) for path, name in names.items()
+        ]
+        return dict(zip(names, index.find(mentions), strict=True))
 
     @functools.cached_property
     def _mask_files(self) -> set[str]:
         """Those of the `_images` that are masks. The only file that an annotation names isn't."""
         paths = [row.path for row in self._images if not (row.case or may_be_dicom(row.path))]
         counts = Counter(map(stem_of, paths))
-        named = (Path(name).stem for name in ChainMap(*self._formats.values()).values())
+        named = {Path(name).stem for name in ChainMap(*self._formats.values()).values()}
+        if not named <= counts.keys():
+            stem_by_name = with_spellings({stem: stem for stem in counts}, named)
+            named = {stem_by_name.get(name, name) for name in named}
         annotated = {stem for stem in named if counts[stem] == 1}
         others = (path for path in paths if stem_of(path) not in annotated)
         mask_files = set(find_masks(self._query.root, others, min_files=2))
@@ -324,14 +335,15 @@ class AnnotatedImages:
         for row in rows.values():
             if has_volumes and may_be_dicom(row.path):
                 row.case = row.case or str(PurePosixPath(row.path).parent)
-        index = ImageIndex(rows)
-        for name, part, origin in self._listed_parts(list(rows)):
-            if (image := index.find(name, origin)) and not rows[image].channel:
-                rows[image].part = part
+        if listed := list(self._listed_parts(list(rows))):
+            images = ImageIndex(rows).find([mention for mention, _ in listed])
+            for image, (_, part) in zip(images, listed, strict=True):
+                if image and not rows[image].channel:
+                    rows[image].part = part
         return group_by_case(rows.values())
 
-    def _listed_parts(self, images: Sequence[str]) -> Iterator[tuple[str, str, str]]:
-        """Yield an image's name, its part, and the file that says so. The test set comes last."""
+    def _listed_parts(self, images: Sequence[str]) -> Iterator[tuple[ImageMention, str]]:
+        """Yield each image that a file lists, with its part. The test set comes last."""
         root = self._query.root
         matches = filter(None, map(_PART_LIST.fullmatch, self._query.paths))
         lists = {match[0]: match[1].lower() for match in matches}
@@ -350,9 +362,11 @@ class AnnotatedImages:
                 "check that the file can be opened, and save it as UTF-8 text",
             ):
                 lines = read_text(root / path, _MAX_LIST_MB).splitlines()
-            yield from ((line.strip().replace("\\", "/"), part, path) for line in lines)
+            names = (line.strip().replace("\\", "/") for line in lines)
+            yield from ((ImageMention(name, path), part) for name in names)
         for end, origin in test_sets.items():
-            yield from ((image, "test", origin) for image in images if f"/{end}/" in f"/{image}")
+            in_folder = (image for image in images if f"/{end}/" in f"/{image}")
+            yield from ((ImageMention(image, origin), "test") for image in in_folder)
 
     def _masks_by_format(self, *, are_boxes: bool) -> dict[str, list[FileRow]]:
         """Return a row for each annotation. Its `case` is among the `_cases` if it has an image."""
@@ -418,7 +432,8 @@ class AnnotatedImages:
         for mask in masks:
             classes[source_of[mask.path]] |= self._classes(mask.path)
             mask.merge = True
-        classes_of = {path: classes[source] for path, source in source_of.items()}
+        keys = {source: set(map(spelling_key, names)) for source, names in classes.items()}
+        classes_of = {path: keys[source] for path, source in source_of.items()}
         rivals = [(a, b) for a, b in pairs if classes_of[a.path] & classes_of[b.path]]
         if not (rivals or are_readers(map(" ".join, classes))):
             return
@@ -444,7 +459,8 @@ class AnnotatedImages:
         folders = [folder for folder in file.parent.parts if folder not in image.parent.parts]
         name = file.stem
         if str(file) == mask.path:
-            name = name.replace(image.stem, "").replace(mask.case, "")
+            is_named_alike = person_key(name) in map(person_key, (image.stem, mask.case))
+            name = "" if is_named_alike else name.replace(image.stem, "").replace(mask.case, "")
         return re.findall(r"[^\W_]+", " ".join([*folders, name]))
 
     def _classes(self, path: str) -> set[str]:
@@ -456,6 +472,12 @@ class AnnotatedImages:
         except Dropped:
             # It is counted later, when its case is read.
             return set()
+
+
+def _source_of(annotation: str) -> str:
+    """Return an annotation's file or, if each has its own, a pattern of those in its folder."""
+    file = PurePosixPath(file_of(annotation))
+    return str(file.with_stem("*") if str(file) == annotation else file)
 
 
 def _copies(images: Sequence[FileRow], annotated: Collection[str]) -> set[str]:

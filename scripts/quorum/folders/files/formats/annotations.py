@@ -2,9 +2,9 @@
 
 import os
 import re
-from collections import ChainMap, defaultdict
+from collections import ChainMap
 from collections.abc import Iterable, Mapping, Sequence
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 from typing import NamedTuple
 
 from quorum.cases.outlines import POINT_SHAPES, CocoFile, read_coco, shape_kinds
@@ -12,8 +12,8 @@ from quorum.core.errors import InputError, reading
 from quorum.core.files import read_head
 from quorum.core.json_files import MALFORMED, read_json_object
 from quorum.folders.file_table import FolderQuery
-from quorum.folders.files.layouts.name_clues import IMAGE_FOLDER
-from quorum.names.files import PART_NAME, image_stem
+from quorum.folders.files.formats.image_index import stem_of
+from quorum.names.files import PART_NAME
 
 _NUM_OPENED_FILES = 20
 # So many files are searched for a first annotation. Most images may have none.
@@ -164,11 +164,6 @@ def _annotations_by_image(file: CocoFile) -> dict[str, object]:
     return {str(image.get("file_name")): file.boxes.get(key, []) for key, image in images}
 
 
-def stem_of(path: str) -> str:
-    """Return a file's name without the extension of an image or of DICOM, if it has one."""
-    return image_stem(Path(path)) or re.sub(r"(?i)\.(?:dcm|dicom)$", "", Path(path).name)
-
-
 def find_foreign_format(root: Path, paths: Sequence[str]) -> tuple[ForeignFormat, str] | None:
     """Return the format of some annotation files that aren't read, and one of these files."""
     for known in FOREIGN_FORMATS:
@@ -187,47 +182,6 @@ def refuse_foreign_format(query: FolderQuery) -> None:
             f"{known.fix}; or, if the folder also has ordinary mask files, say where the images "
             "and masks are, as in --images 'images/{case}.png' --masks 'masks/{case}.png'",
         )
-
-
-class ImageIndex:
-    """Finds the images that annotation files name, often by their paths on another machine."""
-
-    def __init__(self, paths: Iterable[str]) -> None:
-        self._by_stem = defaultdict(list)
-        for path in paths:
-            for key in {stem_of(path), _numbered_folders(path) + stem_of(path)}:
-                self._by_stem[key].append(PurePosixPath(path))
-
-    def find(self, name: str, annotation_path: str) -> str | None:
-        """Return the image whose path fits best; None if there is none, or two fit equally."""
-        named = PurePosixPath(name)
-        annotation = PurePosixPath(annotation_path)
-
-        def fit(image: PurePosixPath) -> tuple[int, ...]:
-            return (
-                str(image) == os.path.normpath(annotation.parent / named),
-                num_shared(image.parts[::-1], named.parts[::-1]),
-                # instances_train.json annotates the images in train.
-                any(f"_{folder}" in f"_{annotation.stem}" for folder in image.parent.parts),
-                num_shared(image.parts, annotation.parts),
-                # labels/val/1.txt annotates images/val/1.png.
-                len(set(image.parent.parts) & set(annotation.parent.parts)),
-                image.stem == annotation.stem,
-                # JPEGImages comes before Visualization.
-                bool(IMAGE_FOLDER.search(image.parent.name)),
-            )
-
-        # The first saves time if hundreds of patients each have a slice1.png.
-        nearby = _numbered_folders(f"{annotation.parent}/{name}") + named.stem
-        stems = (nearby, stem_of(name), stem_of(named.stem), annotation.stem)
-        candidates = next(filter(None, map(self._by_stem.get, stems)), [])
-        ranked = sorted(candidates, key=fit, reverse=True)
-        is_clear = len(ranked) == 1 or (len(ranked) > 1 and fit(ranked[0]) > fit(ranked[1]))
-        return str(ranked[0]) if is_clear else None
-
-
-def _numbered_folders(path: str) -> str:
-    return "".join(dict.fromkeys(re.findall(r"(?<![^/])[^/\d]*\d[^/]*/", path)))
 
 
 def part_in(path: str) -> str:
@@ -253,8 +207,3 @@ def _labelme_image(path: Path) -> str:
     except InputError:
         # Its image is found by the file's name, and its mask is reported as unusable.
         return path.name
-
-
-def num_shared(parts: Sequence[str], others: Sequence[str]) -> int:
-    """Return how many parts two paths start with alike."""
-    return len(os.path.commonprefix([list(parts), list(others)]))  # noqa: RUF071
