@@ -33,9 +33,10 @@ from scanner_files import (
     showing,
 )
 
+import quorum
 from quorum.cases.reading import grid_scan, open_scans, read_channels, read_masks
 from quorum.cases.writing import MaskWriter, NewMask
-from quorum.core.errors import InputError
+from quorum.core.errors import Dropped, InputError
 from quorum.data.datasets.folder import FolderSource
 from quorum.folders.added_reader import add_reader
 from quorum.folders.description import describe_folder
@@ -43,8 +44,9 @@ from quorum.folders.file_table import to_csv
 from quorum.folders.summary import summarize
 from quorum.images.image_files import read_image
 from quorum.images.legend import SUV, Channel, Legend
-from quorum.inference.description import ModelDescription
+from quorum.inference.description import ModelDescription, SegmenterDescription
 from quorum.inference.listing import list_images
+from quorum.inference.preparation import read_checked_image
 
 LEVELS = (1000, 2000, 3000)
 """The lowest value of each volume, by which it is recognised."""
@@ -440,6 +442,40 @@ def test_a_loop_is_classified_whole(tmp_path):
     assert description.legend.has_spacing is False
     for case, loop in zip(description.cases, loops, strict=True):
         assert np.array_equal(read_channels(case, tmp_path).values[0], loop)
+
+
+def save_calibrated_loop(path, number):
+    loop = showing(MASKS[0], 10, number).astype(np.uint8)
+    tags = examination(number) | LOOP | {"SequenceOfUltrasoundRegions": [region(0.02)]}
+    save(path, loop, NumberOfFrames=len(loop), **tags)
+
+
+def test_a_classified_loop_has_a_pixel_size_and_needs_no_distance_between_its_frames(tmp_path):
+    for number in range(4):
+        save_calibrated_loop(tmp_path / f"{'ab'[number // 2]}/c{number}.dcm", number)
+    description = describe(tmp_path)
+    assert "spacing: 0.2 x 0.2 mm (the files' headers)" in summarize(description)
+
+    model = model_of(description.legend).replace(spacing_zyx_mm=(1, 0.2, 0.2))
+    (case,) = list_images(tmp_path / "a/c0.dcm", model)
+    image = read_checked_image(case, tmp_path / "a", model)
+    assert image.original.geometry.known_spacing_mm == (None, 0.2, 0.2)
+    with pytest.raises(Dropped, match="no slice distance"):
+        read_checked_image(
+            case, tmp_path / "a", SegmenterDescription.model_construct(**vars(model))
+        )
+
+
+def test_a_loops_mask_has_no_volume_until_the_distance_of_its_frames_is_stated(tmp_path):
+    for number in range(2):
+        save_calibrated_loop(tmp_path / f"images/c{number}.dcm", number)
+    save_mask(tmp_path / "masks/c0.nii.gz", MASKS[0].astype(np.uint8))
+    with pytest.raises(InputError, match=re.escape("spacing_mm: [Z, 0.2, 0.2]")):
+        quorum.compare(tmp_path)
+    (tmp_path / "quorum.yaml").write_text("spacing_mm: [0.5, 0.2, 0.2]")
+    (row,) = quorum.compare(tmp_path).measurements.itertuples()
+    in_mm3 = row.total_size * {"mm³": 1, "ml": 1000}[row.size_unit]
+    assert in_mm3 == pytest.approx(MASKS[0].sum() * 0.5 * 0.2 * 0.2)
 
 
 def test_a_loop_is_segmented_frame_by_frame(tmp_path):

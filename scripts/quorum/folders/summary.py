@@ -410,7 +410,7 @@ def _spacing(description: FolderDescription) -> str:
     if not description.has_spacing:
         return "unknown, so lengths are in pixels"
     surveys = description.surveys.values()
-    num_axes = 3 if any(survey.shape_vox[0] > 1 for survey in surveys) else 2
+    num_axes = 3 if any(survey.has_slice_distance for survey in surveys) else 2
     spacings_mm = np.array([survey.spacing_mm[-num_axes:] for survey in surveys])
     ends = (spacings_mm.min(axis=0), spacings_mm.max(axis=0))
     texts = dict.fromkeys(" x ".join(f"{step:.3g}" for step in end) for end in ends)

@@ -38,7 +38,7 @@ from quorum.images.usable_files import read_usable_geometry
 from quorum.images.volume_files import is_nifti, warn_of_conflict
 from quorum.images.whole_series import acquired_geometry
 from quorum.inference.crops import NetworkImage
-from quorum.inference.description import ModelDescription
+from quorum.inference.description import ModelDescription, SegmenterDescription
 from quorum.inference.domain import domain_warnings
 
 # ASSUME: voxels that are 30 times larger or smaller are in another unit of length (choice).
@@ -154,7 +154,8 @@ def check_image(
     for channel, values, modality in zip_longest(case.legend.channels, original.values, modalities):
         require_same_unit(channel, ChannelValues.of(values), modality)
     _, geometry = _as_trained(original.geometry, model)
-    _require_similar_spacing(original.geometry, geometry, model)
+    _require_spacing(case, original.geometry, model)
+    _require_similar_spacing(geometry, model)
     if 1 in geometry.shape and 1 not in model.crop_vox:
         raise Dropped(
             "single slice", "the image is a single slice, but the model was trained on volumes"
@@ -216,27 +217,37 @@ def _as_trained(stored: Geometry, model: ModelDescription) -> tuple[Orientation,
     return orientation, nominal_geometry(reoriented, legend)
 
 
-def _require_similar_spacing(
-    stored: Geometry, reoriented: Geometry, model: ModelDescription
-) -> None:
-    if model.legend.has_spacing is False:
+def _require_spacing(case: FolderCase, stored: Geometry, model: ModelDescription) -> None:
+    """Raise `Dropped` if a length is unknown. Between a loop's frames, only masks need one."""
+    is_loop = bool(case.dicom_2d) and stored.has_partial_spacing
+    counts_frames = is_loop and not isinstance(model, SegmenterDescription)
+    if model.legend.has_spacing is False or counts_frames:
         return
-    trained = f"the model was trained on voxels of {model.spacing_zyx_mm} mm"
     if stored.has_partial_spacing or (model.legend.has_spacing and not stored.has_spacing):
         lacking = "slice distance" if all(stored.known_spacing_mm[1:]) else "voxel size"
         remedy = (
             f"add the line `{spacing_line(stored.known_spacing_mm)}`, with the {lacking} in mm, to "
             f"a file {SETTINGS_FILE} in the images' folder"
         )
-        raise Dropped("no spacing", f"the image's file has no {lacking}, but {trained}; {remedy}")
+        detail = f"the image's file has no {lacking}, but {_trained_voxels(model)}; {remedy}"
+        raise Dropped("no spacing", detail)
+
+
+def _require_similar_spacing(reoriented: Geometry, model: ModelDescription) -> None:
+    if model.legend.has_spacing is False:
+        return
     ratios = np.divide(reoriented.spacing_mm, model.spacing_zyx_mm)[np.greater(reoriented.shape, 1)]
     is_far_off = (np.maximum(ratios, 1 / ratios) > _MAX_SPACING_RATIO).any()
     if is_far_off or _is_in_other_unit(reoriented, model):
         raise Dropped(
             "other spacing",
-            f"the image's voxels have {reoriented.spacing_mm} mm, but {trained}; check the voxel "
-            "size in its header",
+            f"the image's voxels have {reoriented.spacing_mm} mm, but {_trained_voxels(model)}; "
+            "check the voxel size in its header",
         )
+
+
+def _trained_voxels(model: ModelDescription) -> str:
+    return f"the model was trained on voxels of {model.spacing_zyx_mm} mm"
 
 
 def _is_in_other_unit(image: Geometry, model: ModelDescription) -> bool:

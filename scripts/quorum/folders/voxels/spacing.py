@@ -17,10 +17,13 @@ def require_one_unit(surveys: Mapping[str, CaseSurvey], *, is_private: bool) -> 
 
     Raises:
         OpenQuestionError: If they aren't.
+        InputError: As `require_all_axes`, if no other case has a slice distance to offer.
     """
     unknown = [name for name, survey in surveys.items() if not survey.has_spacing]
     if 0 < len(unknown) < len(surveys):
-        known = next(survey for survey in surveys.values() if survey.has_spacing)
+        known = max(surveys.values(), key=lambda each: (each.has_slice_distance, each.has_spacing))
+        if not known.has_slice_distance:
+            require_all_axes(surveys)
         example = "" if is_private else f", such as {unknown[0]}"
         raise OpenQuestionError(
             f"{len(unknown)} of {len(surveys)} images have no spacing (voxel size) in their files, "

@@ -98,7 +98,7 @@ class CaseSurvey:
     direction: FloatArray
     """Where these axes point, as in `Geometry`."""
     has_spacing: bool
-    """Whether all of its lengths are known, from its files or from the user."""
+    """Whether all lengths that matter are known, from its files or from the user."""
     incomplete_spacing_mm: Steps | None
     """If its file leaves a length unknown: what it does state, along its own axes."""
     channels: tuple[ChannelValues, ...]
@@ -112,6 +112,13 @@ class CaseSurvey:
     """The `Geometry.conflict` of each image file that has one, by path."""
     images_in_doubt: tuple[str, ...] = ()
     """Those of these files whose geometry `is_in_doubt`."""
+    counts_frames: bool = False
+    """Whether z counts a loop's frames. Without masks it has no volumes, and needs no distance."""
+
+    @property
+    def has_slice_distance(self) -> bool:
+        """Whether it is a volume whose lengths are all known."""
+        return self.has_spacing and self.shape_vox[0] > 1 and not self.counts_frames
 
     @property
     def geometry(self) -> Geometry:
@@ -419,12 +426,15 @@ def _dicom_identity(case: FolderCase, root: Path) -> Dataset:
 def _case_survey(case: FolderCase, image: SurveyedImage, grid: CaseGrid) -> CaseSurvey:
     upright = upright_orientation(grid.geometry).apply_to_geometry(grid.as_acquired)
     in_file = grid.in_file or grid.stored
+    counts_frames = bool(case.dicom_2d) and grid.geometry.has_partial_spacing and not case.masks
+    is_complete = in_file.has_spacing or counts_frames
     return CaseSurvey(
         shape_vox=upright.shape,
         spacing_mm=upright.spacing_mm,
         direction=upright.direction,
-        has_spacing=grid.geometry.has_spacing,
-        incomplete_spacing_mm=None if in_file.has_spacing else in_file.known_spacing_mm,
+        has_spacing=grid.geometry.has_spacing or counts_frames,
+        incomplete_spacing_mm=None if is_complete else in_file.known_spacing_mm,
+        counts_frames=counts_frames,
         channels=image.channels,
         perceptual_hash=image.perceptual_hash,
         scanner=image.scanner,

@@ -63,7 +63,7 @@ def read_image_2d(path: Path) -> tuple[Array, Geometry]:
 def read_header_2d(path: Path) -> tuple[list[SliceHeader], Geometry]:
     """Return the frames and the geometry of a file or a `frame_path`, without decoding pixels.
 
-    The spacing is 1 between a loop's frames, and unknown if the header has none.
+    The distance between a loop's frames is unknown, and so is a pixel size that the header lacks.
 
     Raises:
         BadFile: If it is damaged, or is a volume.
@@ -79,9 +79,9 @@ def read_header_2d(path: Path) -> tuple[list[SliceHeader], Geometry]:
             "several frames", f"the file has {len(frames)} slices, but a 2D image should have one"
         )
     spacing_mm = np.nan_to_num(frames[0].pixel_spacing_mm, nan=1.0)
-    return frames, Geometry.regular(
-        (len(frames), *frames[0].shape), unless_placeholder((1.0, *spacing_mm))
-    )
+    z_mm, y_mm, x_mm = unless_placeholder((1.0, *spacing_mm))
+    steps_mm = (None if len(frames) > 1 else z_mm, y_mm, x_mm)
+    return frames, Geometry.regular((len(frames), *frames[0].shape), steps_mm)
 
 
 def _decode(dataset: Dataset, frames: list[SliceHeader], index: int | None) -> Array:
