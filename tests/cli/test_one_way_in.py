@@ -18,7 +18,6 @@ from quorum.cli.evaluate import evaluate
 from quorum.cli.inspect_folder import inspect_folder
 from quorum.cli.predict import predict
 from quorum.cli.register import register_images
-from quorum.core.errors import InputError
 from quorum.data.samples.listing import read_listing
 from quorum.images.legend import Channel, Legend, Structure
 from quorum.inference.description import ModelDescription
@@ -82,6 +81,12 @@ def odd(request, tmp_path, monkeypatch):
     return tmp_path / "data", random
 
 
+def areas_in_samples(folder, data):
+    samples = make_single_shard(folder, kind="folder", root=data)
+    maps = (samples.native_masks(index).consensus_map("majority") for index in range(len(samples)))
+    return dict(zip(samples.sample_id, (each.mask(0).num_voxels for each in maps), strict=True))
+
+
 def save_segmenter(path, monkeypatch):
     """Write a model that marks whatever is bright."""
     monkeypatch.setattr(
@@ -108,10 +113,7 @@ def test_every_command_reads_the_same_masks(odd, tmp_path, monkeypatch, capsys):
     inspect_folder(folder=data, out_folder=tmp_path / "inspected", max_cases=1)
     assert "cases: 7 " in capsys.readouterr().out
 
-    samples = make_single_shard(tmp_path / "study", kind="folder", root=data)
-    maps = (samples.native_masks(index).consensus_map("majority") for index in range(len(areas)))
-    in_samples = [label_map.mask(0).num_voxels for label_map in maps]
-    assert dict(zip(samples.sample_id, in_samples, strict=True)) == areas
+    assert areas_in_samples(tmp_path / "study", data) == areas
 
     measured = quorum.compare(data).measurements
     assert measured.groupby("image")["total_size"].first().to_dict() == areas
@@ -130,9 +132,7 @@ def test_every_command_reads_the_same_masks(odd, tmp_path, monkeypatch, capsys):
 @pytest.mark.slow
 @pytest.mark.parametrize("odd", [len(ENCODINGS) - 1], indirect=True)
 @pytest.mark.parametrize("kind", ["zip", "gztar"])
-def test_every_command_reads_an_archive_or_says_to_unpack_it(
-    odd, kind, tmp_path, monkeypatch, capsys
-):
+def test_every_command_reads_an_archive(odd, kind, tmp_path, monkeypatch, capsys):
     data, _ = odd
 
     def packed(path):
@@ -157,17 +157,19 @@ def test_every_command_reads_an_archive_or_says_to_unpack_it(
     assert pd.read_csv("new/structures.csv").set_index("image")["num_voxels"].to_dict() == areas
     assert quorum.load_predictor(model).predict(image).mask("square").sum() == areas["p1"]
 
-    register_images(image, image, method="rigid")
-    assert np.array_equal(Image.open("registered/warped.png"), Image.open(data / "images/p1.png"))
+    masks = packed(data / "masks")
+    models = {f"net{k}": shutil.copy(masks, f"{k}_{masks.name}") for k in range(5)}
+    scales = {"scale_of": dict.fromkeys(["reader", *models], 100)}
+    assert set(quorum.compare(archive, models=models, description=scales).pairs["dice"]) == {1}
 
-    for command in (
-        lambda: Study.from_config({"source": {"kind": "folder", "root": str(archive)}}),
-        lambda: make_single_shard(tmp_path / "study", kind="folder", root=archive),
-        lambda: quorum.compare(data, models={"net": archive}),
-        lambda: register_images(image, image, masks=(archive,)),
-    ):
-        with pytest.raises(InputError, match=f"{archive.name} is an archive"):
-            command()
+    save(tmp_path / "square.png", square(0).astype(np.uint8))
+    register_images(image, image, masks=(packed(tmp_path / "square.png"),), method="rigid")
+    assert np.array_equal(Image.open("registered/warped.png"), Image.open(data / "images/p1.png"))
+    assert np.count_nonzero(Image.open("registered/masks/square.png")) == areas["p1"]
+
+    config = Study.from_config({"source": {"kind": "folder", "root": str(archive)}}).config
+    assert config.results == Path("results/studies/data")
+    assert areas_in_samples(tmp_path / "study", config.source.root) == areas
 
 
 def test_every_command_joins_the_same_rows(odd, tmp_path):

@@ -21,7 +21,7 @@ from quorum.agreement.tables import (
     summarize,
 )
 from quorum.cases.data_set import StatedDataSet
-from quorum.cases.given_archives import refuse_archive, unpacked
+from quorum.cases.given_archives import TemporaryCopies
 from quorum.cases.settings import FolderSettings
 from quorum.core.errors import InputError
 from quorum.core.files import write_text
@@ -53,7 +53,8 @@ def compare(
         {('ann', 'bob'): 0.8, ('nnunet', 'ann'): 0.9, ('nnunet', 'bob'): 0.9}
 
     Args:
-        folder: The readers' masks, with or without images, in any layout that training takes.
+        folder: The readers' masks, with or without images, in any layout that training takes. This
+            folder and the models' may be zip or tar archives.
         out_folder: Where to write the page, the tables and the consensus; by default nowhere.
         models: By a model's name, the folder of its masks.
         ratings: A table with the columns `case`, `reader`, and one per class or rating.
@@ -78,13 +79,15 @@ def compare(
             "(--ratings)",
             "name the folder that holds the readers' masks, as in: quorum compare my_folder",
         )
+    copies = TemporaryCopies()
     purpose = ForComparison(
-        {name: Path(path) for name, path in (models or {}).items()},
+        {name: copies.of(Path(path)) for name, path in (models or {}).items()},
         Path(ratings) if ratings else None,
         Path(subgroups) if subgroups else None,
     )
-    protect(filter(None, [folder, ratings, subgroups, *purpose.model_folders.values()]))
-    folder = unpacked(Path(folder)) if folder else None
+    protect(filter(None, [folder, ratings, subgroups, *(models or {}).values()]))
+    protect(purpose.model_folders.values())
+    folder = copies.of(Path(folder)) if folder else None
     _check_folders([folder, *purpose.model_folders.values()] if folder else [], out_folder)
     overrides = FolderSettings.parse(description or {}, "the description")
 
@@ -133,7 +136,6 @@ def _find_groups(data_set: StatedDataSet) -> dict[str, dict[str, list[str]]]:
 
 def _check_folders(folders: list[Path], out_folder: str | Path | None) -> None:
     for folder in folders:
-        refuse_archive(folder)
         if not folder.is_dir():
             fix = (
                 "name the folder that contains this file"

@@ -40,6 +40,7 @@ def register_images(
 
     Args:
         fixed: The image that stays: NIfTI, NRRD, MetaImage, PNG, TIFF, JPEG, or a DICOM series.
+            It may be in a zip or tar archive, as may the other image and the masks.
         moving: The image to warp onto it.
         masks: The moving image's masks: files, or a folder of them.
         out_folder: It gets index.html, transform.h5, the image `warped`, and the folder masks.

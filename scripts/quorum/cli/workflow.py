@@ -48,7 +48,8 @@ def train(
 
     Args:
         study: One of the bundled studies, such as `nodules`. The default simulates its images.
-        data: A folder of your own images, to train on these.
+        data: A folder of your own images, to train on these. A zip or tar archive is unpacked to
+            results/unpacked, also by a dry run.
         images: A pattern of the images' paths in that folder, such as `images/{case}.png`. Repeat
             the flag for more patterns.
         masks: A pattern of the masks' paths, such as `{reader}/{case}.png`; repeatable.
@@ -75,7 +76,7 @@ def plan(
 
     Args:
         study: One of the bundled studies.
-        data: A folder of your own images.
+        data: A folder of your own images, or a zip or tar archive of one.
         snakemake_flags: The flags for Snakemake.
     """
     from quorum.jobs.estimate import estimate_run

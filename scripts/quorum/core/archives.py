@@ -55,10 +55,13 @@ class UnpackedArchive:
     Args:
         path: The archive.
         outer: The archive that it came out of, if any. They share `MAX_UNPACKED_BYTES`.
+        parent: Where to make the folder; by default among the system's temporary files.
     """
 
-    def __init__(self, path: Path, outer: UnpackedArchive | None) -> None:
-        self.folder: Path = Path(tempfile.mkdtemp(prefix="quorum-"))
+    def __init__(
+        self, path: Path, outer: UnpackedArchive | None, parent: Path | None = None
+    ) -> None:
+        self.folder: Path = Path(tempfile.mkdtemp(prefix="quorum-", dir=parent))
         weakref.finalize(self, shutil.rmtree, self.folder, ignore_errors=True)
         self._name: Path = outer._name / path.relative_to(outer.folder) if outer else path
         self._budget: _Budget = outer._budget if outer else _Budget()
@@ -116,12 +119,20 @@ def unpack(path: Path, outer: UnpackedArchive | None = None) -> UnpackedArchive:
     return _unpack_version(path, outer, path.stat().st_mtime_ns)
 
 
+def unpack_below(path: Path, parent: Path) -> UnpackedArchive:
+    """Do `unpack` anew below a folder, from where the files can be moved without a copy."""
+    return _extract(path, UnpackedArchive(path, None, parent))
+
+
 @functools.lru_cache(maxsize=_NUM_KEPT_ARCHIVES)
 def _unpack_version(
     path: Path, outer: UnpackedArchive | None, _modified_ns: int
 ) -> UnpackedArchive:
     """Unpack an archive. Its time of modification is only there to be part of the cache's key."""
-    archive = UnpackedArchive(path, outer)
+    return _extract(path, UnpackedArchive(path, outer))
+
+
+def _extract(path: Path, archive: UnpackedArchive) -> UnpackedArchive:
     fix = (
         "download the archive again; or unpack it yourself, and give Quorum the unpacked folder "
         "instead"

@@ -46,9 +46,15 @@ def state(
     Raises:
         InputError: If the files leave something open. The message has the lines that settle it.
     """
+    given = receive(location, settings, threads)
+    data_set = purpose.state(given)
+    # Links and tables may lead to files anywhere.
+    protect(given.root / name for case in data_set.all_cases for name in case.all_files())
+    return data_set
+
+
+def receive(location: Path, settings: FolderSettings | None = None, threads: int = 2) -> Given:
+    """Do only the first half of `state`, which reads no file but the quorum.yaml."""
     refuse_archive(location)
     root = location.parent if location.is_file() else location
-    data_set = purpose.state(Given(location, root, read_settings(root, settings), threads))
-    # Links and tables may lead to files anywhere.
-    protect(root / name for case in data_set.all_cases for name in case.all_files())
-    return data_set
+    return Given(location, root, read_settings(root, settings), threads)

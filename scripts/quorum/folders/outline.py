@@ -4,12 +4,13 @@ import functools
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
-from typing import NamedTuple
+from typing import NamedTuple, Self
 
 from quorum.cases.outlines import file_of
 from quorum.cases.settings import FolderSettings
 from quorum.core.errors import InputError
 from quorum.folders.description import describe_folder
+from quorum.folders.door import receive
 from quorum.folders.file_table import FileTable, FolderQuery
 from quorum.folders.files import listing
 from quorum.folders.parsers.declarations import read_declaration
@@ -41,6 +42,12 @@ class FolderOutline:
 
     root: Path
     settings: FolderSettings
+
+    @classmethod
+    def of(cls, location: Path, overrides: FolderSettings) -> Self:
+        """Take a folder and its settings as the door does."""
+        given = receive(location, overrides)
+        return cls(given.location, given.settings)
 
     @property
     def used_files(self) -> list[str]:

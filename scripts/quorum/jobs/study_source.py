@@ -3,6 +3,7 @@
 import os
 from pathlib import Path
 
+from quorum.cases.given_archives import is_packed, kept_unpacked
 from quorum.core.errors import InputError
 from quorum.core.paths import CONFIG
 from quorum.core.saved_listings import saved_for_jobs
@@ -32,6 +33,13 @@ def require_manual_files(source: SourceConfig) -> None:
         f"get the files at {entry.ask_at} ({entry.licence}) and unpack them there or, if you "
         "already have a copy, set source.root in your config to its folder",
     )
+
+
+def unpacked_root(source: SourceConfig) -> str | None:
+    """Return the folder that stands for a user's archive; None if the source isn't one."""
+    if not isinstance(source, FolderSource) or not is_packed(archive := source.require_root()):
+        return None
+    return saved_for_jobs(f"unpacked {archive}", lambda: kept_unpacked(archive).as_posix())
 
 
 def among_other_studies(defaults: Block, content: Block, source: FolderSource, name: str) -> Block:

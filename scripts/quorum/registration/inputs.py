@@ -9,7 +9,7 @@ from typing import NamedTuple
 import numpy as np
 
 from quorum.cases.case import MaskSource
-from quorum.cases.given_archives import unpacked
+from quorum.cases.given_archives import TemporaryCopies, unpacked
 from quorum.cases.grids import CaseGrid, labels_on_grid
 from quorum.cases.label_files import read_labels
 from quorum.cases.loading import load_case
@@ -102,7 +102,8 @@ def read_mask_files(locations: Sequence[Path], image: InputImage) -> list[Moving
     Raises:
         InputError: If one is missing or unusable, or doesn't lie on the image.
     """
-    cases = [state(location, ForWarping(image.grid)).cases[0] for location in locations]
+    copies = TemporaryCopies()
+    cases = [state(copies.of(each), ForWarping(image.grid)).cases[0] for each in locations]
     for file in (file for case in cases for file in case.unusable):
         with _as_mask_error(file.path):
             raise Dropped(file.reason, file.detail)

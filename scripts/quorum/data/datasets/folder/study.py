@@ -6,8 +6,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
-from quorum.cases.given_archives import refuse_archive
-from quorum.cases.settings import FolderSettings, read_settings
+from quorum.cases.settings import FolderSettings
 from quorum.config.cohort import SplitConfig
 from quorum.config.samples import MAX_SHARDS
 from quorum.core.content_digests import content_digest
@@ -49,7 +48,7 @@ def study_defaults(root: Path, folder_settings: FolderSettings, splits: SplitsFi
     Raises:
         InputError: If the roles of the folder's files are unclear.
     """
-    folder = _outline(root, folder_settings)
+    folder = FolderOutline.of(root, folder_settings)
     size = _used_files(folder).size
     # Unlike `resolve`, this keeps the name of a link.
     folder_name = plain_name(os.path.basename(os.path.abspath(root)))
@@ -83,23 +82,18 @@ def has_too_few_new_patients(
 
     These are given by their `patient_digest`. Folds that the folder itself has are always kept.
     """
-    folder = _outline(root, folder_settings)
+    folder = FolderOutline.of(root, folder_settings)
     return not folder.has_folds and _has_too_few_to_score(folder, known, is_split_given=False)
 
 
 def has_objects(root: Path, folder_settings: FolderSettings) -> bool:
     """Return whether a folder's labels are instances or boxes. No image is read."""
-    return _outline(root, folder_settings).has_objects
+    return FolderOutline.of(root, folder_settings).has_objects
 
 
 def find_used_files(root: Path, folder_settings: FolderSettings) -> UsedFiles:
     """Return the size of a folder's images and masks, and those that are elsewhere."""
-    return _used_files(_outline(root, folder_settings))
-
-
-def _outline(root: Path, folder_settings: FolderSettings) -> FolderOutline:
-    refuse_archive(root)
-    return FolderOutline(root, read_settings(root, folder_settings))
+    return _used_files(FolderOutline.of(root, folder_settings))
 
 
 def _has_too_few_to_score(
