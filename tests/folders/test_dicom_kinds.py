@@ -8,8 +8,9 @@ import highdicom
 import numpy as np
 import pydicom
 import pytest
+import SimpleITK as sitk
 from image_folders import write
-from labelled_folders import describe
+from labelled_folders import describe, made
 from labelled_folders import save as save_mask
 from pydicom import uid
 from scanner_files import (
@@ -469,7 +470,10 @@ def test_a_classified_loop_has_a_pixel_size_and_needs_no_distance_between_its_fr
 def test_a_loops_mask_has_no_volume_until_the_distance_of_its_frames_is_stated(tmp_path):
     for number in range(2):
         save_calibrated_loop(tmp_path / f"images/c{number}.dcm", number)
-    save_mask(tmp_path / "masks/c0.nii.gz", MASKS[0].astype(np.uint8))
+    # As a viewer saves it.
+    mask = sitk.GetImageFromArray(MASKS[0].astype(np.uint8))
+    mask.SetSpacing((0.2, 0.2, 1))
+    sitk.WriteImage(mask, made(tmp_path / "masks/c0.nii.gz"))
     with pytest.raises(InputError, match=re.escape("spacing_mm: [Z, 0.2, 0.2]")):
         quorum.compare(tmp_path)
     (tmp_path / "quorum.yaml").write_text("spacing_mm: [0.5, 0.2, 0.2]")
