@@ -241,7 +241,8 @@ def _is_stored_alike(path: str, geometry: Geometry, grid: CaseGrid) -> bool:
         return False
     if _has_no_position(path) or _has_no_position(grid.path):
         return True
-    if grid.in_file and _are_identical(geometry, grid.in_file):
+    # A NIfTI header rounds its numbers to 32 bits.
+    if grid.in_file and np.allclose(geometry.affine, grid.in_file.affine, rtol=1e-6, atol=1e-12):
         return True
     return _are_identical(geometry, grid.stored) or _differ_in_unit(path, geometry, grid)
 
