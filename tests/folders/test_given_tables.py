@@ -123,6 +123,8 @@ def test_the_patients_in_the_ratings_get_their_groups(tmp_path):
         ("diameter_mm", 1, False),
         ("LDH (U/l)", 1, False),
         ("TumorSize", 1, False),
+        ("heart_rate", 1, False),
+        ("Tumordurchmesser", 1, False),
         ("volume", 10_000, False),
         ("size_no", 1, True),
         ("kennung", 1, True),

@@ -87,8 +87,11 @@ _UNIT = (
 )
 # Any word of a header, such as `bmi`, `tumorsize` or `diametermm`.
 _QUANTITY = re.compile(
-    "([a-z]*(size|diameter|volume|length|width|height|depth|thickness|weight|score|density)"
+    "([a-z]*(size|diameter|volume|length|width|height|depth|thickness|weight|score|density"
+    "|durchmesser|volumen|gr(ö|oe)(ß|ss)e|gewicht)"
     "|diam|vol|radius|area|perimeter|bmi|dose|count|duration|survival|intensity|mean|median|ratio"
+    "|rate|frequency|level|value|angle|time|uptake|adc|egfr|lvef|crp|ldh|cea|ki67|bilirubin|glucose"
+    "|creatinine|ha?emoglobin|cholesterol|albumin|platelets"
     f"|fraction|distance|pressure|temperature|concentration|psa|suv(max|mean)?)({_UNIT})?"
 )
 _MIN_UNNAMED_IDS = 6
