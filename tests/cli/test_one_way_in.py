@@ -81,8 +81,8 @@ def odd(request, tmp_path, monkeypatch):
     return tmp_path / "data", random
 
 
-def areas_in_samples(folder, data):
-    samples = make_single_shard(folder, kind="folder", root=data)
+def areas_in_samples(folder, data, **settings):
+    samples = make_single_shard(folder, kind="folder", root=data, **settings)
     maps = (samples.native_masks(index).consensus_map("majority") for index in range(len(samples)))
     return dict(zip(samples.sample_id, (each.mask(0).num_voxels for each in maps), strict=True))
 
@@ -170,6 +170,38 @@ def test_every_command_reads_an_archive(odd, kind, tmp_path, monkeypatch, capsys
     config = Study.from_config({"source": {"kind": "folder", "root": str(archive)}}).config
     assert config.results == Path("results/studies/data")
     assert areas_in_samples(tmp_path / "study", config.source.root) == areas
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("odd", [0], indirect=True)
+@pytest.mark.parametrize("name", ["chosen.csv", "chosen.xlsx"])
+def test_every_command_takes_a_table_and_only_its_images(odd, name, tmp_path, monkeypatch):
+    data, _ = odd
+    areas = {f"p{number + 1}": square(number).sum() for number in (1, 2, 4)}
+    rows = pd.DataFrame(
+        {kind: [f"{kind}s/{case}.png" for case in areas] for kind in ("image", "mask")}
+    )
+    table = data / name
+    (rows.to_csv if table.suffix == ".csv" else rows.to_excel)(table, index=False)
+    (data / "others.csv").write_text("image,mask\nimages/p1.png,masks/p1.png")
+
+    inspect_folder(folder=table, out_folder=tmp_path / "inspected", max_cases=1)
+    files = pd.read_csv(tmp_path / "inspected/files.csv").query("role == 'image'")
+    assert dict(zip(files["case"], files["class"], strict=True)) == {k: GROUPS[k] for k in areas}
+
+    source = Study.from_config({"source": {"kind": "folder", "root": str(table)}}).config.source
+    assert areas_in_samples(tmp_path / "study", source.root, files=source.files) == areas
+
+    measured = quorum.compare(table).measurements
+    assert measured.groupby("image")["total_size"].first().to_dict() == areas
+
+    model = save_segmenter(tmp_path / "model.pt", monkeypatch)
+    evaluate(folder=table, models=[model], has_new_patients=True, max_cases=0, threads=1)
+    scores = pd.read_csv("external/structure_scores.csv")
+    assert scores.set_index("image")["dice"].to_dict() == dict.fromkeys(areas, 1)
+
+    predict(images=table, models=[model], out_folder=tmp_path / "new", max_cases=0, threads=1)
+    assert pd.read_csv("new/structures.csv").set_index("image")["num_voxels"].to_dict() == areas
 
 
 def test_every_command_joins_the_same_rows(odd, tmp_path):

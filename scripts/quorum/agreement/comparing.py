@@ -22,6 +22,7 @@ from quorum.agreement.tables import (
 )
 from quorum.cases.data_set import StatedDataSet
 from quorum.cases.given_archives import TemporaryCopies
+from quorum.cases.given_tables import is_table
 from quorum.cases.settings import FolderSettings
 from quorum.core.errors import InputError
 from quorum.core.files import write_text
@@ -53,8 +54,8 @@ def compare(
         {('ann', 'bob'): 0.8, ('nnunet', 'ann'): 0.9, ('nnunet', 'bob'): 0.9}
 
     Args:
-        folder: The readers' masks, with or without images, in any layout that training takes. This
-            folder and the models' may be zip or tar archives.
+        folder: The readers' masks, with or without images, in any layout that training takes. It may be
+            a table of images. This folder and the models' may be zip or tar archives.
         out_folder: Where to write the page, the tables and the consensus; by default nowhere.
         models: By a model's name, the folder of its masks.
         ratings: A table with the columns `case`, `reader`, and one per class or rating.
@@ -88,7 +89,9 @@ def compare(
     protect(filter(None, [folder, ratings, subgroups, *(models or {}).values()]))
     protect(purpose.model_folders.values())
     folder = copies.of(Path(folder)) if folder else None
-    _check_folders([folder, *purpose.model_folders.values()] if folder else [], out_folder)
+    # A table of images may lie beside the output folder, since only the files that it names count.
+    folders = [folder] if folder and not is_table(folder) else []
+    _check_folders([*folders, *purpose.model_folders.values()], out_folder)
     overrides = FolderSettings.parse(description or {}, "the description")
 
     log = io.StringIO()
@@ -142,11 +145,6 @@ def _check_folders(folders: list[Path], out_folder: str | Path | None) -> None:
                 if folder.is_file()
                 else "correct its path"
             )
-            if folder.suffix == ".csv":
-                fix = (
-                    "if this CSV has the readers' ratings, pass it as --ratings; if it lists "
-                    "bounding boxes, name the folder that contains it"
-                )
             raise InputError(f"{folder} isn't a folder", "a folder of masks", fix)
         if out_folder and Path(out_folder).resolve().is_relative_to(folder.resolve()):
             raise InputError(

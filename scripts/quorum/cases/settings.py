@@ -129,7 +129,7 @@ class FolderSettings(_FolderSettingsBase):
     Segments that match none aren't used.
     """
     files: str | None = None
-    """A table of files to use instead of patterns, as `quorum inspect` writes it."""
+    """A table instead of patterns: as `quorum inspect` writes it, or with an image per row."""
     patient: _Regex | None = None
     """Regular expression that finds the patient in a case's name; for DICOM, in a file's path.
 

@@ -62,7 +62,7 @@ def evaluate(
 
     Args:
         folder: Images with classes, masks or boxes, in any layout that training takes. It may be
-            a zip or tar archive.
+            a zip or tar archive, or a table that lists them.
         models: A study's results, copies of its model.pt, or files of quorum export onnx, which
             need no PyTorch. The patients that a model learned from are excluded.
         class_path: The class of your own network, such as `my_net.MyNet`, to allow its import.

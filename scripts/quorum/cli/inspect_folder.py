@@ -40,7 +40,7 @@ def inspect_folder(
     since they name the patients.
 
     Args:
-        folder: The images and masks: a folder, or a zip or tar archive of one.
+        folder: The images and masks: a folder, a zip or tar archive, or a table that lists them.
         out_folder: The folder for index.html, files.csv and quorum.yaml; by default in
             results/inspect.
         images: A pattern of the images' paths, such as `{part}/images/{case}.png`. Repeat the flag

@@ -68,9 +68,10 @@ def predict(
     does. A model of your own cubes segments, but doesn't detect: it needs points.
 
     Args:
-        images: A file, a folder, or a zip or tar archive: NIfTI, NRRD, MetaImage, PNG, TIFF, JPEG
-            or DICOM. Channels in separate files have the channels' names, or end in _0000, _0001
-            and so on, as in nnU-Net. Clinical data are in a CSV in the folder, as in training.
+        images: A file, a folder, a zip or tar archive, or a table that lists them: NIfTI, NRRD,
+            MetaImage, PNG, TIFF, JPEG or DICOM. Channels in separate files have the channels'
+            names, or end in _0000, _0001 and so on, as in nnU-Net. Clinical data are in a CSV in
+            the folder, as in training.
         models: Files of quorum export onnx, which need no PyTorch. Or a study's results, an
             experiment's folder in its train_model, or model.pt files.
         class_path: The class of your own network, such as `my_net.MyNet`, to allow its import.

@@ -48,8 +48,8 @@ def train(
 
     Args:
         study: One of the bundled studies, such as `nodules`. The default simulates its images.
-        data: A folder of your own images, to train on these. A zip or tar archive is unpacked to
-            results/unpacked, also by a dry run.
+        data: A folder of your own images, to train on these, or a table that lists them. A zip or
+            tar archive is unpacked to results/unpacked, also by a dry run.
         images: A pattern of the images' paths in that folder, such as `images/{case}.png`. Repeat
             the flag for more patterns.
         masks: A pattern of the masks' paths, such as `{reader}/{case}.png`; repeatable.
@@ -76,7 +76,7 @@ def plan(
 
     Args:
         study: One of the bundled studies.
-        data: A folder of your own images, or a zip or tar archive of one.
+        data: A folder of your own images, a zip or tar archive, or a table that lists them.
         snakemake_flags: The flags for Snakemake.
     """
     from quorum.jobs.estimate import estimate_run

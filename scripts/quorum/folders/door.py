@@ -5,6 +5,7 @@ from typing import NamedTuple, Protocol
 
 from quorum.cases.data_set import StatedDataSet
 from quorum.cases.given_archives import refuse_archive
+from quorum.cases.given_tables import is_table
 from quorum.cases.settings import FolderSettings, read_settings
 from quorum.core.protected_inputs import protect
 
@@ -13,16 +14,18 @@ class Given(NamedTuple):
     """What a user gives.
 
     Attributes:
-        location: A folder, an image's file, or a table.
+        location: A folder or an image's file. For a table, it is the folder that holds it.
         root: That folder, or the one that holds the file.
         settings: Its quorum.yaml, with what overrides that.
         threads: Number of cases to read at a time.
+        table: The table that was given, if any. The setting `files` then names it.
     """
 
     location: Path
     root: Path
     settings: FolderSettings
     threads: int
+    table: Path | None = None
 
 
 class Purpose(Protocol):
@@ -57,4 +60,7 @@ def receive(location: Path, settings: FolderSettings | None = None, threads: int
     """Do only the first half of `state`, which reads no file but the quorum.yaml."""
     refuse_archive(location)
     root = location.parent if location.is_file() else location
-    return Given(location, root, read_settings(root, settings), threads)
+    settings = read_settings(root, settings)
+    if is_table(location):
+        return Given(root, root, settings.replace(files=location.name), threads, table=location)
+    return Given(location, root, settings, threads)

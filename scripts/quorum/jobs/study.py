@@ -25,10 +25,10 @@ from quorum.jobs.study_checks import StudyChecks, needed_experiments
 from quorum.jobs.study_source import (
     MissingFilesError,
     among_other_studies,
+    as_folder,
     keeps_own_split,
     require_manual_files,
     shared_mirror,
-    unpacked_root,
 )
 from quorum.results.papers.paper import find_paper, paper_paths
 from quorum.study_config import PathVariables, StudyConfig
@@ -86,8 +86,8 @@ class Study:
         require_manual_files(source)
         if source.root or source.series_rule == "find_images":
             source.require_root()
-        if folder := unpacked_root(source):
-            return cls.from_config(merge(content, {"source": {"root": folder}}), name=name)
+        if folder := as_folder(source):
+            return cls.from_config(merge(content, {"source": folder}), name=name)
         defaults = source.study_defaults()
         if isinstance(source, FolderSource):
             defaults = among_other_studies(defaults, content, source, name)

@@ -4,6 +4,7 @@ import os
 from pathlib import Path
 
 from quorum.cases.given_archives import is_packed, kept_unpacked
+from quorum.cases.given_tables import is_table
 from quorum.core.errors import InputError
 from quorum.core.paths import CONFIG
 from quorum.core.saved_listings import saved_for_jobs
@@ -35,11 +36,14 @@ def require_manual_files(source: SourceConfig) -> None:
     )
 
 
-def unpacked_root(source: SourceConfig) -> str | None:
-    """Return the folder that stands for a user's archive; None if the source isn't one."""
-    if not isinstance(source, FolderSource) or not is_packed(archive := source.require_root()):
-        return None
-    return saved_for_jobs(f"unpacked {archive}", lambda: kept_unpacked(archive).as_posix())
+def as_folder(source: SourceConfig) -> Block:
+    """Return the settings that make a folder of a user's archive or table; none for other data."""
+    if not isinstance(source, FolderSource):
+        return {}
+    root = source.require_root()
+    if is_packed(root):
+        return {"root": saved_for_jobs(f"unpacked {root}", lambda: kept_unpacked(root).as_posix())}
+    return {"root": root.parent.as_posix(), "files": root.name} if is_table(root) else {}
 
 
 def among_other_studies(defaults: Block, content: Block, source: FolderSource, name: str) -> Block:

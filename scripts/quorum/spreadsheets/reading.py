@@ -185,7 +185,7 @@ def read_user_table(
         InputError: If it can't be read, or lacks a required column.
     """
     expected = f"a table with the columns {', '.join(required)}" if required else "a table"
-    sheets = _tables_in(path, encoding)
+    sheets = tables_in(path, encoding)
     if not sheets:
         what = f"the table {path} can't be read, because it is missing, empty or closed to you"
         raise InputError(what, expected, "correct its path, or save or download the file again")
@@ -214,7 +214,15 @@ def find_spreadsheets(root: Path, encoding: StatedEncoding = ONLY_UNICODE) -> li
     texts = [path for path in paths if path.suffix.lower() in (".csv", ".tsv")]
     saved = {path.stem for path in texts}
     workbooks = [path for path in paths if _is_workbook(path) and path.stem not in saved]
-    return [table for path in texts + workbooks for table in _tables_in(path, encoding)]
+    return [table for path in texts + workbooks for table in tables_in(path, encoding)]
+
+
+def tables_in(path: Path, encoding: StatedEncoding) -> Sequence[Spreadsheet]:
+    """Return a CSV file as a table, or a workbook's sheets; none if it is empty or missing."""
+    if _is_workbook(path):
+        return _worksheets(path.absolute(), path.stat().st_ctime_ns)
+    file = sniff_csv(path, encoding)
+    return [file] if file else []
 
 
 def column_name(header: str) -> str:
@@ -237,13 +245,6 @@ def sniff_csv(path: Path, encoding: StatedEncoding) -> CsvFile | None:
 
 def _is_workbook(path: Path) -> bool:
     return path.suffix.lower() == ".xlsx" and os.path.isfile(path)
-
-
-def _tables_in(path: Path, encoding: StatedEncoding) -> Sequence[Spreadsheet]:
-    if _is_workbook(path):
-        return _worksheets(path.absolute(), path.stat().st_ctime_ns)
-    file = sniff_csv(path, encoding)
-    return [file] if file else []
 
 
 def _first_rows(text: str, delimiter: str) -> list[list[str]]:

@@ -64,6 +64,12 @@ def find_roles(query: FolderQuery) -> FileTable:
         UnclearRolesError: If there are no patterns, and the folder has no ordinary layout.
         InputError: If it is missing or has no images, or a pattern matches nothing.
     """
+    if query.root.is_file():
+        raise InputError(
+            f"{query.root} is a single file",
+            "a folder of images, a table that lists them, or a zip or tar archive",
+            "give the folder that holds this file",
+        )
     if not query.root.is_dir():
         raise InputError(
             f"there is no folder {query.root}",

@@ -48,7 +48,7 @@ class ForComparison:
         ratings = read_ratings(self.ratings, encoding) if self.ratings else None
         stated = StatedDataSet(given.root, (), settings=given.settings)
         rows: dict[str, FileRow] = {}
-        if given.location != self.ratings:
+        if not self.ratings or given.table != self.ratings:
             stated, rows = self._state_masks(given)
         if ratings is not None:
             ratings = with_names_of(rows, ratings, given.root)

@@ -89,7 +89,7 @@ def cases_named(cases: Cases, cells: pd.Series, root: Path) -> dict[int, list[st
 
 
 def _join_given(cases: Cases, path: Path, table: pd.DataFrame, given: Given) -> Join:
-    if path.parent.resolve() == given.root.resolve() and given.location.is_dir():
+    if path.parent.resolve() == given.root.resolve() and not given.table:
         return find_join(cases, path.name, table, given.settings, is_given=True)
     # The setting `join_by` is about the tables in the folder.
     try:

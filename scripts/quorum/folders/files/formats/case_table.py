@@ -55,7 +55,18 @@ def list_files(query: FolderQuery) -> FileTable | None:
     if not any(find_column(file.columns, IMAGE_COLUMNS) for file in query.spreadsheets):
         return None
     files = _FileIndex(query)
-    tables = _find_tables(query, files)
+    return _list_rows(_find_tables(query, files), files, query)
+
+
+def list_chosen(sheets: Sequence[Spreadsheet], query: FolderQuery) -> FileTable | None:
+    """Do `list_files` for the sheets of a table that the user has chosen to list the images."""
+    listings = {sheet: listing for sheet in sheets if (listing := _read_listing(sheet, query))}
+    return _list_rows(listings, _FileIndex(query), query)
+
+
+def _list_rows(
+    tables: Mapping[Spreadsheet, _Listing], files: _FileIndex, query: FolderQuery
+) -> FileTable | None:
     if not tables:
         return None
     table = _join_tables({file: listing.table for file, listing in tables.items()}, files)

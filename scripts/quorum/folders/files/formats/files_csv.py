@@ -16,8 +16,9 @@ from quorum.folders.file_table import (
     Role,
     may_be_dicom,
 )
+from quorum.folders.files.formats import case_table
 from quorum.spreadsheets.columns import with_standard_names
-from quorum.spreadsheets.reading import Spreadsheet, sniff_csv
+from quorum.spreadsheets.reading import Spreadsheet, tables_in
 
 _CASE_COLUMNS = ("patient", "class", "part", "site")
 _YES = ("yes", "true", "1")
@@ -26,12 +27,30 @@ _YES = ("yes", "true", "1")
 def list_files(query: FolderQuery) -> FileTable | None:
     """Return the rows of the setting `files`, or of a CSV with the columns path and role.
 
+    That setting may also name a table with a row per image.
+
     Raises:
         InputError: If a role is unknown, or the rows of a case contradict each other.
     """
-    file = _find_table(query)
-    if file is None:
-        return None
+    if not query.settings.files:
+        file = next(filter(_lists_files, query.spreadsheets), None)
+        return _list_roles(file, query) if file else None
+    path = query.root / os.path.expanduser(query.settings.files)
+    sheets = tables_in(path, query.encoding)
+    if file := next(filter(_lists_files, sheets), None):
+        return _list_roles(file, query)
+    if table := case_table.list_chosen(sheets, query):
+        return table
+    raise InputError(
+        f"{path}, which you gave as your data or in the setting `files`, is not a table of files",
+        "a table that names one image in each row, in a column such as `image`; or one with the "
+        "columns path and role, like the files.csv that `quorum inspect` writes",
+        "give the folder that holds the table instead, as for a table of boxes; pass readers' "
+        "ratings as --ratings; or correct the line `files:` in the quorum.yaml of your data folder",
+    )
+
+
+def _list_roles(file: Spreadsheet, query: FolderQuery) -> FileTable:
     table = with_standard_names(file.read(), query.settings.patient_column)
     other_columns = [name for name in table if name not in COLUMNS]
     cells = table.reindex(columns=[*COLUMNS, *other_columns], fill_value="").to_dict("records")
@@ -72,22 +91,6 @@ def list_files(query: FolderQuery) -> FileTable | None:
             )
     has_dicom = any(row.role != "unused" and may_be_dicom(row.path) for row in rows)
     return FileTable(rows, f"your table {file.name}", has_dicom=has_dicom, listed_in=[file.name])
-
-
-def _find_table(query: FolderQuery) -> Spreadsheet | None:
-    if not query.settings.files:
-        return next(filter(_lists_files, query.spreadsheets), None)
-    path = query.root / os.path.expanduser(query.settings.files)
-    file = sniff_csv(path, query.encoding)
-    if file is None or not _lists_files(file):
-        raise InputError(
-            f"the setting `files` names {path}, which is not a table of files",
-            "a CSV that lists your images and masks in the columns path and role, like the "
-            "files.csv that `quorum inspect` writes",
-            "correct the path after `files:` in the file quorum.yaml in your data folder, or "
-            "remove that line",
-        )
-    return file
 
 
 def _lists_files(file: Spreadsheet) -> bool:
