@@ -177,13 +177,13 @@ def test_every_command_reads_an_archive(odd, kind, tmp_path, monkeypatch, capsys
 @pytest.mark.parametrize("name", ["chosen.csv", "chosen.xlsx"])
 def test_every_command_takes_a_table_and_only_its_images(odd, name, tmp_path, monkeypatch):
     data, _ = odd
-    areas = {f"p{number + 1}": square(number).sum() for number in (1, 2, 4)}
+    areas = {f"p{number + 1}": square(number).sum() for number in (0, 1, 4)}
     rows = pd.DataFrame(
         {kind: [f"{kind}s/{case}.png" for case in areas] for kind in ("image", "mask")}
     )
     table = data / name
     (rows.to_csv if table.suffix == ".csv" else rows.to_excel)(table, index=False)
-    (data / "others.csv").write_text("image,mask\nimages/p1.png,masks/p1.png")
+    (data / "others.csv").write_text("image,mask\nimages/p3.png,masks/p3.png")
 
     inspect_folder(folder=table, out_folder=tmp_path / "inspected", max_cases=1)
     files = pd.read_csv(tmp_path / "inspected/files.csv").query("role == 'image'")
@@ -202,6 +202,8 @@ def test_every_command_takes_a_table_and_only_its_images(odd, name, tmp_path, mo
 
     predict(images=table, models=[model], out_folder=tmp_path / "new", max_cases=0, threads=1)
     assert pd.read_csv("new/structures.csv").set_index("image")["num_voxels"].to_dict() == areas
+    listed = list_images(table, quorum.load_predictor(model).models[0])
+    assert [case.name for case in listed] == list(areas)
 
 
 def test_every_command_joins_the_same_rows(odd, tmp_path):

@@ -54,8 +54,8 @@ def compare(
         {('ann', 'bob'): 0.8, ('nnunet', 'ann'): 0.9, ('nnunet', 'bob'): 0.9}
 
     Args:
-        folder: The readers' masks, with or without images, in any layout that training takes. It may be
-            a table of images. This folder and the models' may be zip or tar archives.
+        folder: The readers' masks, with or without images, in any layout that training takes. It
+            may be a table of images. This folder and the models' may be zip or tar archives.
         out_folder: Where to write the page, the tables and the consensus; by default nowhere.
         models: By a model's name, the folder of its masks.
         ratings: A table with the columns `case`, `reader`, and one per class or rating.

@@ -55,8 +55,8 @@ def compare_folder(
     Nothing is trained. A single reader's masks are only measured.
 
     Args:
-        folder: The readers' masks, with or without images, in any layout that training takes. It may be
-            a table of images. This folder and the models' may be zip or tar archives.
+        folder: The readers' masks, with or without images, in any layout that training takes. It
+            may be a table of images. This folder and the models' may be zip or tar archives.
         out_folder: The folder to write. Open its index.html.
         model: `NAME=FOLDER` of a model's masks, which are named like the cases. Repeat the flag
             for more models; each is then compared with those before it.

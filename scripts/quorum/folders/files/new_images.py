@@ -42,7 +42,7 @@ _DETAIL_BY_REASON = {
 def as_described(query: FolderQuery) -> FileTable | None:
     """Return the files by the user's patterns or table. The masks that these name may be absent."""
     settings = query.settings
-    if not settings.images:
+    if settings.files or not settings.images:
         return files_csv.list_files(query)
     # This raises the error for a pattern of images that matches nothing.
     match_patterns(query, FolderSettings.with_patterns(images=settings.images))

@@ -20,7 +20,7 @@ from quorum.folders.door import Given
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery, may_be_dicom
 from quorum.folders.files import new_images
 from quorum.folders.files.formats.nnunet import CHANNEL_NUMBER
-from quorum.folders.files.listing import list_files
+from quorum.folders.files.listing import NO_ROLE, list_files
 from quorum.folders.files.model_cases import image_cases
 from quorum.folders.files.model_channels import with_known_order
 from quorum.folders.files.unreadable import exclude_unreadable
@@ -78,6 +78,8 @@ class ForPrediction:
         )
         legend = Legend(registers_channels=given.settings.register is not None)
         cases = _list_location(given.location, query, self.model)
+        if given.table:
+            cases = [case for case in cases if not case.dropped or case.dropped.reason != NO_ROLE]
         cases = [replace(case, legend=legend) for case in cases]
         if not given.settings.trusts_sform:
             cases = list(map(_without_doubtful_header, cases))

@@ -61,7 +61,23 @@ def list_files(query: FolderQuery) -> FileTable | None:
 def list_chosen(sheets: Sequence[Spreadsheet], query: FolderQuery) -> FileTable | None:
     """Do `list_files` for the sheets of a table that the user has chosen to list the images."""
     listings = {sheet: listing for sheet in sheets if (listing := _read_listing(sheet, query))}
-    return _list_rows(listings, _FileIndex(query), query)
+    files = _FileIndex(query)
+    table = _list_rows(listings, files, query)
+    if table:
+        images = {row.path for row in table.with_role("image")}
+        others = (sheet for sheet in query.spreadsheets if sheet.name not in table.listed_in)
+        unrelated = [sheet.name for sheet in others if _lists_others(sheet, images, files, query)]
+        table.listed_in = [*table.listed_in, *unrelated]
+    return table
+
+
+def _lists_others(
+    sheet: Spreadsheet, images: set[str], files: _FileIndex, query: FolderQuery
+) -> bool:
+    """Return whether a table names only other images, as test.csv does beside train.csv."""
+    listing = _read_listing(sheet, query) if find_column(sheet.columns, IMAGE_COLUMNS) else None
+    paths = set(map(files.find, listing.table["image"])) if listing else set()
+    return images.isdisjoint(paths) and any(os.path.isfile(query.root / path) for path in paths)
 
 
 def _list_rows(
