@@ -19,8 +19,9 @@ from quorum.core.walking import warn_of_unreadable
 from quorum.folders.door import Given
 from quorum.folders.file_table import FileRow, FileTable, FolderQuery, may_be_dicom
 from quorum.folders.files import new_images
+from quorum.folders.files.formats.dicom import MASK
 from quorum.folders.files.formats.nnunet import CHANNEL_NUMBER
-from quorum.folders.files.listing import NO_ROLE, list_files
+from quorum.folders.files.listing import NO_ROLE, UNSUPPORTED, list_files
 from quorum.folders.files.model_cases import image_cases
 from quorum.folders.files.model_channels import with_known_order
 from quorum.folders.files.unreadable import exclude_unreadable
@@ -79,7 +80,8 @@ class ForPrediction:
         legend = Legend(registers_channels=given.settings.register is not None)
         cases = _list_location(given.location, query, self.model)
         if given.table:
-            cases = [case for case in cases if not case.dropped or case.dropped.reason != NO_ROLE]
+            # The user has chosen some images, so the folder's other files aren't worth a word.
+            cases = [case for case in cases if not _is_skipped(case)]
         cases = [replace(case, legend=legend) for case in cases]
         if not given.settings.trusts_sform:
             cases = list(map(_without_doubtful_header, cases))
@@ -87,6 +89,10 @@ class ForPrediction:
         cases = with_points(cases, query, self.points, self.clicks_lps_mm)
         stated = StatedDataSet(given.root, (), legend=legend, settings=given.settings)
         return stated.with_cases(cases)
+
+
+def _is_skipped(case: FolderCase) -> bool:
+    return case.dropped is not None and case.dropped.reason in (NO_ROLE, MASK, UNSUPPORTED)
 
 
 def _list_location(location: Path, query: FolderQuery, model: ModelInput) -> list[FolderCase]:
