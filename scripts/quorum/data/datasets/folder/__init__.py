@@ -153,7 +153,9 @@ class FolderSource(FolderSettings, CaseSource):
 
         return saved_for_jobs(
             f"defaults {self!r}",
-            lambda: study_defaults(self.require_root(), self, self.splits_file),
+            lambda: study_defaults(
+                self.require_root(), self, self.splits_file, has_cubes=bool(self.cubes)
+            ),
         )
 
     def has_too_few_new_patients(self, known: frozenset[str]) -> bool:

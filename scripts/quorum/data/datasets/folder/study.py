@@ -38,7 +38,13 @@ class UsedFiles(NamedTuple):
     """The paths that its table names outside of it, or in its hidden folders."""
 
 
-def study_defaults(root: Path, folder_settings: FolderSettings, splits: SplitsFile | None) -> Block:
+def study_defaults(
+    root: Path,
+    folder_settings: FolderSettings,
+    splits: SplitsFile | None,
+    *,
+    has_cubes: bool = False,
+) -> Block:
     """Return default settings for a study of a folder: config/folder.yaml, and some that suit it.
 
     The results folder, the number of shards and the experiments are chosen from its files. The
@@ -69,7 +75,7 @@ def study_defaults(root: Path, folder_settings: FolderSettings, splits: SplitsFi
             not folder.may_be_sparse and _cached(_count_classified, folder) >= MIN_PATIENTS
         )
     defaults = merge(settings, load_yaml(CONFIG / "folder.yaml"))
-    if folder_settings.cubes:
+    if has_cubes:
         # This block is meant for whole images. With cubes, it would ask for a segmenter's maps.
         del defaults["explain_predictions"]
     return defaults
