@@ -122,6 +122,25 @@ def test_a_single_readers_masks_are_measured(tmp_path):
     assert "Dice" not in str(result)
 
 
+@pytest.mark.parametrize("instances", [True, False])
+def test_cells_that_the_border_cuts_are_counted_but_not_in_the_mean_size(tmp_path, instances):
+    folder = save_counts(tmp_path / "in", {"ann": [1, 1]})
+    mask = np.roll(cells(3), 2, axis=1)
+    mask[:2, 40:46] = mask[20:26, -2:] = 255
+    save(folder / "masks/ann/Zwicky0.png", mask)
+    description = INSTANCES | {"instances": instances}
+    rows = quorum.compare(folder, tmp_path / "out", description=description).measurements
+    sizes = rows[["count", "num_truncated", "total_size", "mean_size"]].astype(float).to_numpy()
+    np.testing.assert_equal(sizes, [[5, 2, 72, 16], [1, 1, 16, np.nan]])
+
+
+def test_a_blank_image_has_no_mean_intensity(tmp_path):
+    folder = save_counts(tmp_path / "in", {"ann": [2, 2]})
+    save(folder / "images/Zwicky1.png", np.zeros(SHAPE, np.uint8))
+    rows = quorum.compare(folder, tmp_path / "out", description=INSTANCES).measurements
+    assert rows["mean_intensity"].isna().tolist() == [False, True]
+
+
 def test_sizes_and_tolerances_follow_a_microscopes_scale(tmp_path):
     for reader, start in (("ann", 10), ("bob", 20)):
         mask = np.zeros((64, 64), np.uint8)

@@ -25,8 +25,14 @@ from quorum.folders.masks import channels
 from quorum.folders.voxels.survey import (
     CaseSurvey,
 )
+from quorum.images.blank_channels import EMPTY_CHANNEL
 from quorum.images.duplicates import find_duplicates
 from quorum.images.legend import COLOURS, Channel, Legend, Structure
+
+# ASSUME: a channel that half of the cases lack is optional, and a model learns to do without it. So
+# is a colour that a tenth lack, such as the stain in negative controls (choice).
+_OPTIONAL_CHANNEL_SHARE = 0.5
+_OPTIONAL_COLOUR_SHARE = 0.1
 
 _DISPUTED = DropReason(
     "conflicting duplicates", "a duplicate of its image has another label or mask"
@@ -77,14 +83,19 @@ class FolderDescription:
         return self.legend.channels
 
     def blank_channels(self) -> dict[str, list[str]]:
-        """Return the cases in which one of several channels is constant, by the channel's name."""
+        """Return the cases that lack a channel which most have, by the channel's name."""
         cases_of = defaultdict(list)
         for case in self.cases:
             surveyed = self.surveys[case.name].channels
             for channel, values in zip(self.channels, surveyed, strict=False):
-                if values.low == values.high and len(surveyed) > 1 and channel.name not in COLOURS:
+                if values.low == values.high and len(surveyed) > 1:
                     cases_of[channel.name].append(case.name)
-        return cases_of
+        return {
+            name: cases
+            for name, cases in cases_of.items()
+            if len(cases) / len(self.cases)
+            < (_OPTIONAL_COLOUR_SHARE if name in COLOURS else _OPTIONAL_CHANNEL_SHARE)
+        }
 
     @property
     def structures(self) -> tuple[Structure, ...]:
@@ -152,7 +163,7 @@ class FolderDescription:
 
     @functools.cached_property
     def left_out(self) -> dict[str, DropReason]:
-        """The usable cases that a study leaves out, by name: they would leak, or are disputed."""
+        """The usable cases that a study leaves out, by name: leaks, disputes, empty channels."""
         group_of = self.duplicate_groups
         leaks = find_leaks(
             [
@@ -161,7 +172,13 @@ class FolderDescription:
             ]
         )
         undisputed = self.without_disputes(self.cases)
-        return leaks | {case.name: case.dropped for case in undisputed if case.dropped}
+        disputed = {case.name: case.dropped for case in undisputed if case.dropped}
+        incomplete = {
+            name: DropReason(EMPTY_CHANNEL, f"its channel {channel} has one value everywhere")
+            for channel, names in self.blank_channels().items()
+            for name in names
+        }
+        return leaks | disputed | incomplete
 
     def without_disputes(self, cases: Sequence[FolderCase]) -> list[FolderCase]:
         """Return some of its cases without the labels that a duplicate contradicts.

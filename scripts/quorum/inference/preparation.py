@@ -37,6 +37,7 @@ from quorum.images.suffixes import IMAGE_SUFFIXES, RASTER_SUFFIXES
 from quorum.images.usable_files import read_usable_geometry
 from quorum.images.volume_files import is_nifti, warn_of_conflict
 from quorum.images.whole_series import acquired_geometry
+from quorum.inference.blank_images import require_content
 from quorum.inference.crops import NetworkImage
 from quorum.inference.description import ModelDescription, SegmenterDescription
 from quorum.inference.domain import domain_warnings
@@ -137,7 +138,7 @@ def check_image(
     """Return the image of a case from `with_channels`, if it suits a model.
 
     Raises:
-        Dropped: If it has other channels, units or scale than in training.
+        Dropped: If it is blank, or has other channels, units or scale than in training.
     """
     if model.num_channels == 1 and (original.values[1:] == original.values[0]).all():
         # A greyscale image that was saved in colour.
@@ -160,6 +161,7 @@ def check_image(
         raise Dropped(
             "single slice", "the image is a single slice, but the model was trained on volumes"
         )
+    require_content(original, model)
     return CheckedImage(case, original, grid_scan(case, scans))
 
 

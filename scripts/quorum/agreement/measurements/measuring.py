@@ -1,8 +1,9 @@
 """Measure the masks of one image."""
 
+import functools
 import math
 import statistics
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 import numpy as np
@@ -13,8 +14,9 @@ from quorum.agreement.objects import CaseObjects
 from quorum.cases.reading import CaseImage
 from quorum.core.arrays import BoolArray
 from quorum.core.tables import Row, round_significant
+from quorum.images.blank_channels import find_blank_channels
 from quorum.images.geometry import Geometry
-from quorum.images.legend import RELATIVE, Legend, ObjectKind
+from quorum.images.legend import COLOURS, RELATIVE, Legend, ObjectKind
 from quorum.images.lesions import find_lesions
 from quorum.images.mask import Mask
 from quorum.images.settings import MIN_LESION, MinLesionSize
@@ -62,23 +64,33 @@ class ImageMeasurer:
         """Measure a plain mask. Its objects are its connected components, without specks."""
         mask = covered_part(mask, self.coverage)
         lesions, specks = find_lesions(mask, self.geometry.spacing_mm, self.min_lesion)
-        return self._measure(mask, lesions) | {"num_specks": len(specks)}
+        return self._measure(mask, lesions, self._whole(lesions)) | {"num_specks": len(specks)}
 
-    def of_objects(self, objects: Sequence[Mask], kind: ObjectKind) -> Row:
-        """Measure instances, whatever their size. Boxes are only counted."""
+    def of_objects(
+        self, objects: Sequence[Mask], kind: ObjectKind, cut_off: Collection[int] = ()
+    ) -> Row:
+        """Measure instances, whatever their size. Boxes are only counted.
+
+        `cut_off` has the indices of those that are truncated by something else than the image.
+        """
+        whole = self._whole(each for index, each in enumerate(objects) if index not in cut_off)
         if kind == "boxes":
-            return {"count": len(objects)}
-        return self._measure(Mask.merge(self.geometry.shape, objects), objects)
+            return _counts(objects, whole)
+        return self._measure(Mask.merge(self.geometry.shape, objects), objects, whole)
 
-    def _measure(self, union: Mask, objects: Sequence[Mask]) -> Row:
+    def _whole(self, objects: Iterable[Mask]) -> list[Mask]:
+        """Return the objects that touch neither the image's border nor a gap in it."""
+        coverage = self.image.coverage if self.image else np.broadcast_to(True, self.geometry.shape)
+        return [each for each in objects if not each.is_truncated(coverage)]
+
+    def _measure(self, union: Mask, objects: Sequence[Mask], whole: Sequence[Mask]) -> Row:
         voxel_size, unit = self._voxel_size()
-        row: Row = {
-            "count": len(objects),
+        row = _counts(objects, whole) | {
             "total_size": round_significant(union.num_voxels * voxel_size),
             "size_unit": unit,
         }
-        if objects:
-            mean_vox = statistics.fmean(each.num_voxels for each in objects)
+        if whole:
+            mean_vox = statistics.fmean(each.num_voxels for each in whole)
             row["mean_size"] = round_significant(mean_vox * voxel_size)
         return row | (self._intensities(self.image, union) if self.image else {})
 
@@ -94,6 +106,10 @@ class ImageMeasurer:
             return math.prod(sides_mm * UM_PER_MM), f"µm{power}"
         return math.prod(sides_mm), f"mm{power}"
 
+    @functools.cached_property
+    def _are_blank(self) -> list[bool]:
+        return find_blank_channels(self.image.values, self.image.coverage) if self.image else []
+
     def _intensities(self, image: CaseImage, mask: Mask) -> Row:
         channels = self.legend.channels_or_numbered(len(image.values), RELATIVE)
         is_measured = mask.inside & image.coverage[mask.box]
@@ -102,12 +118,15 @@ class ImageMeasurer:
         units = [channel.unit for channel in channels]
         row: Row = {"intensity_unit": units[0] if len(set(units)) == 1 else "; ".join(units)}
         num_suv = sum(channel.is_suv for channel in channels)
-        for channel, inside in zip(channels, values, strict=False):
+        for channel, inside, is_blank in zip(channels, values, self._are_blank, strict=False):
+            # In a colour image, 0 everywhere is a measurement: that of a stain that is absent.
+            is_absent_stain = channel.name in COLOURS and not all(self._are_blank)
+            has_values = inside.size and (is_absent_stain or not is_blank)
             suffix = f"_{channel.name}" if len(channels) > 1 else ""
-            mean = inside.mean(dtype=np.float64) if inside.size else math.nan
+            mean = inside.mean(dtype=np.float64) if has_values else math.nan
             row[f"mean_intensity{suffix}"] = round_significant(mean)
             if channel.is_suv:
-                highest = inside.max() if inside.size else math.nan
+                highest = inside.max() if has_values else math.nan
                 row[f"max_suv{suffix if num_suv > 1 else ''}"] = round_significant(highest)
         return row
 
@@ -115,6 +134,10 @@ class ImageMeasurer:
 def source_columns(name: str, kind: SourceType) -> Row:
     """Return the columns that say whose masks a row measures."""
     return {"source": name, "source_type": kind}
+
+
+def _counts(objects: Sequence[Mask], whole: Sequence[Mask]) -> Row:
+    return {"count": len(objects), "num_truncated": len(objects) - len(whole)}
 
 
 def _sources[MarkedT](

@@ -410,8 +410,8 @@ def _report_blank_channels(scope: str, contents: Sequence[ContentSummary]) -> li
         return []
     warning = (
         f"warning: some images have a blank channel (blank channels: {len(blank)}, such as "
-        f"{', '.join(blank[:_MAX_NAMED])}). The run goes on, because a blank channel is often a "
-        "placeholder for a sequence that wasn't acquired"
+        f"{', '.join(blank[:_MAX_NAMED])}). The run goes on, because such a channel is taken to "
+        "be optional"
     )
     LOG.warning("%s", warning)
     return [DataCheck("blank channels", scope, True, float(len(blank)), None, warning)]

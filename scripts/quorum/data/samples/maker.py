@@ -3,12 +3,15 @@
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
 
+import numpy as np
+
 from quorum.core.errors import Dropped
 from quorum.core.tables import Row
 from quorum.data.samples.context import ReadContext
 from quorum.data.samples.description import DataSetDescription
 from quorum.data.samples.sample import ListedSample, Sample
 from quorum.data.samples.shard_writer import ShardWriter
+from quorum.images.blank_channels import find_blank_channels
 
 
 class SampleMaker(ABC):
@@ -43,8 +46,7 @@ class SampleMaker(ABC):
 
 def require_contrast(sample: Sample) -> None:
     """Raise `Dropped` if a sample's image is blank."""
-    # Written so that nan, which is neither below nor above anything, counts as empty.
-    if not sample.image.min() < sample.image.max():
+    if np.isnan(sample.image.min()) or all(find_blank_channels(sample.image)):
         raise Dropped(
             "empty image",
             "the image is blank: all of its values are equal, or some are not numbers (NaN)",

@@ -107,7 +107,8 @@ class SegmentedPoints(ImageResult):
         agreement = lowest(result.agreement for result in self.results)
         contours = {structure.name: lambda: union}
         measurer = ImageMeasurer(geometry, True, original, case.legend)
-        measured = measurer.of_objects([each.mask for each in self._objects], "instances")
+        cut_off = [index for index, row in enumerate(object_rows) if row["is_truncated"]]
+        measured = measurer.of_objects([each.mask for each in self._objects], "instances", cut_off)
         measured |= {"image": case.name, "structure": structure.name, **self._source}
         return [
             Prediction(OBJECTS_TABLE, object_rows, None, [], {}),
