@@ -81,6 +81,49 @@ def test_another_sequence_gets_a_scale_of_its_own(tmp_path):
     assert samples.array(TARGET, 0) == pytest.approx(samples.array(TARGET, 1), abs=0.1)
 
 
+def describe_pairs(root, to_target, gains, suffix=".nii.gz", settings=""):
+    """Return the first case of pairs whose images and targets have gains (image, target)."""
+    for number, (image_gain, target_gain) in enumerate(gains):
+        clean = smooth(number, shape=(1, 48, 48))
+        pair = {"low": image_gain * noisy(clean), "full": target_gain * to_target(clean)}
+        for folder, values in pair.items():
+            (root / folder).mkdir(exist_ok=True)
+            sitk.WriteImage(sitk.GetImageFromArray(values), root / f"{folder}/p{number}{suffix}")
+    (root / "quorum.yaml").write_text(f"targets: 'full/{{case}}{suffix}'\n{settings}")
+    return describe_folder(root).cases[0]
+
+
+STEADY = [(1, 1)] * 6
+ALIKE = [(gain, gain) for gain in (1, 2, 4) * 2]
+UNRELATED = list(zip((1, 2, 4) * 2, (2, 4, 1, 4, 1, 2), strict=True))
+
+
+@pytest.mark.parametrize("gains", [STEADY, ALIKE])
+def test_a_longer_exposure_is_measured(tmp_path, gains):
+    target = describe_pairs(tmp_path, lambda clean: 20 * clean, gains).target_image
+    assert target.is_same_contrast
+    assert target.exposures[0].gain == pytest.approx(20, rel=0.02)
+
+
+@pytest.mark.parametrize(
+    ("gains", "suffix", "settings", "unit"),
+    [
+        (ALIKE, ".nii.gz", "", "absolute"),
+        (STEADY, ".tif", "", "absolute"),
+        (STEADY, ".nii.gz", "", "relative"),
+        (UNRELATED, ".tif", "", "relative"),
+        (UNRELATED, ".nii.gz", "channels: {image: absolute}", "absolute"),
+        (ALIKE, ".nii.gz", "channels: {image: relative}", "relative"),
+    ],
+)
+def test_another_contrast_has_fixed_scales_where_brightness_counts(
+    tmp_path, gains, suffix, settings, unit
+):
+    case = describe_pairs(tmp_path, lambda clean: 300 - clean, gains, suffix, settings)
+    assert not case.target_image.is_same_contrast
+    assert [case.legend.channels[0].unit, case.target_image.channels[0].unit] == [unit, unit]
+
+
 @pytest.mark.parametrize(
     ("shape", "origin", "cause"),
     [((3, 16, 16), (0, 0, 0), "16 x 16"), (SHAPE, (5, 0, 0), "5.0 voxels away")],

@@ -86,6 +86,13 @@ class UnusableMask(NamedTuple):
     detail: str
 
 
+class Exposure(NamedTuple):
+    """How much brighter a target is than its image: it has `gain * value + offset`."""
+
+    gain: float
+    offset: float
+
+
 @dataclass(frozen=True)
 class TargetImage:
     """The image into which a case's image is to be turned. The files are as in `FolderCase`."""
@@ -97,6 +104,8 @@ class TargetImage:
     """The names and units that the channels of all targets have."""
     is_same_contrast: bool = False
     """Whether the images differ from their targets only in fine detail, such as noise."""
+    exposures: tuple[Exposure, ...] = ()
+    """Each channel's, if they also differ in that."""
 
 
 @dataclass(frozen=True)

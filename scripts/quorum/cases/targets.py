@@ -10,6 +10,7 @@ import scipy  # Loads its parts on first use.
 from quorum.cases.case import FolderCase
 from quorum.cases.grids import by_same_form
 from quorum.cases.reading import CaseImage, read_channels
+from quorum.core.arrays import Array
 from quorum.core.errors import Dropped
 from quorum.images.geometry import Geometry
 from quorum.images.orientation import Orientation, orientation_to
@@ -20,8 +21,8 @@ OTHER_GRID = "target on another grid"
 # ASSUME: after a blur of this width, an image with noise, streaks or another kernel differs from
 # its target by less than this share of the target's standard deviation. Another sequence differs
 # by more (choice).
-_COARSE_SIGMA_PX = 4
-_MAX_COARSE_ERROR = 0.1
+COARSE_SIGMA_PX = 4
+MAX_COARSE_ERROR = 0.1
 
 
 def read_target(case: FolderCase, root: Path, grid: Geometry) -> CaseImage:
@@ -55,7 +56,14 @@ def orientation_on_grid(case: FolderCase, target: Geometry, grid: Geometry) -> O
 
 def have_same_contrast(cases: Sequence[FolderCase], root: Path) -> bool:
     """Return whether most of some images differ from their targets only in fine detail."""
-    return bool(np.median([_coarse_error(case, root) for case in cases]) < _MAX_COARSE_ERROR)
+    return bool(np.median([_coarse_error(case, root) for case in cases]) < MAX_COARSE_ERROR)
+
+
+def exposed_scales(image_scales: Array, exposures: Sequence[tuple[float, float]]) -> Array:
+    """Return the offsets and gains (channel, 2) that store a target of another `Exposure`."""
+    offsets, gains = image_scales.T
+    exposure_gains, exposure_offsets = np.transpose(exposures)
+    return np.column_stack([exposure_gains * offsets + exposure_offsets, gains / exposure_gains])
 
 
 def with_target_facts(case: FolderCase, **facts: object) -> FolderCase:
@@ -74,6 +82,6 @@ def _coarse_error(case: FolderCase, root: Path) -> float:
     counts = image.coverage[middle] & target.coverage[middle]
     wanted = target.values[:, middle].astype(np.float32)
     difference = np.where(counts, image.values[:, middle] - wanted, 0)
-    coarse = scipy.ndimage.gaussian_filter(difference, _COARSE_SIGMA_PX, axes=(1, 2))
+    coarse = scipy.ndimage.gaussian_filter(difference, COARSE_SIGMA_PX, axes=(1, 2))
     contrast = wanted[:, counts].std() if counts.any() else 0
     return float(np.sqrt(np.mean(coarse**2)) / contrast) if contrast else np.inf

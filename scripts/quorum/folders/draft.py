@@ -16,6 +16,7 @@ from quorum.cases.reading import CaseMasks, grid_file, possible_grid_files, read
 from quorum.cases.settings import OpenQuestionError, StructureRule, UnclearRolesError
 from quorum.core.errors import Dropped, DropReason, InputError
 from quorum.core.terminal import printable
+from quorum.folders import target_brightness
 from quorum.folders.described import FolderDescription
 from quorum.folders.file_table import FolderQuery
 from quorum.folders.files.formats import case_table
@@ -347,16 +348,13 @@ class FolderDraft:
             return
         target_cases = [case.target_case for case in self.cases]
         described = tuple(channels.describe_channels(target_cases, surveys, declared=None))
-        self.cases = [targets.with_target_facts(case, channels=described) for case in self.cases]
+        self._state_of_targets(channels=described)
         cases = self.described_cases()
         training = [case for case in cases if case.published_part != "test"] or cases
         if targets.have_same_contrast(sample_evenly(training), self.query.root):
-            self.cases = [
-                targets.with_target_facts(
-                    case, channels=self.legend.channels, is_same_contrast=True
-                )
-                for case in self.cases
-            ]
+            self._state_of_targets(channels=self.legend.channels, is_same_contrast=True)
+        elif target_brightness.may_be_lost(self.legend.channels, described):
+            self._keep_brightness(training, surveys)
 
     def decide_skipped_slices(self) -> None:
         """Mark the cases whose masks are on every few slices only."""
@@ -414,6 +412,28 @@ class FolderDraft:
             is_private=self.has_dicom,
             origins=self.origins,
         )
+
+    def _state_of_targets(self, **facts: object) -> None:
+        self.cases = [targets.with_target_facts(case, **facts) for case in self.cases]
+
+    def _keep_brightness(
+        self, training: Sequence[FolderCase], target_surveys: Mapping[str, CaseSurvey]
+    ) -> None:
+        """Relate the targets to the images by an exposure, or else by fixed scales, if they can."""
+        pairs = target_brightness.summarize_pairs(training, self.query.root)
+        if exposures := target_brightness.find_exposures(pairs):
+            self._state_of_targets(is_same_contrast=True, exposures=exposures)
+        elif target_brightness.have_fixed_scales(pairs, training[0], self.settings.channels):
+            names = [case.name for case in training]
+            of_targets = training[0].target_case.legend.channels
+            fixed = channels.as_absolute(of_targets, [target_surveys[name] for name in names])
+            self._state_of_targets(channels=fixed)
+            fixed = channels.as_absolute(
+                self.legend.channels, [self.surveys[name] for name in names]
+            )
+            for channel in set(fixed) - set(self.legend.channels):
+                self.origins[f"channel {channel.name}"] = "the targets' brightness depends on it"
+            self.legend = replace(self.legend, channels=fixed)
 
     def _require_images_of_masks(self) -> None:
         choices = self.table.volume_choices

@@ -74,6 +74,8 @@ def list_facts(
     if cases and (target := cases[0].target_image):
         units = joined(f"{channel.name} [{channel.unit}]" for channel in target.channels)
         relation = "in fine detail, such as noise" if target.is_same_contrast else "in contrast"
+        if target.exposures:
+            relation += f", and in exposure, by a factor of {target.exposures[0].gain:.3g}"
         facts.append(Fact("target channels", units, f"they differ from the images {relation}"))
     if cases:
         facts.append(Fact("spacing", _spacing(description), origins["spacing"]))

@@ -113,6 +113,7 @@ def write_volume(
     note: str = "",
     fields: Mapping[str, str] | None = None,
     extension: str = "",
+    intercept: int = 0,
 ) -> None:
     """Write an array (z, y, x) in the format of the path's suffix.
 
@@ -124,13 +125,14 @@ def write_volume(
         note: A description, of which 79 characters are kept.
         fields: Further fields of an NRRD or MetaImage header.
         extension: A text to put behind a NIfTI header.
+        intercept: NIfTI stores floats relative to it. ITK reads it in place of NaN.
 
     Raises:
         OSError: If the file can't be written completely.
     """
     note = note[:_MAX_NOTE_LENGTH]
     if volume_files.is_nifti(Path(path)):
-        _write_nifti(Path(path), array, geometry, note, extension)
+        _write_nifti(Path(path), array, geometry, note, extension, intercept)
     else:
         _write_with_itk(Path(path), array, geometry, {"ITK_FileNotes": note, **(fields or {})})
 
@@ -183,13 +185,18 @@ def as_itk(array: Array, geometry: Geometry) -> SimpleITK.Image:
     return image
 
 
-def _write_nifti(path: Path, array: Array, geometry: Geometry, note: str, extension: str) -> None:
+def _write_nifti(
+    path: Path, array: Array, geometry: Geometry, note: str, extension: str, intercept: int
+) -> None:
     """Write with nibabel. ITK ignores a full disk, and can't keep two different forms."""
     import nibabel
 
     values = array.view(np.uint8) if array.dtype == bool else array
-    image = nibabel.Nifti1Image(values.T, affine=None, dtype=values.dtype)
+    stored = values - intercept if intercept else values
+    image = nibabel.Nifti1Image(stored.T, affine=None, dtype=values.dtype)
     header = image.header
+    if intercept:
+        header.set_slope_inter(1, intercept)
     header["descrip"] = note.encode(errors="replace")
     if extension:
         header.extensions.append(nibabel.nifti1.Nifti1Extension("ignore", extension.encode()))

@@ -72,6 +72,9 @@ COMMON_FIELDS = (
 CT_IMAGE = SampleField("image", None, f"channel {GRID}", "HU", "CT")
 """Says that the images are in HU. Otherwise, new images are scaled like MR for a network."""
 
+EXPOSURES = "target_exposures"
+"""The name of the `exposure_field`."""
+
 TARGET = "target_image"
 """The array into which the image is to be turned. Samples that have one are never resampled."""
 
@@ -119,6 +122,11 @@ def target_fields(num_channels: int) -> tuple[SampleField, ...]:
         SampleField("target_units", TEXT, (), "", "each channel's unit, separated by |"),
         SampleField("is_same_contrast", "bool", (), "", "the target has the image's own scale"),
     )
+
+
+def exposure_field(num_channels: int) -> SampleField:
+    """Return the further field of a sample whose `TARGET` has another exposure than its image."""
+    return SampleField(EXPOSURES, "float64", (num_channels, 2), "", "each channel's gain, offset")
 
 
 def has_target(fields: Iterable[SampleField]) -> bool:

@@ -191,6 +191,18 @@ def inherit_scaling(channels: Sequence[Channel], earlier: Sequence[Channel]) -> 
     return tuple(map(inherit, channels))
 
 
+def as_absolute(channels: Sequence[Channel], surveys: Sequence[CaseSurvey]) -> tuple[Channel, ...]:
+    """Return channels of which the relative ones have one scale in all of some images instead."""
+
+    def convert(index: int, channel: Channel) -> Channel:
+        values = [survey.channels[index % len(survey.channels)] for survey in surveys]
+        magnitude = _magnitude(max(image.usual_high, -image.low) for image in values)
+        return replace(channel, unit=ABSOLUTE, magnitude=magnitude, has_bright_spots=False)
+
+    numbered = enumerate(channels)
+    return tuple(convert(k, each) if each.unit == RELATIVE else each for k, each in numbered)
+
+
 def _are_2d_images(cases: Sequence[FolderCase], surveys: Mapping[str, CaseSurvey]) -> bool:
     return all(
         len(case.images) == 1

@@ -23,6 +23,13 @@ class RestorerDescription(ModelDescription):
 
     None if the targets had the contrast of their images. Then each image's own scale applies.
     """
+    target_exposures: tuple[tuple[_Gain, FiniteFloat], ...] = ()
+    """Then also each channel's `Exposure`, if the targets were brighter or darker."""
+
+    @property
+    def keeps_values(self) -> bool:
+        """Whether a restored image differs from its original only in fine detail."""
+        return self.target_scales is None and not self.target_exposures
 
     @property
     def output_shape(self) -> tuple[int, ...]:
@@ -36,6 +43,9 @@ class RestorerDescription(ModelDescription):
     @model_validator(mode="after")
     def _require_a_scale_per_output(self) -> Self:
         num_scales = self.num_channels if self.target_scales is None else len(self.target_scales)
-        if num_scales != len(self.target_units):
+        if num_scales != len(self.target_units) or len(self.target_exposures) not in (
+            0,
+            num_scales,
+        ):
             raise ValueError("the model file is inconsistent: each output needs one scale")
         return self

@@ -1,6 +1,7 @@
 """Write a restored image in the kind of format that its original has, marked as derived."""
 
 import copy
+from collections.abc import Sequence
 from pathlib import Path
 
 import numpy as np
@@ -13,7 +14,8 @@ from quorum.core.files import private_files, safe_file_name
 from quorum.core.logs import LOG
 from quorum.images.geometry import Geometry
 from quorum.images.image_files import write_raster, write_volume
-from quorum.images.legend import COLOURS
+from quorum.images.legend import COLOURS, HU
+from quorum.images.padding import OUTSIDE_HU
 from quorum.images.scans import Scan
 from quorum.inference.preparation import NewImage
 
@@ -26,7 +28,13 @@ _STALE_KEYWORDS = ("SmallestImagePixelValue", "LargestImagePixelValue", "IconIma
 
 
 def write_restored(
-    folder: Path, name: str, values: Array, image: NewImage, *, has_dicom: bool
+    folder: Path,
+    name: str,
+    values: Array,
+    units: Sequence[str],
+    image: NewImage,
+    *,
+    has_dicom: bool,
 ) -> None:
     """Write an image (channel, z, y, x) as NIfTI, PNG or TIFF.
 
@@ -36,6 +44,7 @@ def write_restored(
         folder: It is made if it is missing.
         name: The image's name.
         values: On the grid of the original.
+        units: That of each channel.
         image: The original.
         has_dicom: Whether a DICOM series is also written as one, into a subfolder of that name.
     """
@@ -45,14 +54,15 @@ def write_restored(
     if is_raster and len(values) == len(COLOURS) and values.dtype == np.uint8:
         _write_raster(folder, stem, np.moveaxis(values, 0, -1), image.original.geometry)
         return
-    for number, channel in enumerate(values):
+    for number, (channel, unit) in enumerate(zip(values, units, strict=True)):
         channel_stem = f"{stem}_{number:04}" if len(values) > 1 else stem
         if is_raster:
             _write_raster(folder, channel_stem, channel, image.original.geometry)
         else:
-            write_volume(
-                folder / f"{channel_stem}.nii.gz", channel, image.original.geometry, DERIVED
-            )
+            # ITK, and so most viewers, would read NaN as 0 HU, which is water.
+            intercept = OUTSIDE_HU if unit == HU and not np.isfinite(channel).all() else 0
+            path = folder / f"{channel_stem}.nii.gz"
+            write_volume(path, channel, image.original.geometry, DERIVED, intercept=intercept)
     if not (has_dicom and image.scan):
         return
     if len(values) == 1 and _has_plain_slices(image.scan):

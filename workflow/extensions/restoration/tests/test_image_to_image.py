@@ -5,6 +5,7 @@ import numpy as np
 import pandas as pd
 import pydicom
 import pytest
+import SimpleITK as sitk
 import torch
 import yaml
 from dicom_factory import write_series
@@ -28,7 +29,7 @@ from quorum.learning.training.experiments import complete_experiment
 from quorum.learning.training.fit import train
 from quorum.learning.training.runs import prepare_run
 from quorum_restoration.measures import Reference
-from quorum_restoration.tasks.image_to_image.restorer import Restorer
+from quorum_restoration.tasks.image_to_image.restorer import Restorer, scales_of
 from scripts.evaluate.score_other_tasks import score_other_tasks
 from scripts.report.write_report import write_report
 
@@ -138,7 +139,9 @@ def test_noise_of_a_level_that_was_never_seen_is_removed(denoiser, std):
 
 def test_a_model_that_was_stored_with_fixed_scales_keeps_them():
     network = torch.nn.Conv3d(2, 1, 1)
-    restorer = Restorer(network, (-1, 1), ["HU"], ["HU"], is_same_contrast=True)
+    restorer = Restorer(
+        network, (-1, 1), scales_of(["HU"]), scales_of(["HU"]), is_same_contrast=True
+    )
     weights = restorer.state_dict() | {"correction_gain": torch.tensor(1 / 8)}
     del weights["is_relative_to_noise"]
     restorer.load_state_dict(weights)
@@ -193,6 +196,63 @@ def test_an_mr_comes_back_with_its_own_brightness(tmp_path):
     image = noisy(0.01 * (1 + clean(9)), 0.0005)
     result = quorum.load_predictor(tmp_path / "model.pt").predict(image, (5, 1, 1))
     assert result.images["restored"] == pytest.approx(image, abs=0.001)
+
+
+def cells(seed, brightness):
+    """Return the light of round cells on a faint background, and where they are."""
+    y, x = np.indices((64, 64))
+    centres = np.random.default_rng(seed).uniform(8, 56, (3, 2))
+    is_cell = np.any([np.hypot(y - row, x - column) < 8 for row, column in centres], axis=0)
+    return 20 + 200 * brightness * ndimage.gaussian_filter(1.0 * is_cell, 1)[None], is_cell[None]
+
+
+def short_exposure(light):
+    return (100 + np.random.default_rng(1).poisson(light / 4)).astype(np.uint16)
+
+
+@pytest.mark.parametrize(
+    ("to_target", "steps", "unit"),
+    [
+        (lambda light: 100 + 10 * light, 30, "relative"),
+        (lambda light: light**2 / 20, 200, "absolute"),
+    ],
+    ids=["a longer exposure", "another contrast"],
+)
+def test_dim_cells_stay_dim_and_an_empty_field_stays_empty(tmp_path, to_target, steps, unit):
+    lights = [cells(seed, brightness)[0] for seed, brightness in enumerate([1, 0.5, 1.5] * 3)]
+    pairs = [(short_exposure(light), to_target(light).astype(np.uint16)) for light in lights]
+    model, _ = train_on(tmp_path, pairs, steps=steps)
+    assert model.run.classes == (unit,)
+    export_onnx(models=[tmp_path / "model.pt"], out_folder=tmp_path / "exported")
+    predictor = quorum.load_predictor(tmp_path / "exported/a_ensemble.onnx")
+
+    def restore(light):
+        return predictor.predict(short_exposure(light), (5, 1, 1)).images["restored"]
+
+    for brightness in (0.7, 1.4):
+        light, is_cell = cells(30, brightness)
+        expected = to_target(light)[is_cell].mean()
+        assert restore(light)[is_cell].mean() == pytest.approx(expected, rel=0.15)
+    background = cells(30, 0)[0]
+    assert np.abs(restore(background) - to_target(background)).mean() < 0.04 * expected
+
+    image = np.where(is_cell, np.nan, short_exposure(light))
+    restored = predictor.predict(image, (5, 1, 1)).images["restored"]
+    assert np.array_equal(np.isnan(restored), is_cell)
+
+
+def test_unknown_voxels_of_a_ct_are_no_water_in_any_program(denoiser, tmp_path):
+    folder, *_ = denoiser
+    image = noisy(ct(9), 60)
+    image[1, 10:18, 10:18] = np.nan
+    write(tmp_path / "new/x.nrrd", image, (1, 1, 5))
+    predict(images=tmp_path / "new", models=[folder / "model.pt"], out_folder=tmp_path / "out")
+    path = tmp_path / "out/restored/x.nii.gz"
+    values = nibabel.load(path).get_fdata().T
+    assert np.array_equal(np.isnan(values), np.isnan(image))
+    assert np.nanmean(np.abs(values - ct(9))) < 40
+    by_itk = sitk.GetArrayFromImage(sitk.ReadImage(path))
+    assert by_itk == pytest.approx(np.nan_to_num(values, nan=-3024), abs=0.01)
 
 
 def test_colour_images_get_a_grey_target_with_a_critic(tmp_path):

@@ -15,10 +15,19 @@ from quorum.cases.reading import (
     CaseImage,
     CaseMasks,
 )
+from quorum.cases.targets import exposed_scales
 from quorum.core.arrays import MAX_NAMED_READERS, Array, BoolArray, reader_dtype
 from quorum.core.errors import Dropped, InputError
 from quorum.core.logs import LOG
-from quorum.data.samples.fields import CT_IMAGE, TARGET, TEXT, SampleField, target_fields
+from quorum.data.samples.fields import (
+    CT_IMAGE,
+    EXPOSURES,
+    TARGET,
+    TEXT,
+    SampleField,
+    exposure_field,
+    target_fields,
+)
 from quorum.data.samples.sample import ListedSample, Sample
 from quorum.images.intensities import (
     channel_scales,
@@ -96,6 +105,8 @@ def case_fields(case: FolderCase) -> tuple[SampleField, ...]:
             fields.append(SampleField(name))
     if case.target_image:
         fields += target_fields(len(case.target_image.channels))
+        if exposures := case.target_image.exposures:
+            fields.append(exposure_field(len(exposures)))
     return tuple(fields)
 
 
@@ -203,8 +214,12 @@ def _with_target(sample: Sample, loaded: LoadedCase) -> Sample:
         raise Dropped("empty image", "the target has no usable value where its image has one")
 
     # Only on the image's own scale can a restored image be given back in the unit of its file.
-    scaled_like = image if case.target_image.is_same_contrast else target
-    scales = channel_scales(scaled_like.values, scaled_like.coverage, channels)
+    if case.target_image.is_same_contrast:
+        scales = channel_scales(image.values, image.coverage, case.legend.channels)
+    else:
+        scales = channel_scales(target.values, target.coverage, channels)
+    if exposures := case.target_image.exposures:
+        scales = exposed_scales(scales, exposures)
     stored = [
         ((with_padding_raised(values, target.coverage) - offset) * gain).astype(np.float32)
         for values, (offset, gain) in zip(target.values, scales, strict=True)
@@ -215,6 +230,8 @@ def _with_target(sample: Sample, loaded: LoadedCase) -> Sample:
         "target_units": "|".join(channel.unit for channel in channels),
         "is_same_contrast": case.target_image.is_same_contrast,
     }
+    if exposures:
+        labels[EXPOSURES] = exposures
     ignored = ~target.coverage if sample.ignored is None else sample.ignored | ~target.coverage
     return replace(
         sample, labels={**sample.labels, **labels}, ignored=ignored if ignored.any() else None

@@ -29,6 +29,7 @@ class RestorerGraph(RunGraph[RestorerDescription]):
             **dict(common),
             target_units=calibrations[0].units,
             target_scales=None if calibrations[0].is_same_contrast else scales,
+            target_exposures=calibrations[0].exposures,
         )
 
     def forward(self, crops: Tensor) -> Tensor:

@@ -8,10 +8,12 @@ from typing import IO, Self
 import numpy as np
 from markupsafe import Markup
 
+from quorum.cases.targets import exposed_scales
 from quorum.core.arrays import Array, FloatArray
 from quorum.core.errors import InputError
 from quorum.images.intensities import channel_scales
 from quorum.images.legend import EIGHT_BIT, HU, Channel, Legend
+from quorum.images.padding import OUTSIDE_HU
 from quorum.inference.image_result import Contours, ImageResult, Outputs
 from quorum.inference.inferers import INFERERS, Options, WholeImageInferer
 from quorum.inference.networks import require_finite
@@ -46,11 +48,13 @@ class RestoredImage(ImageResult):
 
     def write(self, folder: Path, name: str, outputs: Outputs) -> list[Prediction]:
         """Write it into the subfolder `restored`."""
-        is_same_contrast = self.model.target_scales is None
-        has_dicom = is_same_contrast and outputs.dicom != "none"
-        write_restored(folder / RESTORED_FOLDER, name, self.values, self.image, has_dicom=has_dicom)
+        has_dicom = self.model.keeps_values and outputs.dicom != "none"
+        units = self.model.target_units
+        write_restored(
+            folder / RESTORED_FOLDER, name, self.values, units, self.image, has_dicom=has_dicom
+        )
         remark = "restored, beside its original"
-        if is_same_contrast:
+        if self.model.keeps_values:
             original = self.image.original
             change = np.abs(self.values.astype(np.float32) - original.values)[:, original.coverage]
             unit = HU if self.model.target_units[0] == HU else ""
@@ -61,7 +65,7 @@ class RestoredImage(ImageResult):
         """Return a slice of the image, and the same slice of the result."""
         case, original = self.image.case, self.image.original
         restored_case = case
-        if self.model.target_scales is not None:
+        if not self.model.keeps_values:
             channels = tuple(Channel("target", unit) for unit in self.model.target_units)
             restored_case = replace(case, legend=Legend(channels))
         before = draw_contours(case, original, {}, ())
@@ -105,15 +109,25 @@ class RestorerInferer(WholeImageInferer[RestorerDescription]):
         return mean
 
     def _in_unit(self, stored: FloatArray, image: NewImage) -> Array:
-        """Return the networks' values as a file would have them. An image's padding stays."""
-        original = image.original
-        if self.model.target_scales is None:
-            scales = channel_scales(original.values, original.coverage, image.case.legend.channels)
-            values = _rounded(_unscaled(stored, scales), original.values.dtype)
+        """Return the networks' values as a file would have them. What was unknown stays so."""
+        model, original = self.model, image.original
+        values = _unscaled(stored, model.target_scales or self._own_scales(image))
+        if model.keeps_values:
+            values = _rounded(values, original.values.dtype)
             return np.where(original.coverage, values, original.values)
-        dtypes = (_DTYPE_BY_UNIT.get(unit, np.float32) for unit in self.model.target_units)
-        values = _rounded(_unscaled(stored, self.model.target_scales), np.result_type(*dtypes))
-        return np.where(original.coverage, values, values[:, original.coverage].min())
+        dtypes = (_DTYPE_BY_UNIT.get(unit, np.float32) for unit in model.target_units)
+        values = _rounded(values, np.result_type(*dtypes))
+        if original.coverage.all():
+            return values
+        is_only_padded = set(model.target_units) == {HU} and np.isfinite(original.values).all()
+        unknown = np.int16(OUTSIDE_HU) if is_only_padded else np.float32(np.nan)
+        return np.where(original.coverage, values, unknown)
+
+    def _own_scales(self, image: NewImage) -> Array:
+        original = image.original
+        scales = channel_scales(original.values, original.coverage, image.case.legend.channels)
+        exposures = self.model.target_exposures
+        return exposed_scales(scales, exposures) if exposures else scales
 
 
 def _unscaled(stored: FloatArray, scales: Array | Sequence[Sequence[float]]) -> FloatArray:

@@ -8,6 +8,7 @@ from torch import Tensor, nn
 from torch.nn import functional
 
 from quorum.config.types import Windows, list_windows
+from quorum.core.arrays import FloatArray
 from quorum.images.legend import EIGHT_BIT, HU, RELATIVE
 
 # The middle and the usual spread of each unit's values in a sample; the last is for physical units.
@@ -34,8 +35,8 @@ class Restorer(nn.Module):
     Args:
         network: It takes twice the image's channels, and returns the target's.
         window: The setting `intensity_window`, with which the inputs were scaled.
-        image_units: The unit of each of the image's channels.
-        target_units: That of each of the target's.
+        image_scale: The middle and the spread of the image's channels, as in `scales_of`.
+        target_scale: Those of the target's.
         is_same_contrast: Whether the correction is only fine detail.
     """
 
@@ -49,16 +50,16 @@ class Restorer(nn.Module):
         self,
         network: nn.Module,
         window: Windows,
-        image_units: Sequence[str],
-        target_units: Sequence[str],
+        image_scale: Tensor,
+        target_scale: Tensor,
         *,
         is_same_contrast: bool,
     ) -> None:
         super().__init__()
         self.network = network
         self.register_buffer("window", scales_of_window(window))
-        self.register_buffer("image_scale", scales_of(image_units))
-        self.register_buffer("target_scale", scales_of(target_units))
+        self.register_buffer("image_scale", image_scale.clone())
+        self.register_buffer("target_scale", target_scale.clone())
         self.register_buffer("is_relative_to_noise", torch.tensor(float(is_same_contrast)))
         # The correction's scale where it isn't relative to the noise.
         self.register_buffer("correction_gain", torch.tensor(1.0))
@@ -85,9 +86,15 @@ class Restorer(nn.Module):
         return unstandardize(restored, self.target_scale)
 
 
-def scales_of(units: Sequence[str]) -> Tensor:
-    """Return the middle and the usual spread of each channel's values: (2, channel, 1, 1, 1)."""
-    return _by_channel([_SCALES.get(unit, _PHYSICAL_SCALE) for unit in units])
+def scales_of(units: Sequence[str], examples: FloatArray | None = None) -> Tensor:
+    """Return the middle and the usual spread of each channel's values: (2, channel, 1, 1, 1).
+
+    Those of a physical unit are measured in some values (channel, n), if these are given.
+    """
+    physical = [_PHYSICAL_SCALE] * len(units)
+    if examples is not None:
+        physical = [(float(values.mean()), float(values.std()) or 1) for values in examples]
+    return _by_channel(list(map(_SCALES.get, units, physical)))
 
 
 def scales_of_window(window: Windows) -> Tensor:

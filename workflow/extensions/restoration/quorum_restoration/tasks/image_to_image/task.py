@@ -1,5 +1,6 @@
 """Learn to turn each image into its target, at full resolution."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -10,9 +11,9 @@ from torch import Tensor, nn
 
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
-from quorum.data.samples.fields import TARGET
+from quorum.data.samples.fields import EXPOSURES, TARGET
 from quorum.data.samples.shards import SampleSet
-from quorum.images.legend import RELATIVE
+from quorum.images.legend import RELATIVE, Channel
 from quorum.inference.crops import NetworkImage
 from quorum.learning.planning.fingerprint import spread_out
 from quorum.learning.training.adversarial import TaskWithCritic
@@ -38,6 +39,8 @@ from quorum_restoration.tasks.image_to_image.scores import HeldOutPair, score_pa
 from quorum_restoration.windows import restore_image
 
 _NUM_VALIDATION_SAMPLES = 32
+_NUM_EXAMPLE_SAMPLES = 16
+_NUM_EXAMPLE_VOXELS = 10_000
 # ASSUME: a crop whose image is nearly right, such as one of air, counts as if it had this share of
 # its batch's median error (choice).
 _MIN_ERROR_SHARE = 0.25
@@ -67,6 +70,8 @@ class TargetCalibration(Calibration):
     """Whether the outputs have the scale of each image itself."""
     scales: tuple[tuple[float, float], ...]
     """If not: each channel's median offset and gain among the training targets."""
+    exposures: tuple[tuple[float, float], ...] = ()
+    """If so: each channel's `Exposure`, if the targets are brighter or darker than the images."""
 
 
 class ImageToImageTask(Task[PairBatch, TargetCalibration]):
@@ -74,6 +79,7 @@ class ImageToImageTask(Task[PairBatch, TargetCalibration]):
 
     Attributes:
         is_same_contrast: Whether images and targets differ only in fine detail. `select` sets it.
+        exposures: Those of the targets, if they also differ in that.
     """
 
     arrays = (*DEFAULT_ARRAYS, TARGET)
@@ -83,6 +89,9 @@ class ImageToImageTask(Task[PairBatch, TargetCalibration]):
         super().__init__(run)
         self.config = config
         self.is_same_contrast = False
+        self.exposures: tuple[tuple[float, float], ...] = ()
+        self._image_scale = scales_of(self.image_units)
+        self._target_scale = scales_of(self.target_units)
 
     @property
     def image_units(self) -> tuple[str, ...]:
@@ -111,6 +120,16 @@ class ImageToImageTask(Task[PairBatch, TargetCalibration]):
         self.is_same_contrast = bool(samples.columns["is_same_contrast"][0])
         units = str(samples.columns["target_units"][0]).split("|")
         self.run = self.run.replace(classes=tuple(units))
+        if EXPOSURES in samples.columns:
+            self.exposures = tuple(map(tuple, samples.columns[EXPOSURES][0].tolist()))
+        if self.is_same_contrast:
+            self._target_scale = self._image_scale
+        elif indices and any(Channel("", unit).is_physical for unit in (*self.image_units, *units)):
+            # A run selects its training samples last.
+            self._image_scale = scales_of(self.image_units, _some_values(samples, indices, "image"))
+            self._target_scale = scales_of(units, _some_values(samples, indices, TARGET))
+        else:
+            self._target_scale = scales_of(units)
         return indices
 
     def num_inputs(self) -> int:
@@ -126,8 +145,8 @@ class ImageToImageTask(Task[PairBatch, TargetCalibration]):
         return Restorer(
             super().build_network(seed, device),
             self.settings.intensity_window,
-            self.image_units,
-            self.target_units,
+            self._image_scale,
+            self._target_scale,
             is_same_contrast=self.is_same_contrast,
         )
 
@@ -171,6 +190,7 @@ class ImageToImageTask(Task[PairBatch, TargetCalibration]):
             units=self.target_units,
             is_same_contrast=self.is_same_contrast,
             scales=tuple(map(tuple, scales.tolist())),
+            exposures=self.exposures,
         )
 
     def score(self, predict: Predict, store: Store, calibration: TargetCalibration) -> pd.DataFrame:
@@ -191,7 +211,7 @@ class ImageToImageTask(Task[PairBatch, TargetCalibration]):
         crops = crop_batch(store, spec, self.settings.train_crop_vox, self.settings)
         targets, counted = crops.masks[TARGET], crops.is_valid[:, None].float()
         if not self.is_same_contrast:
-            spread = scales_of(self.target_units)[1].mean().expand(len(targets))
+            spread = self._target_scale[1].mean().expand(len(targets))
             return PairBatch(crops.inputs, targets, counted, spread.to(targets.device))
 
         images = unstandardize(crops.inputs, scales_of_window(window))
@@ -206,10 +226,10 @@ class ImageToImageTask(Task[PairBatch, TargetCalibration]):
 
     def _standard_images(self, batch: PairBatch) -> Tensor:
         images = unstandardize(batch.inputs, scales_of_window(self.settings.intensity_window))
-        return standardize(images, scales_of(self.image_units))
+        return standardize(images, self._image_scale)
 
     def _standard_targets(self, targets: Tensor) -> Tensor:
-        return standardize(targets, scales_of(self.target_units))
+        return standardize(targets, self._target_scale)
 
     def _held_out_pair(
         self, predict: Predict, sample: Store, calibration: TargetCalibration
@@ -270,6 +290,15 @@ class AdversarialImageTask(TaskWithCritic[PairBatch, TargetCalibration], ImageTo
 def create(run: RunSpec, config: ImageToImageConfig) -> AnyTask:
     """Return the task that trains and scores a run's network."""
     return (AdversarialImageTask if config.adversarial_weight else ImageToImageTask)(run, config)
+
+
+def _some_values(samples: SampleSet, indices: Sequence[int], name: str) -> FloatArray:
+    """Return covered values (channel, n) of one array, from all over some samples."""
+    parts = []
+    for index in spread_out(indices, _NUM_EXAMPLE_SAMPLES):
+        values = samples.array(name, index)[:, samples.coverage(index) > 0]
+        parts.append(values[:, :: values.shape[1] // _NUM_EXAMPLE_VOXELS | 1])
+    return np.concatenate(parts, axis=1, dtype=np.float32)
 
 
 def _relative_errors(restored: Tensor, batch: PairBatch) -> Tensor:
