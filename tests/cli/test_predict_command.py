@@ -160,12 +160,13 @@ def test_dicom_series_get_masks_named_after_their_folders_unless_truncated(image
 def test_padding_outside_the_field_of_view_is_replaced_and_has_no_coverage(images):
     hu = np.full((4, 20, 20), -900, np.int16)
     hu[:, :5] = -3024  # a common padding value, far below air
+    hu[:, -1, -1] = 0
     write_axial(images / "a.nii.gz", hu)
     run = make_run(crop_vox=(4, 16, 16), spacing_zyx_mm=(1, 1, 1))
     model = describe_runs([run])
     (case,) = list_images(images, model)
     prepared = read_new_image(case, images, model).prepared
-    assert (prepared.coverage == (hu == -900)).all()
+    assert (prepared.coverage == (hu >= -900)).all()
     assert prepared.values.min() == -900
 
 

@@ -60,6 +60,7 @@ def predictor_with(gains=(1,), **changes):
 
 def heart(percent, side_px=16):
     image = np.zeros((side_px, side_px), np.uint8)
+    image[-1] = 1
     image[: side_px // 4, : side_px // 4] = percent
     return image
 

@@ -40,6 +40,7 @@ class SpotFinder(torch.nn.Module):
 
 def scan(spot_z=None):
     hu = np.full((40, 16, 30), -1000, np.int16)
+    hu[:, -1] = -990
     if spot_z is not None:
         hu[spot_z : spot_z + 2, 4:8, 25:29] = 400
     return hu

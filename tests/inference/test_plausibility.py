@@ -76,6 +76,7 @@ class FindsBright(Networks):
 def ct(side_vox=10):
     """Return an image whose liver is a cube; by default, that has 8 ml, as in training."""
     image = np.full((24, 24, 24), -1000, np.float32)
+    image[-1] = -900
     image[(slice(4, 4 + side_vox),) * 3] = 200
     return image
 

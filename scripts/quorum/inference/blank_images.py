@@ -9,6 +9,7 @@ from quorum.images.blank_channels import EMPTY_CHANNEL, find_blank_channels
 from quorum.images.burned_in_text import find_text
 from quorum.images.legend import COLOURS, EIGHT_BIT, HU
 from quorum.inference.description import ClassifierDescription, ModelDescription
+from quorum.inference.domain import ChannelDomain
 
 # ASSUME: a classifier sees nothing in differences below this share of its training images' range,
 # such as those of JPEG, nor in a few hot pixels (choice).
@@ -46,9 +47,9 @@ def require_content(image: CaseImage, model: ModelDescription) -> None:
 
 def _may_be_blank(model: ModelDescription, number: int) -> bool:
     """Return whether many of the training images showed nothing in a channel."""
-    if not model.domain:
+    trained = _trained(model, number)
+    if trained is None:
         return model.legend.channels[number].name in COLOURS
-    trained = model.domain.channels[number]
     return not trained.width or trained.median[0] <= trained.darkest[0]
 
 
@@ -64,10 +65,14 @@ def _is_empty_screen(image: CaseImage, model: ModelDescription) -> bool:
 
 def _faint_difference(model: ModelDescription, number: int) -> float:
     """Return the largest difference that shows nothing; 0 if each image has a scale of its own."""
-    if model.domain and model.legend.channels:
-        has_fixed_scale = model.legend.channels[number].unit in (EIGHT_BIT, HU)
-        return _MAX_FAINT_SHARE * model.domain.channels[number].width * has_fixed_scale
+    trained = _trained(model, number)
+    if trained and model.legend.channels and model.legend.channels[number].unit in (EIGHT_BIT, HU):
+        return _MAX_FAINT_SHARE * trained.width
     return 0
+
+
+def _trained(model: ModelDescription, number: int) -> ChannelDomain | None:
+    return model.domain.channels[number] if model.domain and model.domain.channels else None
 
 
 def _stands_out(values: Array, coverage: BoolArray, margin: float) -> BoolArray:
