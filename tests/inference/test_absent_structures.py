@@ -60,7 +60,6 @@ def predictor_with(gains=(1,), **changes):
 
 def heart(percent, side_px=16):
     image = np.zeros((side_px, side_px), np.uint8)
-    image[-1] = 1
     image[: side_px // 4, : side_px // 4] = percent
     return image
 
@@ -88,7 +87,7 @@ def test_absence_only_lowers_the_quality_if_every_training_case_had_the_structur
     def quality(percent, **changes):
         return summary_of(predictor_with(**changes).predict(heart(percent))).expected_quality
 
-    assert quality(0) >= quality(95) > quality(60)
+    assert quality(1) >= quality(95) > quality(60)
     assert quality(0, min_confidences={}) < 0.5
 
 
