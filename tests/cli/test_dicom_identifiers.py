@@ -55,7 +55,7 @@ def test_inspect_shows_no_identifier_to_others_and_the_user_finds_the_case(capsy
     assert not SECRETS.search(console)
     assert str(STAND_INS_TABLE) in console
     assert any("Zwicky_1/CT" in row["file"] for row in looked_up(console))
-    for path in Path("out").iterdir():
+    for path in Path("out").rglob("*.*"):
         assert not (path.stat().st_mode & 0o044 and SECRETS.search(path.read_text())), path
 
 

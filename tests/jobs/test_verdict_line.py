@@ -107,7 +107,7 @@ def test_the_scores_of_an_older_model_are_not_printed(tmp_path, last_line):
     train("unet/fold1_seed0")
     assert "no verdict yet" in last_line(CROSS_VALIDATION_ROW)
     assert "a Dice of 0.91" in outcome_lines(tmp_path), "that run is no part of the report"
-    assert outcome_lines(tmp_path)[1].endswith("of unet/fold0_seed0, without unet/fold1_seed0")
+    assert outcome_lines(tmp_path)[2].endswith("of unet/fold0_seed0, without unet/fold1_seed0")
 
     train("unet/fold0_seed0")
     (line,) = outcome_lines(tmp_path)

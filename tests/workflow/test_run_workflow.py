@@ -160,8 +160,9 @@ def test_a_run_prints_the_reports_path_and_a_second_one_does_nothing(folder):
     assert first.returncode == 0, first.stdout
     page = folder / "results" / "write_report" / "index.html"
     lines = first.stdout.splitlines()
-    assert len(lines) == 4, "one per rule, one for the whole run, and the report"
+    assert len(lines) == 5, "one per rule, one for the whole run, and two for the report"
     assert re.fullmatch(r"\d of 3 steps done: second", lines[1])
+    assert lines[-2].startswith(f"to share: {page.parent} ")
     assert lines[-1] == f"report: {page}"
     before = page.stat().st_mtime_ns
     second = train(folder)

@@ -29,6 +29,7 @@ from quorum.core.errors import InputError
 from quorum.core.many_structures import MAX_LISTED, shown_structures
 from quorum.core.provenance import step
 from quorum.core.terminal import say
+from quorum.pages.shared_folder import page_lines
 
 _MAX_PRINTED_PAIRS = 10
 
@@ -91,7 +92,7 @@ def compare_folder(
     _print_results(comparison)
     if len(comparison.masks) and (pairs := describe_pairs(comparison.cases)):
         say("", pairs)
-    say("", f"Open {out_folder / 'index.html'}")
+    say(*page_lines(out_folder))
 
 
 def _parse_models(values: tuple[str, ...]) -> dict[str, Path]:

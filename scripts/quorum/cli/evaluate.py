@@ -19,6 +19,7 @@ from quorum.inference.class_thresholds import parse_thresholds
 from quorum.inference.description import describe_scales
 from quorum.inference.external_test.page import ExternalTestPage
 from quorum.inference.scale import Scale
+from quorum.pages.shared_folder import page_lines
 from quorum.results.new_images.external_test import (
     choose_plan,
     load_models,
@@ -121,7 +122,7 @@ def evaluate(
     for line in [*test.warnings, *count_reasons(excluded)]:
         LOG.warning("warning: %s", line)
     _print_results(page, num_excluded=len(excluded))
-    say("", f"Open {out_folder / 'index.html'}")
+    say(*page_lines(out_folder))
 
 
 def _print_results(page: ExternalTestPage, num_excluded: int) -> None:

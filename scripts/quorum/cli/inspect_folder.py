@@ -17,6 +17,7 @@ from quorum.core.terminal import say
 from quorum.folders.door import state
 from quorum.folders.purposes.inspection import ForInspection
 from quorum.names.files import plain_name
+from quorum.pages.shared_folder import page_lines
 
 # Each thread holds a whole scan in memory.
 _MAX_DEFAULT_THREADS = 8
@@ -68,5 +69,5 @@ def inspect_folder(
             write_text(temporary / "log.txt", log.getvalue())
     say(*map(str, data_set.explanation.facts))
     say(f"unusual cases: {len(data_set.issues.unusual_cases)}")
-    say("", f"Open {out_folder / 'index.html'}")
+    say(*page_lines(out_folder))
     data_set.require_cases()

@@ -28,6 +28,7 @@ from quorum.inference.page import NO_DETECTION, ReviewPage, ShownEnsemble
 from quorum.inference.results import POINTS_TABLE, CaseResult
 from quorum.inference.scale import Scale
 from quorum.pages.formatting import Record, format_count
+from quorum.pages.shared_folder import page_lines
 from quorum.results.new_images.predictors import find_models, open_any_predictor
 
 _MAX_NAMED = 3
@@ -146,7 +147,7 @@ def predict(
     _print_summary(own_results, excluded, has_objects=predictor.shown[0].kind == "objects")
     if len(results) > len(own_results):
         say(f"With the earlier ones, {out_folder} has {len(results)} predictions.")
-    say("", f"Open {out_folder / 'index.html'}")
+    say(*page_lines(out_folder))
 
 
 def _check_points(ensemble: ShownEnsemble, *, has_points: bool) -> None:

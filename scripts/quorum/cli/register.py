@@ -15,6 +15,7 @@ from quorum.core.user_code import allow_classes
 from quorum.images.alignment.deformable import Guide
 from quorum.images.alignment.registration import Method, register
 from quorum.images.alignment.volumes import Volume, warp
+from quorum.pages.shared_folder import page_lines
 from quorum.registration.inputs import InputImage, read_input, read_mask_files
 from quorum.registration.outputs import write_masks, write_transform, write_warped
 from quorum.registration.page import PAGE_KIND, describe, registration_page
@@ -88,7 +89,7 @@ def register_images(
         registration_page(registration, *volumes, warped_masks, summary, warnings).write(folder)
     for warning in warnings:
         LOG.warning("warning: %s", warning)
-    say(*summary, "", f"Open {out_folder / 'index.html'}")
+    say(*summary, *page_lines(out_folder))
 
 
 def _segment(

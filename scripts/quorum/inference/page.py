@@ -27,12 +27,14 @@ from quorum.pages.page import Page
 from quorum.pages.parts import (
     CasePicture,
     Gallery,
+    OnlyPrivate,
     PageSection,
     Paragraph,
     Part,
     excluded_section,
     link_tables,
 )
+from quorum.pages.private_names import PrivateNames
 from quorum.pages.templating import render_texts
 
 NO_DETECTION = "this model segments a lesion at each point that it is given, but doesn't detect any"
@@ -98,7 +100,19 @@ class ReviewPage:
             self.cases[self._max_pictured] = _without_pictures(self.cases[self._max_pictured])
 
     def write(self, folder: Path, excluded: Mapping[str, DropReason], files: Sequence[str]) -> None:
-        """Write index.html into a folder, with links to some files."""
+        """Write index.html into a folder, with links to some files, and its shared copy.
+
+        That numbers the images in the order of the page, which cases.csv has too.
+        """
+        names = PrivateNames.numbered([*(case.name for case in self.cases), *excluded])
+        self._page(excluded, files).write(folder, shared=self._page(excluded, files, names))
+
+    def _page(
+        self,
+        excluded: Mapping[str, DropReason],
+        files: Sequence[str],
+        names: PrivateNames | None = None,
+    ) -> Page:
         ensembles = self._ensembles
         is_ranked = any(case.expected_quality is not None for case in self.cases)
         has_warnings = any(case.warnings for case in self.cases)
@@ -120,19 +134,18 @@ class ReviewPage:
             title = "The most uncertain first"
         reasons = [(name, *why) for name, why in excluded.items()]
         sections = [
-            PageSection(title, [texts["order"], *self._heat_map_keys(), self._gallery()]),
-            excluded_section("Excluded", "image", reasons),
+            PageSection(title, [texts["order"], *self._heat_map_keys(), self._gallery(names)]),
+            excluded_section("Excluded", "image", reasons, names),
         ]
         scales = dict.fromkeys(ensemble.scale for ensemble in ensembles)
-        page = Page(
+        return Page(
             f"Predictions for {format_count(len(self.cases), 'image')}",
             texts["lead"],
             sections,
-            header=[*scales, Paragraph(link_tables(files))],
+            header=[*scales, link_tables(files)],
             # Earlier images' pictures come from the output folder, which is untrusted.
             is_sealed=True,
         )
-        page.write(folder)
 
     @property
     def _has_objects(self) -> bool:
@@ -145,16 +158,18 @@ class ReviewPage:
             return []
         return [Paragraph(ensemble.heat_maps) for ensemble in self._ensembles if ensemble.heat_maps]
 
-    def _gallery(self) -> Gallery:
+    def _gallery(self, names: PrivateNames | None) -> Gallery:
         colors = contour_colors(self._legend)
         cases = [self._show(case, colors) for case in self.cases]
+        if names:
+            cases = [case.with_pseudonyms(names) for case in cases]
         if self._ensembles[0].is_for_nodules:
             return Gallery(cases, 40, colors, style="findings")
         has_removals = any(row.removed for case in self.cases for row in case.structures)
         return Gallery(cases, 28 if self._has_objects or has_removals else 15, colors)
 
     def _show(self, case: CaseResult, colors: Mapping[str, str]) -> CasePicture:
-        parts: list[Part] = [case.channels and f"channels: {case.channels}"]
+        parts: list[Part] = [OnlyPrivate([case.channels and f"channels: {case.channels}"])]
         if case.structures:
             table = StructureTable(case.structures, colors, self._has_objects)
             parts += table.parts(is_3d=len(case.pictures) > 1)

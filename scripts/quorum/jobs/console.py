@@ -14,6 +14,7 @@ from quorum.core.pseudonyms import key_id
 from quorum.core.walking import UNREADABLE, UnusedFile, unreadable_warning
 from quorum.data.samples.sample import WHOLE_SCAN
 from quorum.jobs.study import Study
+from quorum.pages.shared_folder import sharing_line
 from quorum.results.report import ASSETS, FIT_LINES, NO_SCORE_LINES, RESULT_LINES, TWO_READERS_LINES
 
 _MAX_NAMED_JOBS = 5
@@ -63,6 +64,7 @@ def outcome_lines(results: Path, started_s: float = 0.0) -> list[str]:
     elif report.is_file():
         if updated_at(report) < started_s:
             lines.append("the report and the scores below are from an earlier run")
+        lines.append(sharing_line(report.parent.resolve()))
         lines += [f"report: {report.resolve()}", *_unscored_lines(report, results)]
     elif any(results.glob("make_samples/*.h5")):
         lines.append(f"samples: {(results / 'make_samples').resolve()}")

@@ -7,13 +7,16 @@ from typing import TYPE_CHECKING, ClassVar, Literal, Self, TypeAlias
 from markupsafe import Markup
 
 from quorum.pages.private_names import PrivateNames
+from quorum.pages.shared_folder import SHARED_FOLDER
 from quorum.pages.tables import Table
 
 if TYPE_CHECKING:
     # Matplotlib is slow to import, and some pages have no chart.
     from quorum.pages.figures import RenderedChart
 
-Part: TypeAlias = "str | Paragraph | Bullets | Table | Grid | CasePicture | Gallery | Details"
+Part: TypeAlias = (
+    "str | Paragraph | Bullets | Table | Grid | CasePicture | Gallery | Details | OnlyPrivate"
+)
 """A plain text is a paragraph, and is left out if it is empty. `Markup` is shown as it is."""
 
 
@@ -53,6 +56,14 @@ class Details:
 
 
 @dataclass(frozen=True)
+class OnlyPrivate:
+    """Parts that the page's shared copy lacks, such as the names of files, or links to them."""
+
+    macro: ClassVar = "private"
+    parts: Sequence[Part]
+
+
+@dataclass(frozen=True)
 class CasePicture:
     """A case's planes above its caption.
 
@@ -60,8 +71,8 @@ class CasePicture:
         title: The case's name.
         planes: From `Picture.inline`, side by side.
         gist: A few words beside the title, such as its score.
-        remarks: A line each. Many are folded.
-        warnings: Likewise, in bold.
+        remarks: A line each, which names no patient and no file. Many are folded.
+        warnings: Likewise, in bold. They may name files, so a shared page only counts them.
         parts: What follows, such as a table or close-ups.
         file: An SVG file to show instead of planes, relative to the page.
     """
@@ -132,10 +143,11 @@ class PageSection:
         return _grids(self.parts)
 
 
-def link_tables(files: Iterable[str]) -> Markup:
-    """Return a sentence with links to some tables beside the page."""
+def link_tables(files: Iterable[str]) -> OnlyPrivate:
+    """Return a paragraph with links to some tables beside the page, which have real names."""
     links = [Markup('<a href="{0}">{0}</a>').format(name) for name in files]
-    return Markup("Tables: {}.").format(Markup(", ").join(links))
+    text = Markup("Tables: {}. To pass this page on, send only the folder <code>{}</code>.")
+    return OnlyPrivate([Paragraph(text.format(Markup(", ").join(links), SHARED_FOLDER))])
 
 
 def warning_paragraphs(warnings: Iterable[str], names: PrivateNames) -> list[Paragraph]:

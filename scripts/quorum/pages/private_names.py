@@ -4,13 +4,14 @@ A page has only pseudonyms and placeholders. A private script, which isn't share
 puts the real texts in their place. It is a script because a page on a disk can load nothing else.
 """
 
+import html
 import json
 import re
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Self
 
-from markupsafe import Markup
+from markupsafe import Markup, escape
 
 from quorum.core.files import private_files, write_text
 from quorum.core.paths import WORKFLOW
@@ -87,7 +88,7 @@ class PrivateNames:
 
     def in_picture(self, svg: str) -> Markup:
         """Return a picture whose tooltips have pseudonyms."""
-        return Markup(_TITLE.sub(lambda title: self.in_text(title[0]), svg))
+        return Markup(_TITLE.sub(lambda title: escape(self.in_text(html.unescape(title[0]))), svg))
 
     def withhold(self, text: str, subject: str) -> str:
         """Return a placeholder for a text. `subject` is what it is, such as `detail of anon-1`.

@@ -2,7 +2,6 @@
 
 import dataclasses
 import functools
-import shutil
 from collections.abc import Iterator, Mapping, Sequence
 from logging import LogRecord
 from pathlib import Path
@@ -30,15 +29,21 @@ from quorum.agreement.structure import StructureMasks
 from quorum.agreement.summarizing import BOOTSTRAP
 from quorum.agreement.tables import ReaderComparison
 from quorum.agreement.two_readers import describe_pairs
-from quorum.core.files import write_text
 from quorum.metrics.bootstrap import MIN_PATIENTS
 from quorum.metrics.scale import MICROMETRE, is_microscopic, length_factor, pixel_size_mm
 from quorum.names.files import natural_order
 from quorum.pages.figures import RenderedChart
 from quorum.pages.formatting import format_number, python_rows
 from quorum.pages.page import Page
-from quorum.pages.parts import CasePicture, PageSection, excluded_section, warning_paragraphs
+from quorum.pages.parts import (
+    CasePicture,
+    OnlyPrivate,
+    PageSection,
+    excluded_section,
+    warning_paragraphs,
+)
 from quorum.pages.private_names import PrivateNames
+from quorum.pages.shared_folder import write_with_shared_copy
 from quorum.pages.templating import open_templates, render_texts
 
 _READERS = "between readers"
@@ -53,7 +58,7 @@ def write_page(
 ) -> None:
     """Write index.html, methods.md, checklist_grras.md, references.bib, figures and tables.
 
-    They have pseudonyms, for which the page shows the real names if names.js lies beside it.
+    They have pseudonyms, so the shared folder gets a copy. Outside it, the page shows real names.
     The worst cases are read from `source` again, for their pictures. It is None without masks.
     The page and methods.md begin with that folder's warnings, and those that were `logged`.
     """
@@ -124,7 +129,7 @@ def write_page(
             PageSection("Worst cases first", gallery, "cases"),
             excluded_section("Skipped", "name", skipped, private_names),
             PageSection("Definitions", [texts["definitions"]], "definitions"),
-            PageSection("Files", [texts["files"]], "files"),
+            PageSection("Files", [texts["files"], OnlyPrivate([texts["private_files"]])], "files"),
         ],
         header=[*warning_paragraphs(warnings, private_names), texts["color_key"]],
         names=private_names,
@@ -133,8 +138,9 @@ def write_page(
     page.write(folder)
     for name in ("methods.md", "checklist_grras.md"):
         template = _templates(is_html=False).get_template(f"{name}.j2")
-        write_text(folder / name, template.render(values))
-    shutil.copyfile(COMPARISON_TEMPLATES / "references.bib", folder / "references.bib")
+        write_with_shared_copy(folder, name, template.render(values))
+    references = (COMPARISON_TEMPLATES / "references.bib").read_text(encoding="utf-8")
+    write_with_shared_copy(folder, "references.bib", references)
 
 
 def _number_cases(comparison: ReaderComparison) -> PrivateNames:
@@ -216,7 +222,8 @@ def _write_pictures(
         legend = contours.lay_out_legend(shown)
         values |= {"side": contours.PANEL_PX, "legend": legend, "models": list(marked.models)}
         path = f"figures/case{rank:02d}.svg"
-        write_text(folder / path, _templates(is_html=True).get_template(template).render(values))
+        svg = _templates(is_html=True).get_template(template).render(values)
+        write_with_shared_copy(folder, path, svg)
         title = names.of(case.name) + (f", {structure}" if has_several_structures else "")
         listed = [f"{name} {format_number(score)}" for name, score in scores.dropna().items()]
         gist = f"{measure}: {', '.join(listed)}"

@@ -20,6 +20,9 @@ from quorum.folders.described import FolderDescription
 from quorum.images.intensities import MIN_GREY_LEVELS
 from quorum.images.legend import RELATIVE, ObjectKind
 
+UNUSABLE_FILE = "an unusable file"
+"""The start of a remark whose details may name the file."""
+
 # ASSUME: something is unusual if at most a quarter of the cases have it, and a size if it is three
 # times above or below the median and outside Tukey's far fences (choice).
 _MAX_RARE_SHARE = 0.25
@@ -124,7 +127,7 @@ def _mask_statistics(masks: CaseMasks, structure: str, kind: ObjectKind | None) 
 def _unusual_images(description: FolderDescription) -> _Remarks:
     for case in description.cases:
         details = dict.fromkeys(file.detail for file in case.unusable)
-        yield from ((case.name, f"an unusable file: {detail}") for detail in details)
+        yield from ((case.name, f"{UNUSABLE_FILE}: {detail}") for detail in details)
     for first, *others in description.duplicates:
         yield first, f"the same image as {others[0]}"
         yield from ((other, f"the same image as {first}") for other in others)

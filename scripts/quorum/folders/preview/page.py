@@ -1,6 +1,7 @@
 """Arrange a folder's description, its structures and its cases on one page."""
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
@@ -13,13 +14,15 @@ from quorum.core.arrays import Array
 from quorum.core.errors import Dropped, InputError
 from quorum.core.logs import progress
 from quorum.folders.described import FolderDescription
-from quorum.folders.preview.outliers import StatisticsByStructure
+from quorum.folders.preview.outliers import UNUSABLE_FILE, StatisticsByStructure
 from quorum.folders.summary import list_facts
 from quorum.images.shareable import shareable
 from quorum.names.files import shared_folders
-from quorum.pages.formatting import MISSING, Record, capitalize
+from quorum.pages.formatting import MISSING, Record, capitalize, format_count
 from quorum.pages.page import Page
 from quorum.pages.parts import Bullets, CasePicture, Gallery, PageSection, Part, excluded_section
+from quorum.pages.private_names import PrivateNames
+from quorum.pages.shared_folder import SHARED_FOLDER
 from quorum.pages.tables import Table
 
 _MM3_PER_ML = 1000
@@ -28,19 +31,23 @@ _LEAD = Markup(
     'quorum.yaml</a> into the folder and edit it. <a href="files.csv">files.csv</a> has the role '
     "of every file."
 )
+_SHARED_LEAD = "This copy lacks the folder’s description and its warnings, which may name files."
 _OUTSIDE = (
     "A link or a table leads to these files. Check that they are meant to be read before you "
     "share this page."
 )
 
 
-def render_page(
+def render_pages(
     description: FolderDescription,
     statistics_of: StatisticsByStructure,
     outliers: Mapping[str, Sequence[str]],
     max_cases: int,
-) -> str:
-    """Return the page as HTML, showing `max_cases` unusual cases and as many ordinary ones."""
+) -> dict[str, str]:
+    """Return the page and its shared copy as HTML, by their paths in the output folder.
+
+    They show `max_cases` unusual cases, and as many ordinary ones.
+    """
     facts = list_facts(description)
     warnings = [f"{fact.value} ({fact.origin})" for fact in facts if fact.topic == "warning"]
     properties = [
@@ -48,24 +55,32 @@ def render_page(
         for fact in facts
         if fact.topic != "warning"
     ]
-    tables = [Table.of_texts("", "Description", properties)]
-    if statistics_of:
-        tables.append(_structures_table(description, statistics_of))
+    structures = [_structures_table(description, statistics_of)] if statistics_of else []
+    tables = [Table.of_texts("", "Description", properties), *structures]
     excluded = [
         (case.name, case.dropped.reason, case.dropped.detail.replace(f"{description.root}/", ""))
         for case in description.excluded
         if case.dropped
     ]
+    galleries = _CaseGalleries(description, outliers, max_cases)
     sections = [
         PageSection("Warnings", [Bullets(warnings)] if warnings else []),
         _outside_section(description),
         PageSection("Description", tables, "description"),
         excluded_section("Excluded cases", "case", excluded),
-        _unusual_section(description, outliers, max_cases),
-        _ordinary_section(description, outliers, max_cases),
+        *galleries.sections(),
     ]
     lead = _LEAD + (" This page shows patients’ IDs." if description.is_private else "")
-    return Page(f"The folder {description.root.resolve().name}", lead, sections).html()
+    page = Page(f"The folder {description.root.resolve().name}", lead, sections)
+    names = PrivateNames.numbered(case.name for case in (*description.cases, *description.excluded))
+    shared_sections = [
+        PageSection("Description", structures),
+        excluded_section("Excluded cases", "case", excluded, names),
+        *galleries.sections(names),
+    ]
+    title = f"A folder of {format_count(len(description.cases), 'case')}"
+    shared = Page(title, _SHARED_LEAD, shared_sections)
+    return {"index.html": page.html(), f"{SHARED_FOLDER}/index.html": shared.html(is_shared=True)}
 
 
 def _outside_section(description: FolderDescription) -> PageSection:
@@ -74,45 +89,64 @@ def _outside_section(description: FolderDescription) -> PageSection:
     return PageSection("Warning: files outside the folder", [_OUTSIDE, table] if rows else [])
 
 
-def _unusual_section(
-    description: FolderDescription, outliers: Mapping[str, Sequence[str]], max_cases: int
-) -> PageSection:
-    by_name = {case.name: case for case in description.cases}
-    cases = [by_name[name] for name in outliers]
-    parts: list[Part] = [_gallery(description, cases[:max_cases], outliers)] if cases else []
-    if rows := [
-        {"case": _title(case), "what is unusual": "; ".join(outliers[case.name])}
-        for case in cases[max_cases:]
-    ]:
-        parts.append(Table.of_texts("", "More unusual cases", rows))
-    return PageSection(f"Unusual cases: {len(cases)}", parts)
+class _CaseGalleries:
+    """The unusual cases, and some of the others. Each is drawn once, for both pages."""
 
+    def __init__(
+        self, description: FolderDescription, outliers: Mapping[str, Sequence[str]], max_cases: int
+    ) -> None:
+        self._description = description
+        self._outliers = outliers
+        by_name = {case.name: case for case in description.cases}
+        unusual = [by_name[name] for name in outliers]
+        self._unusual, self._more_unusual = unusual[:max_cases], unusual[max_cases:]
+        others = [case for case in description.cases if case.name not in outliers]
+        evenly_spread = np.linspace(0, len(others) - 1, min(max_cases, len(others))).astype(int)
+        self._others = [others[index] for index in evenly_spread]
+        self._pictures = {
+            case.name: _show(case, description.root)
+            for case in progress([*self._unusual, *self._others], "pictures")
+        }
 
-def _ordinary_section(
-    description: FolderDescription, outliers: Mapping[str, Sequence[str]], max_cases: int
-) -> PageSection:
-    cases = [case for case in description.cases if case.name not in outliers]
-    evenly_spread = np.linspace(0, len(cases) - 1, min(max_cases, len(cases))).astype(int)
-    shown = [cases[index] for index in evenly_spread]
-    title = f"{'Other cases' if outliers else 'Cases'}: {len(shown)} of {len(cases)}"
-    return PageSection(title, [_gallery(description, shown, {})] if shown else [])
+    def sections(self, names: PrivateNames | None = None) -> list[PageSection]:
+        """Return their two sections; with `names`, under pseudonyms."""
+        unusual = self._gallery(self._unusual, names)
+        if rows := [
+            {"case": _title(case, names), "what is unusual": "; ".join(self._remarks(case, names))}
+            for case in self._more_unusual
+        ]:
+            unusual.append(Table.of_texts("", "More unusual cases", rows))
+        num_others = len(self._description.cases) - len(self._outliers)
+        title = (
+            f"{'Other cases' if self._outliers else 'Cases'}: {len(self._others)} of {num_others}"
+        )
+        return [
+            PageSection(f"Unusual cases: {len(self._outliers)}", unusual),
+            PageSection(title, self._gallery(self._others, names)),
+        ]
 
+    def _gallery(self, cases: Sequence[FolderCase], names: PrivateNames | None) -> list[Part]:
+        legend = self._description.legend
+        has_no_key = has_own_colors(legend) and len(self._description.readers) == 1
+        shown = []
+        for case in cases:
+            picture = self._pictures[case.name]
+            picture = picture.with_pseudonyms(names) if names else picture
+            shown.append(
+                replace(picture, title=_title(case, names), remarks=self._remarks(case, names))
+            )
+        width_rem = 22 if legend.object_kind else 15
+        colors = {} if has_no_key else contour_colors(legend)
+        return [Gallery(shown, width_rem, colors)] if shown else []
 
-def _gallery(
-    description: FolderDescription,
-    cases: Sequence[FolderCase],
-    remarks: Mapping[str, Sequence[str]],
-) -> Gallery:
-    legend = description.legend
-    has_no_key = has_own_colors(legend) and len(description.readers) == 1
-    return Gallery(
-        [
-            _show(case, remarks.get(case.name, ()), description.root)
-            for case in progress(cases, "pictures")
-        ],
-        width_rem=22 if legend.object_kind else 15,
-        colors={} if has_no_key else contour_colors(legend),
-    )
+    def _remarks(self, case: FolderCase, names: PrivateNames | None) -> Sequence[str]:
+        remarks = self._outliers.get(case.name, ())
+        if names is None:
+            return remarks
+        return [
+            UNUSABLE_FILE if remark.startswith(UNUSABLE_FILE) else names.in_text(remark)
+            for remark in remarks
+        ]
 
 
 def _structures_table(
@@ -163,17 +197,18 @@ def _format_quantiles(sizes: Sequence[float], unit: str) -> list[str]:
     return [f"{size:,.0f}" if size >= 100 else f"{size:.3g}" for size in quantiles]
 
 
-def _show(case: FolderCase, remarks: Sequence[str], root: Path) -> CasePicture:
+def _show(case: FolderCase, root: Path) -> CasePicture:
     try:
-        return CasePicture(_title(case), _draw_case(case, root), remarks=remarks)
+        return CasePicture(case.name, _draw_case(case, root))
     except (Dropped, InputError) as error:
-        return CasePicture(_title(case), remarks=[*remarks, str(error)])
+        return CasePicture(case.name, warnings=[str(error)])
 
 
-def _title(case: FolderCase) -> str:
+def _title(case: FolderCase, names: PrivateNames | None) -> str:
     # A series' UID would tell nobody where to look.
     folder = Path(*shared_folders(slices[0] for slices in case.series_files))
     name = f"{case.patient}, {folder}" if case.is_series else case.name
+    name = names.of(case.name) if names else name
     return f"{name} ({case.category})" if case.category else name
 
 

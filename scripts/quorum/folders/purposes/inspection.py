@@ -9,7 +9,7 @@ from quorum.folders.description import describe_folder
 from quorum.folders.door import Given
 from quorum.folders.file_table import TABLE_NAME, to_csv
 from quorum.folders.preview.outliers import find_outliers, measure_masks
-from quorum.folders.preview.page import render_page
+from quorum.folders.preview.page import render_pages
 from quorum.folders.summary import final_rows, list_facts, to_yaml
 
 
@@ -24,7 +24,7 @@ class ForInspection:
     max_cases: int
 
     def state(self, given: Given) -> StatedDataSet:
-        """Return the cases, with the documents index.html, quorum.yaml and files.csv."""
+        """Return the cases, with the documents of `render_pages`, quorum.yaml and files.csv."""
         with keeping_mask_pixels():
             description = describe_folder(
                 given.location, given.settings, needs_images=None, threads=given.threads
@@ -32,7 +32,7 @@ class ForInspection:
             description, statistics_of = measure_masks(description, given.threads)
             outliers = find_outliers(description, statistics_of)
             documents = {
-                "index.html": render_page(description, statistics_of, outliers, self.max_cases),
+                **render_pages(description, statistics_of, outliers, self.max_cases),
                 SETTINGS_FILE: to_yaml(description),
                 TABLE_NAME: to_csv(final_rows(description)),
             }

@@ -117,9 +117,6 @@ _HOW_TO_READ = (
     "any. Each figure counts the patients that it rests on (n): a sensitivity, for example, only "
     "the positive ones. In brackets are 95 % intervals over patients."
 )
-_REAL_NAMES = (
-    "Unlike this page, the other files have the cases’ real names, so don’t share the whole folder."
-)
 # The console gives only these, and the page all.
 _MAIN_MEASURES = (
     "prevalence",
@@ -295,7 +292,7 @@ class ExternalTestPage(ReviewPage):
                 [*self._warnings, *self._poor_models(), *self._image_warnings()], names
             ),
             *(f"Note: {names.in_text(note)}." for note in self._notes),
-            Paragraph(link_tables(files) + f" {_REAL_NAMES}"),
+            link_tables(files),
             *describe_scales(self._predictor.models),
         ]
 
