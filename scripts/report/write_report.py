@@ -10,15 +10,16 @@ Example:
         --out-report out/report
 """
 
+import contextlib
 import os
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from quorum.core.command_line import run_step
 
 from quorum.config.evaluation import ReportConfig
 from quorum.core.errors import InputError
-from quorum.core.files import write_text
+from quorum.core.files import copy_permissions, write_text
 from quorum.core.logs import LOG
 from quorum.core.output_folders import atomic_folder
 from quorum.core.provenance import step
@@ -34,6 +35,11 @@ from quorum.results.report.inputs import Link, ReportInputs, StudyFlag, read_stu
 from quorum.results.report.labels import LABELS
 from quorum.results.report.page import report_files
 from quorum.results.report.pseudonyms import with_pseudonyms
+from quorum.results.report.section import PrivateFile
+
+_ABOUT_VOLUMES = (
+    "Private: the report's 3D viewer opens these whole scans, from which a face may be rendered.\n"
+)
 
 
 @step
@@ -54,6 +60,7 @@ def write_report(
     out_report: Path,
     out_cards: Sequence[Path] = (),
     out_names: Path | None = None,
+    out_volumes: Path | None = None,
     config: ReportConfig,
 ) -> None:
     """Write the report, as HTML pages that work offline, and the cards.
@@ -80,6 +87,8 @@ def write_report(
             in `report.CARD_FILES`. They need scores. checklists.csv is the table `checklists`.
         out_names: A private script to write, outside that folder. The pages load it, if it is
             there, to show the real names.
+        out_volumes: A private folder to write, likewise outside, with the scans that the 3D viewer
+            opens. Without it, only a public data set's report has a viewer.
         config: Settings of the report.
 
     Raises:
@@ -100,6 +109,7 @@ def write_report(
         names_url=_url_of(out_names, out_report)
         if out_names and private_names.pseudonyms
         else None,
+        volumes_url=_url_of(out_volumes, out_report) if out_volumes else None,
         benchmarks=benchmarks,
         niivue=viewer,
         max_viewer_samples=config.max_viewer_nodules,
@@ -110,9 +120,12 @@ def write_report(
         write_cards(StudyFacts(inputs, records), out_cards)
 
     num_files = 0
-    with atomic_folder(out_report) as folder:
-        for name, content in report_files(inputs):
-            path = Path(folder, name)
+    with atomic_folder(out_report) as report, _volumes_folder(out_volumes, names) as volumes:
+        for file in report_files(inputs):
+            name, content = file
+            folder = volumes if isinstance(file, PrivateFile) else report
+            assert folder is not None
+            path = folder / name
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_bytes(content if isinstance(content, bytes) else content.encode())
             num_files += 1
@@ -120,6 +133,20 @@ def write_report(
         with as_private_as(names, out_names):
             write_text(out_names, private_names.script())
     LOG.info("%d files written", num_files)
+
+
+@contextlib.contextmanager
+def _volumes_folder(path: Path | None, names: Path | None) -> Iterator[Path | None]:
+    """Yield the private folder to fill, if any. Its files get the permissions of `names`."""
+    if path is None:
+        yield None
+        return
+    with atomic_folder(path) as folder:
+        write_text(folder / "README.txt", _ABOUT_VOLUMES)
+        yield folder
+        if names:
+            for file in folder.iterdir():
+                copy_permissions(names, file)
 
 
 def _check_documents(documents: Sequence[Path]) -> None:

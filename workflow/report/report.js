@@ -41,13 +41,14 @@ function closestToTarget({ target }, selector) {
 
 /**
  * Run a script of the report. A page that is opened from a disk can load data in no other way.
- * @param {string} path In the folder of assets.
+ * @param {string} path
+ * @param {string} [folder] Where that path starts; by default among the assets.
  * @returns {Promise<unknown>}
  */
-function loadScript(path) {
+function loadScript(path, folder = document.body.dataset.assets) {
   return new Promise((resolve, reject) => {
     const script = document.createElement("script");
-    script.src = `${document.body.dataset.assets}/${path}`;
+    script.src = `${folder}/${path}`;
     script.onload = resolve;
     script.onerror = () => reject(new Error(`${path} is not in this report`));
     document.head.append(script);

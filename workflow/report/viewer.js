@@ -403,7 +403,15 @@ window.quorumCube = (sampleId, cube) => {
  * @param {string} sampleId
  */
 async function loadCube(sampleId) {
-  if (!Object.hasOwn(loadedCubes, sampleId)) await loadScript(`viewer/${sampleId}.js`);
+  if (Object.hasOwn(loadedCubes, sampleId)) return loadedCubes[sampleId];
+  const { privateVolumes } = document.body.dataset;
+  if (privateVolumes) {
+    await loadScript(`${sampleId}.js`, privateVolumes).catch(() => {
+      throw new Error("whole scans are private, so they only open where the report was written");
+    });
+  } else {
+    await loadScript(`viewer/${sampleId}.js`);
+  }
   return loadedCubes[sampleId];
 }
 

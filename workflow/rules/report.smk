@@ -117,8 +117,9 @@ rule write_report:
             labels={"figure": "{figure}"},
         ),
         cards=expand("<results>/write_cards/{file}", file=CARD_FILES) if RUNS.scored else [],
-        # The real names lie outside the report's folder, so that no copy of it has them.
+        # Real names and whole scans lie outside the report's folder, so that no copy has them.
         names="<results>/list_samples/names.js",
+        volumes=directory("<results>/list_samples/volumes"),
     log:
         "<logs>/write_report/write_report.log",
     benchmark:

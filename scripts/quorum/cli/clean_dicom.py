@@ -17,12 +17,14 @@ from quorum.core.output_folders import open_output
 from quorum.core.provenance import step
 from quorum.core.pseudonyms import Pseudonyms, as_private_as
 from quorum.core.tables import Row, write_table
+from quorum.core.terminal import say
 from quorum.core.walking import UnusedFile, unreadable_among, walk, warn_of_unreadable
 from quorum.images.burned_in_text import has_text
 from quorum.images.dicom.files import read_dicom
 from quorum.images.dicom.limits import check_bounds
 from quorum.images.limits import BadFile
 from quorum.images.parse_errors import PARSE_ERRORS, unreadable
+from quorum.pages.shared_folder import sharing_line
 from quorum.results.export.faces import MIN_FRAMES, Region, has_shape_of_head, stated_region
 from quorum.results.export.identity import deidentify
 
@@ -171,6 +173,8 @@ def clean_dicom(
             "could be recognised. If they show none, or you may share it, add --allow-faces",
             num_with_face,
         )
+    if exported:
+        say(sharing_line(out_folder))
 
 
 def _why_face(regions: Set[Region], copies: Path) -> str:

@@ -16,6 +16,7 @@ from quorum.core.output_folders import fill_folder
 from quorum.core.provenance import step
 from quorum.core.pseudonyms import key_id
 from quorum.core.tables import read_table, write_table
+from quorum.core.terminal import say
 from quorum.data.datasets.folder.splits_file import SPLITS_FILE
 from quorum.data.samples.description import read_description
 from quorum.data.samples.fields import TARGET
@@ -28,6 +29,7 @@ from quorum.images.shareable import shareable
 from quorum.learning.baselines.nnunet_data import DATASET_NAME, write_channels, write_dataset
 from quorum.learning.baselines.nnunet_inputs import ImageWithGeometry, SampleInputs
 from quorum.pages.private_names import PrivateNames
+from quorum.pages.shared_folder import sharing_line
 from quorum.results.export.results_folder import ResultsFolder
 from quorum.results.report.sample_pictures import are_lung_nodules
 
@@ -53,6 +55,7 @@ def export_samples(
     Your own samples are named by their pseudonyms, as in the report. `list_samples/names.csv` in
     the results says who is who, and `external_models` takes masks under either name.
     Text that is burned into an image is covered by a bar, since it may be a patient's name.
+    Volumes are whole, so keep them private: a face can be rendered from one.
 
     Args:
         out_folder: The folder to write. It can serve as `nnUNet_raw`. Its samples.csv is the table
@@ -122,15 +125,24 @@ def export_samples(
         LOG.info(message, len(inputs.covered), min(inputs.covered))
     dropped = {"only for training, but of a test patient": len(samples) - len(exported)}
     log_counts("samples", came_in=len(samples), dropped=dropped, went_out=len(exported))
+    has_own_volumes = samples.shape_vox[0] > 1 and not _is_public(samples, results / "list_samples")
+    if has_own_volumes or keeps_text:
+        say(f"keep {out_folder} private: its images may show a face or a name")
+    else:
+        say(sharing_line(out_folder))
+
+
+def _is_public(samples: SampleSet, listing: Path) -> bool:
+    if label_of(samples.data_kind).is_simulated:
+        return True
+    description = listing / "description.json"
+    return description.is_file() and not read_description(description).source.has_private_names
 
 
 def _pseudonyms(samples: SampleSet, listing: Path) -> PrivateNames:
     """Return the pseudonyms of the report. A study that has none yet gets them now."""
     is_pseudonymous = all(map(key_id, samples.patient_id))
-    if is_pseudonymous or label_of(samples.data_kind).is_simulated:
-        return PrivateNames({})
-    description = listing / "description.json"
-    if description.is_file() and not read_description(description).source.has_private_names:
+    if is_pseudonymous or _is_public(samples, listing):
         return PrivateNames({})
     table = listing / "names.csv"
     if not (table.is_file() and read_names(table).pseudonyms.keys() >= samples.index_of.keys()):

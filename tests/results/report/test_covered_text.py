@@ -3,6 +3,8 @@
 import base64
 import io
 import re
+from dataclasses import replace
+from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import Mock
 
@@ -13,10 +15,13 @@ from labelled_folders import save
 from PIL import Image
 from report_inputs import settings_for
 from sample_steps import CHECKED_TABLES, make_data_set, make_single_shard
+from scipy import ndimage
 
+import quorum
 from quorum.cases.case import FolderCase
-from quorum.cases.planes import Outline, draw_close_ups
+from quorum.cases.planes import Outline, draw_close_ups, draw_planes
 from quorum.cli import main
+from quorum.core.paths import WORKFLOW
 from quorum.data.samples.shards import open_shards
 from quorum.images import burned_in_text
 from quorum.images.geometry import Geometry
@@ -25,10 +30,11 @@ from quorum.images.mask import Mask
 from quorum.images.shareable import shareable
 from quorum.inference.heat_maps import write_heat_map
 from quorum.inference.lesion_errors import CENTER_COLUMNS, MISSED, ScoredImage, mask_outlines
-from quorum.pages.pictures import PictureView
+from quorum.pages.pictures import PictureView, choose_view, contour_path
 from quorum.results.report.sample_pictures import shown_slices, shown_volume
 from scripts.report.write_report import write_report
 
+PACKAGE = Path(quorum.__file__).parent
 LESION = np.zeros((96, 128), bool)
 # Below the name's end, so that a close-up shows only its last two letters.
 LESION[28:36, 100:108] = True
@@ -129,6 +135,42 @@ def test_close_ups_share_the_search_of_their_own_slice(monkeypatch):
     assert_nothing_is_red(pictures)
     assert pictures[0] != pictures[1] == pictures[2]
     assert search.call_count == 2
+
+
+def test_no_contour_and_no_heat_map_traces_the_letters():
+    photo, is_letter = burn(np.full(LESION.shape, 70, np.uint8), letters("SMITH JOHN", 16), 255)
+    image = shareable(photo[None, None])
+    geometry = Geometry.regular((1, *photo.shape), (1, 1, 1))
+    case = FolderCase("a", "a", legend=Legend(structures=(Structure("spot"),)))
+    spot = LESION[None, ::-1]
+
+    def draw(mask):
+        outlines = [Outline("spot", "spot", Mask.of(mask))]
+        view = replace(choose_view(mask, (0, 0, 0), (1, 1, 1)), bars=[image.bars[0]])
+        planes = draw_planes(case, image, geometry, outlines, heat=np.float32(mask))
+        return planes, contour_path(mask, view)
+
+    assert draw(spot | is_letter) == draw(spot)
+    assert all("M" in path for path in (draw(spot)[1], draw(spot)[0][0].split(' d="')[1]))
+
+
+def test_a_name_that_the_search_misses_is_covered_if_another_version_shows_it():
+    clear, is_letter = burn(np.full(LESION.shape, 70.0), letters("SMITH JOHN", 16), 255)
+    blurred = ndimage.gaussian_filter(clear, 2.5)[None, None]
+    assert not shareable(blurred).bars.any()
+    assert np.ptp(shareable(blurred, clear[None, None]).plane(0, 0).values[0, 0, is_letter]) == 0
+
+
+def test_pixels_reach_a_page_only_through_the_parts_that_take_shareable_ones():
+    """Mypy guards these parts, but can't see a way around them."""
+    sources = [*PACKAGE.rglob("*.py"), *WORKFLOW.glob("extensions/*/quorum_*/**/*.py")]
+    writers = {
+        path.name
+        for path in sources
+        if re.search(r"data:image/|\.imshow\(|\(ShareablePixels\):", path.read_text("utf-8"))
+    }
+    # The CT reader's page.py has the JPEGs of its key images, which `read_plane` has covered.
+    assert writers == {"pixels.py", "shareable.py", "pictures.py", "figures.py", "page.py"}
 
 
 def test_the_image_under_a_heat_map_of_predict(tmp_path):

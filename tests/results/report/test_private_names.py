@@ -2,10 +2,12 @@
 
 import math
 import stat
+from functools import partial
 
 import pandas as pd
 import pytest
-from labelled_folders import photo, save, save_labelled
+from labelled_folders import LABELS, ct, photo, save, save_labelled
+from needs import require
 from report_inputs import settings_for
 from sample_steps import CHECKED_TABLES, list_data_set, make_data_set
 
@@ -15,6 +17,7 @@ from quorum.data.samples.project_key import PROJECT_KEY_FILE, require_key_of
 from quorum.data.samples.pseudonyms import read_names, write_names
 from quorum.data.samples.source import DATASETS, SourceConfig
 from quorum.pages.private_names import PrivateNames
+from quorum.results.report import NIIVUE
 from quorum.spreadsheets.personal_columns import identifying_columns
 from scripts.report.write_report import write_report
 
@@ -53,6 +56,41 @@ def test_names_in_files_folders_and_tables_stay_out_of_the_report(tmp_path):
     assert "Zwicky Finn.png" in (tmp_path / "names.js").read_text()
     for name in ("names.csv", "names.js", "names.key"):
         assert stat.S_IMODE((tmp_path / name).stat().st_mode) == 0o600
+
+
+def test_the_viewers_volumes_lie_with_the_private_names(tmp_path):
+    require(NIIVUE.is_file(), "NiiVue is not installed (quorum fetch)")
+    for number in range(2):
+        save(tmp_path / f"data/images/{number}.nii.gz", ct(number))
+        save(tmp_path / f"data/masks/{number}.nii.gz", LABELS)
+    make_data_set(tmp_path, kind="folder", root=tmp_path / "data")
+    write = partial(
+        write_report,
+        **settings_for("folder"),
+        tables=[tmp_path / f"{name}.csv" for name in CHECKED_TABLES],
+        shards=[tmp_path / "shard00.h5"],
+        names=tmp_path / "names.csv",
+        viewer=NIIVUE,
+    )
+    write(out_report=tmp_path / "reports/with", out_volumes=tmp_path / "volumes")
+    write(out_report=tmp_path / "reports/without")
+
+    def volumes_in(folder):
+        scripts = (tmp_path / folder).rglob("*.js")
+        return [path for path in scripts if path.read_bytes().startswith(b"quorumCube(")]
+
+    assert volumes_in("reports") == []
+    assert [stat.S_IMODE(path.stat().st_mode) for path in volumes_in("volumes")] == [0o600] * 2
+    assert "open in 3D" in (tmp_path / "reports/with/samples.html").read_text("utf-8")
+    assert "data-cube" not in (tmp_path / "reports/without/samples.html").read_text("utf-8")
+
+
+def test_a_tooltip_loses_a_name_that_html_escapes():
+    names = PrivateNames.numbered(["O'Dea & Son"])
+    assert (
+        names.in_picture("<title>O&#39;Dea &amp; Son, &lt;b</title>")
+        == "<title>anon-1, &lt;b</title>"
+    )
 
 
 def test_a_study_keeps_its_real_names_and_its_pseudonyms_when_cases_are_added(

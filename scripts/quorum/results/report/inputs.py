@@ -100,6 +100,7 @@ class ReportInputs:
         links: To the cards.
         names: The pseudonyms that the results have, from `pseudonyms.with_pseudonyms`.
         names_url: The private script that shows the real names, relative to the report.
+        volumes_url: The private folder of the viewer's volumes, relative to the report.
         benchmarks: The folder of Snakemake's benchmarks.
         niivue: The script of the 3D viewer.
         max_viewer_samples: Maximum number of samples in the viewer; 0 for as many as fit.
@@ -116,6 +117,7 @@ class ReportInputs:
     links: Sequence[Link] = ()
     names: PrivateNames = field(default_factory=lambda: PrivateNames({}))
     names_url: str | None = None
+    volumes_url: str | None = None
     benchmarks: Path | None = None
     niivue: Path | None = None
     max_viewer_samples: int = 0
@@ -198,6 +200,11 @@ class ReportInputs:
     def consensus_masks(self, index: int) -> LabelMap:
         """Return a sample's reference by the study's consensus."""
         return self.require_samples().consensus_map(index, self.study.consensus)
+
+    @property
+    def has_private_volumes(self) -> bool:
+        """Whether whole scans must stay out of the report: a face can be rendered from one."""
+        return self.study.source.has_private_names
 
     def picture_title(self, text: str) -> str:
         """Return a picture's title, which starts with a warning if the images aren't real."""

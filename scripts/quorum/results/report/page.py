@@ -20,7 +20,7 @@ from quorum.results.report.environment import read_asset, report_templates
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.labels import LABELS, PageLabel
 from quorum.results.report.sample_pictures import has_three_planes, legend_layers
-from quorum.results.report.section import Content, File, Section
+from quorum.results.report.section import Content, File, PrivateFile, Section
 from quorum.results.report.viewer import has_viewer
 
 # ASSUME: below 50 patients, the 95 % confidence interval of a proportion near 0.5 is wider than 28
@@ -87,7 +87,7 @@ def _asset_files(content: Content, data_kind: str) -> Iterator[File]:
     for figure in content.figures:
         yield File(f"{ASSETS}/figures/{figure.name}.svg", figure.standalone(data_kind))
     for file in content.files:
-        yield File(f"{ASSETS}/{file.path}", file.content)
+        yield file if isinstance(file, PrivateFile) else File(f"{ASSETS}/{file.path}", file.content)
 
 
 def _render_section(
@@ -158,6 +158,7 @@ def _study_variables(inputs: ReportInputs) -> dict[str, object]:
         "leakage": {run.experiment: run.attributes.get("leakage") for run in inputs.predictions},
         "links": inputs.links,
         "names_url": inputs.names_url,
+        "volumes_url": inputs.volumes_url if inputs.has_private_volumes else None,
         "layers": legend_layers(inputs),
         "color_key": describe_colors(kind) if kind and inputs.predictions else "",
         "has_samples": bool(samples),

@@ -38,6 +38,12 @@ class File(NamedTuple):
     content: str | bytes
 
 
+class PrivateFile(File):
+    """A file of the private folder of volumes, which lies outside the report."""
+
+    __slots__ = ()
+
+
 @dataclass(frozen=True)
 class Content:
     """What a section shows.

@@ -1,7 +1,8 @@
 """The files of the report's 3D viewer: NiiVue, and one data file per sample.
 
 A data file is a script, because a page that is opened from a disk can load nothing else on demand.
-It calls `quorumCube(id, cube)`; workflow/report/viewer.js is its reader.
+It calls `quorumCube(id, cube)`; workflow/report/viewer.js is its reader. Unless the data set is
+public, these files lie outside the report, so that no copy of it has a whole scan.
 """
 
 import base64
@@ -30,7 +31,7 @@ from quorum.results.report.sample_pictures import (
     shown_volume,
     structure_colors,
 )
-from quorum.results.report.section import File
+from quorum.results.report.section import File, PrivateFile
 
 LEVELS = 250
 """Probabilities and heat maps are stored in steps of 1 / LEVELS."""
@@ -57,6 +58,8 @@ def has_viewer(inputs: ReportInputs) -> bool:
     samples = inputs.samples
     if samples is None or inputs.niivue is None or samples.legend.object_kind:
         return False
+    if inputs.has_private_volumes and not inputs.volumes_url:
+        return False
     # `arrays` maps names to shapes, and the image's shape starts with its channels.
     return samples.shape_vox[0] > 1 and samples.arrays["image"][0] == 1 and samples.is_hu
 
@@ -73,7 +76,7 @@ def viewable_samples(inputs: ReportInputs, sample_ids: Sequence[str]) -> Sequenc
 
 
 def viewer_files(inputs: ReportInputs, sample_ids: Sequence[str]) -> Iterator[File]:
-    """Yield the viewer's files for the report's assets.
+    """Yield the viewer's files, for the report's assets or for the private folder of volumes.
 
     Raises:
         InputError: If the script of NiiVue isn't the tested release.
@@ -91,7 +94,10 @@ def viewer_files(inputs: ReportInputs, sample_ids: Sequence[str]) -> Iterator[Fi
         yield File(f"viewer/{name}", read_asset(name))
     for sample_id in sample_ids:
         script = f"quorumCube({json.dumps(sample_id)},{_cube_json(inputs, sample_id)});\n"
-        yield File(f"viewer/{sample_id}.js", script)
+        if inputs.has_private_volumes:
+            yield PrivateFile(f"{sample_id}.js", script)
+        else:
+            yield File(f"viewer/{sample_id}.js", script)
 
 
 def _cube_json(inputs: ReportInputs, sample_id: str) -> str:

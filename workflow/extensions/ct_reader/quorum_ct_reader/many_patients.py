@@ -15,6 +15,7 @@ from quorum.core.logs import LOG
 from quorum.core.output_folders import check_output_folder, fill_folder
 from quorum.core.tables import Row, write_table
 from quorum.core.terminal import say
+from quorum.pages.shared_folder import SHARED_FOLDER, sharing_line
 from quorum_ct_reader.caveats import KNOWN_MISSES
 from quorum_ct_reader.outputs.console import progress_bar
 from quorum_ct_reader.outputs.folder import write_outputs
@@ -83,7 +84,8 @@ def read_patients(path: Path, reader: ScanReader, out_folder: Path, *, whole_sca
     say(f"Patients read: {len(patients) - len(failed)}. Findings listed: {len(findings)}.")
     if failed:
         say(f"Not read: {', '.join(failed)}. The reasons are in patients.csv.")
-    say(KNOWN_MISSES, f"table: {(out_folder / 'findings.csv').resolve()}")
+    shared = sharing_line(out_folder.resolve() / "*" / SHARED_FOLDER)
+    say(KNOWN_MISSES, shared, f"table: {(out_folder / 'findings.csv').resolve()}")
 
 
 def _read(

@@ -11,6 +11,7 @@ from tqdm.contrib.logging import logging_redirect_tqdm
 
 from quorum.core.logs import LOG
 from quorum.core.terminal import say
+from quorum.pages.shared_folder import SHARED_FOLDER, sharing_line
 from quorum_ct_reader.findings import Finding
 from quorum_ct_reader.paths import PRETRAINED
 from quorum_ct_reader.reading import ScanReading, Stage
@@ -45,6 +46,7 @@ def print_summary(result: ScanReading, out_folder: Path) -> None:
         say(f"model card: {PRETRAINED / 'card.md'}")
     say(f"table: {(out_folder / 'findings.csv').resolve()}")
     if (out_folder / "report.html").is_file():
+        say(sharing_line((out_folder / SHARED_FOLDER).resolve()))
         say(f"report: {(out_folder / 'report.html').resolve()}")
 
 

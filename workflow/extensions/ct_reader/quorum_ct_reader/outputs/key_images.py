@@ -11,10 +11,11 @@ from quorum.core.arrays import Array, BoolArray
 from quorum.core.logs import LOG
 from quorum.images.geometry import Geometry, cube_geometry
 from quorum.images.resampling import resample_all
-from quorum.images.scans import Scan, read_cube
+from quorum.images.scans import Scan
 from quorum_ct_reader.findings import Finding
 from quorum_ct_reader.measurements.calipers import PLANES, Plane, place_calipers
 from quorum_ct_reader.measurements.size import MeasuredNodule
+from quorum_ct_reader.outputs.scan_planes import read_plane
 
 PANEL_PX = 256
 """The side of each square panel."""
@@ -173,8 +174,7 @@ def _as_pixels(values: Array) -> Array:
 
 def _draw_scan(scan: Scan, grid: Geometry) -> Image.Image:
     """Return the scan on a panel's grid, in the lung window; black where the scan has no data."""
-    image_hu, coverage = read_cube(scan, grid)
-    grey = np.interp(image_hu, LUNG_WINDOW_HU, (0, 255)) * coverage
+    grey = np.interp(read_plane(scan, grid).values[0], LUNG_WINDOW_HU, (0, 255))
     return Image.fromarray(_as_pixels(grey).astype(np.uint8)).convert("RGB")
 
 

@@ -18,7 +18,9 @@ from markupsafe import Markup
 from quorum import __version__
 from quorum.chest.rating_scales import CATEGORIES, SCALE_ENDS
 from quorum.core.data_kinds import label_of
+from quorum.core.files import write_text
 from quorum.pages.formatting import format_number
+from quorum.pages.shared_folder import SHARED_FOLDER
 from quorum.pages.templating import open_templates, read_style
 from quorum_ct_reader.caveats import KNOWN_MISSES
 from quorum_ct_reader.guidelines.recommendations import read_guidelines
@@ -44,6 +46,7 @@ def write_report(path: Path, reading: ScanReading) -> None:
     """Write a scan's findings in pictures and words, with a viewer, as one HTML file.
 
     The page embeds the voxels around the lungs, of this scan and of the latest earlier one, if any.
+    Its copy in the shared folder beside it has no voxels, and no dates.
     """
     scan = reading.scan
     findings = reading.findings
@@ -72,7 +75,10 @@ def write_report(path: Path, reading: ScanReading) -> None:
         "num_slices": scan.geometry.shape[0],
         "slice_spacing_mm": scan.geometry.spacing_mm[0],
     }
-    _templates().get_template("report.html").stream(context).dump(str(path), "utf-8")
+    template = _templates().get_template("report.html")
+    template.stream(context).dump(str(path), "utf-8")
+    shared = path.parent / SHARED_FOLDER / path.name
+    write_text(shared, template.render(context, is_shared=True))
 
 
 @functools.cache

@@ -21,9 +21,8 @@ def close_ups(findings: Sequence[Finding], follow_up: FollowUp) -> dict[int, lis
             if observation.view:
                 scan = record.whole.as_scan()
                 center = observation.view.center_lps_mm
-                picture = close_up_image(
-                    scan, center, side_by_rank_mm[rank], caption_of(record, follow_up)
-                )
+                caption = _undated_caption(record, follow_up)
+                picture = close_up_image(scan, center, side_by_rank_mm[rank], caption)
                 pictures[rank].append(picture)
     return pictures
 
@@ -37,12 +36,19 @@ def landmarks(follow_up: FollowUp) -> list[tuple[Point, Point]]:
     return pairs
 
 
-def caption_of(record: ScanRecord, follow_up: FollowUp) -> str:
-    """Return what the pictures of one of the scans are labelled with."""
-    if record is follow_up.records[-1]:
-        return "now"
-    date = record.examination.study_date
+def caption_of(earlier: ScanRecord) -> str:
+    """Return what the viewer labels an earlier scan with."""
+    date = earlier.examination.study_date
     return f"earlier, {date}" if date else "earlier"
+
+
+def _undated_caption(record: ScanRecord, follow_up: FollowUp) -> str:
+    """Return the label of a scan's pictures. They are shared, and a date may identify a patient."""
+    present = follow_up.records[-1]
+    if record is present:
+        return "now"
+    then, now = record.examination.study_date, present.examination.study_date
+    return f"{(now - then).days} days earlier" if then and now else "earlier"
 
 
 def _grid_landmarks(follow_up: FollowUp) -> list[tuple[Point, Point]]:

@@ -85,7 +85,7 @@ def _earlier_scan_files(follow_up: FollowUp) -> dict[str, bytes]:
     around_lungs = earlier.whole.between(*earlier.lungs.box_lps_mm(_LUNG_MARGIN_MM))
     nearest_steps = (around_lungs.image_hu + _EARLIER_STEP_HU // 2) // _EARLIER_STEP_HU
     description = {
-        "caption": caption_of(earlier, follow_up),
+        "caption": caption_of(earlier),
         "landmarks": [
             {"present": present_lps_mm, "earlier": earlier_lps_mm}
             for present_lps_mm, earlier_lps_mm in landmarks(follow_up)

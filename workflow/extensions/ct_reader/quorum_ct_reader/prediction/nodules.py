@@ -4,7 +4,7 @@ import contextlib
 import itertools
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property, partial
+from functools import cached_property
 from pathlib import Path
 from typing import IO, NamedTuple
 
@@ -14,6 +14,7 @@ from markupsafe import Markup
 from quorum.cases.as_scan import mask_on_grid
 from quorum.cases.case import FolderCase
 from quorum.cases.loading import load_case
+from quorum.cases.planes import Outline, draw_planes
 from quorum.cases.reading import CaseImage
 from quorum.cases.writing import NewMask
 from quorum.chest.positions import position_in_scan
@@ -35,7 +36,7 @@ from quorum.inference.image_result import Contours, ImageResult, Outputs
 from quorum.inference.inferers import Inferer
 from quorum.inference.masks import MaskFiles
 from quorum.inference.objects import enclosing_box_lps_mm
-from quorum.inference.page import ShownEnsemble, draw_contours
+from quorum.inference.page import ShownEnsemble
 from quorum.inference.preparation import prepare_image
 from quorum.inference.results import Prediction, lowest
 from quorum.results.evaluation.ensemble_cards import make_card
@@ -48,6 +49,7 @@ from quorum_ct_reader.findings import Finding
 from quorum_ct_reader.measurements.ratings import rate_nodule
 from quorum_ct_reader.models.loading import load_models
 from quorum_ct_reader.outputs.console import progress_bar
+from quorum_ct_reader.outputs.scan_planes import read_plane
 from quorum_ct_reader.prediction.chest_networks import (
     ChestRun,
     chest_models,
@@ -61,7 +63,7 @@ from quorum_ct_reader.settings import ReadingConfig
 _CT = Legend((Channel("CT", HU),))
 _CONTOUR = "the first findings, from left to right"
 _MAX_PICTURES = 4
-_PICTURE_VOX = (96, 96, 96)
+_PICTURE_VOX = (1, 96, 96)
 _PICTURE_SPACING_MM = 1.0
 
 
@@ -224,7 +226,7 @@ def _describe_search(
         remark += f"; all were given the scan’s {', '.join(clinical_names)}"
     if agreement is not None:
         remark += f"; F1 between runs {agreement:.2f}"
-    return Prediction("predicted_boxes", [], agreement, [*reading.limitations, remark], {})
+    return Prediction("predicted_boxes", [], agreement, [remark], {})
 
 
 def _open(case: FolderCase, root: Path) -> Scan:
@@ -283,12 +285,16 @@ def _ratings(reading: ScanReading, finding: Finding) -> Prediction:
 
 def _draw(case: FolderCase, scan: Scan, finding: Finding) -> Markup:
     """Return an axial close-up of a finding."""
-    image = _cut_out(scan, finding, _PICTURE_VOX, _PICTURE_SPACING_MM)
-    contours = {}
+    grid = cube_geometry(
+        scan.geometry, finding.center_lps_mm, shape=_PICTURE_VOX, spacing_mm=_PICTURE_SPACING_MM
+    )
+    outlines = []
     if nodule := finding.segmentation:
-        contours[_CONTOUR] = partial(mask_on_grid, nodule.mask, nodule.geometry, image.geometry)
-    case = replace(case, name=f"{case.name}, finding {finding.rank}")
-    return draw_contours(case, image, contours, [_CONTOUR], LUNG)[0]
+        mask = mask_on_grid(nodule.mask, nodule.geometry, grid)
+        outlines.append(Outline(_CONTOUR, f"{_CONTOUR}, predicted", mask))
+    legend = Legend(case.legend.channels, (Structure(_CONTOUR),))
+    case = replace(case, name=f"{case.name}, finding {finding.rank}", legend=legend)
+    return draw_planes(case, read_plane(scan, grid), grid, outlines, LUNG)[0]
 
 
 def _cut_out(scan: Scan, finding: Finding, shape: Sequence[int], spacing_mm: float) -> CaseImage:

@@ -8,16 +8,17 @@ from typing import IO, Self
 import numpy as np
 from markupsafe import Markup
 
+from quorum.cases.planes import draw_planes
 from quorum.cases.targets import exposed_scales
 from quorum.core.arrays import Array, FloatArray
 from quorum.core.errors import InputError
 from quorum.images.intensities import channel_scales
 from quorum.images.legend import EIGHT_BIT, HU, Channel, Legend
 from quorum.images.padding import OUTSIDE_HU
+from quorum.images.shareable import shareable
 from quorum.inference.image_result import Contours, ImageResult, Outputs
 from quorum.inference.inferers import INFERERS, Options, WholeImageInferer
 from quorum.inference.networks import require_finite
-from quorum.inference.page import draw_contours
 from quorum.inference.preparation import NewImage
 from quorum.inference.results import Prediction
 from quorum_restoration.description import RestorerDescription
@@ -68,8 +69,9 @@ class RestoredImage(ImageResult):
         if not self.model.keeps_values:
             channels = tuple(Channel("target", unit) for unit in self.model.target_units)
             restored_case = replace(case, legend=Legend(channels))
-        before = draw_contours(case, original, {}, ())
-        after = draw_contours(restored_case, original._replace(values=self.values), {}, ())
+        grid = original.geometry
+        before = draw_planes(case, shareable(original.values, self.values), grid, ())
+        after = draw_planes(restored_case, shareable(self.values, original.values), grid, ())
         return [before[0], after[0]]
 
 
