@@ -58,7 +58,7 @@ def compare_folder(
     Args:
         folder: The readers' masks, with or without images, in any layout that training takes. It
             may be a table of images. This folder and the models' may be zip or tar archives.
-        out_folder: The folder to write. Open its index.html.
+        out_folder: The folder to write. Open its index.html, and pass on only its folder `share`.
         model: `NAME=FOLDER` of a model's masks, which are named like the cases. Repeat the flag
             for more models; each is then compared with those before it.
         images: A pattern of the images' paths, such as `images/{case}.png`. Repeat the flag for

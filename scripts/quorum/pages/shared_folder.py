@@ -19,7 +19,7 @@ def write_with_shared_copy(folder: Path, name: str, text: str) -> None:
 
 def sharing_line(shared: Path) -> str:
     """Return the console's line that names a folder as the one to share."""
-    return f"to share: {shared} (the files outside it may identify patients)"
+    return f"to share: {shared} (other outputs may identify patients)"
 
 
 def page_lines(out_folder: Path) -> list[str]:
