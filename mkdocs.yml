@@ -53,6 +53,7 @@ nav:
       - guides/own-images.md
       - guides/describe-a-folder.md
       - guides/mask-formats.md
+      - guides/check-labels.md
       - guides/dicom.md
       - guides/cubes.md
       - guides/public-data.md

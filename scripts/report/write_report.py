@@ -50,6 +50,7 @@ def write_report(
     shards: Sequence[Path] = (),
     consensus_files: Sequence[Path] = (),
     predictions: Sequence[Path] = (),
+    suspect_masks: Path | None = None,
     explanations: Sequence[Path] = (),
     records: Sequence[Path] = (),
     documents: Sequence[Path] = (),
@@ -74,6 +75,7 @@ def write_report(
         shards: The samples.
         consensus_files: Their consensus, from build_consensus.
         predictions: The predictions of every run.
+        suspect_masks: The predictions of check_labels.
         explanations: The heat maps of every run.
         records: The record.json of every scored run, for the cards.
         documents: Other documents to link to, such as an extension's card.
@@ -103,6 +105,7 @@ def write_report(
         origins=study_tables.origins,
         samples=open_shards(shards, consensus_files) if shards else None,
         predictions=[Predictions(path) for path in predictions],
+        suspect_masks=Predictions(suspect_masks) if suspect_masks else None,
         explanations=[Explanations(path) for path in explanations],
         catalog=read_catalog(datasets) if datasets else {},
         links=_links_to([*out_cards, *documents], out_report),

@@ -87,7 +87,13 @@ TRAINING = {
     "validate_every_steps": 150,
     "try_largest_component": [],
 }
-RULES_WITH_STAND_IN = ("train_model", "predict_samples", "measure_fit", "extract_features")
+RULES_WITH_STAND_IN = (
+    "train_model",
+    "predict_samples",
+    "measure_fit",
+    "check_labels",
+    "extract_features",
+)
 COSTS = ["peak MB", "wall min", "CPU min"]
 
 

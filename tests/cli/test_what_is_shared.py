@@ -34,6 +34,7 @@ TRAINING = "train_model={network: {name: compact_unet, channels: [8, 8]}, max_st
 # They write nothing to share, or only models, which their own tests search.
 WITHOUT_CASES = {"plan", "doctor", "status", "clean", "fetch", "score detections"}
 WITHOUT_CASES |= {"export masks", "export model", "export onnx", "export mlflow"}
+WITHOUT_CASES |= {"export suspects"}
 
 
 def scan(seed, noise=2):

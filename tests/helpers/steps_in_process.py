@@ -21,7 +21,7 @@ from forked_snakemake import fork_snakemake
 
 from quorum.jobs.environment import JOB_VARIABLES
 
-REPORT_RULES = ("explain_predictions", "write_report")
+REPORT_RULES = ("check_labels", "explain_predictions", "write_report")
 _MAX_CHECKPOINTS = 2
 # Such as `python scripts/train/split_patients.py --seed 0 > split_patients.log 2>&1`.
 _COMMAND = re.compile(r"python (\S*scripts/\S+\.py) (.*?) (?:> \S+ 2>&1|2>&1 \| tee \S+)$", re.M)

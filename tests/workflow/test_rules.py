@@ -32,11 +32,13 @@ OTHER_TARGETS = [
     "require_samples/dropped.csv",
     "score_radiomics",
     "preview_masks",
+    "check_labels/suspects.csv",
     "measure_fit/unet/fold0_seed0.csv",
     "list_dataset/rider_lung_ct.csv",
     "reproduce_papers/results.csv",
 ]
 STEPS_WITH_NETWORKS = {
+    "check_labels",
     "explain_predictions",
     "export_encoder",
     "extract_features",

@@ -584,6 +584,28 @@ test-set-dice:
     num_samples: '{samples}'
     value low high: value (95 % CI)
 
+suspects:
+  caption: The {samples} whose labels stand out
+  columns:
+    rank:
+    case: '{sample}'
+    cause:
+    detail: evidence
+    reader:
+    other_case: belongs to
+    is_held_out: held out
+    score: [score, 1]
+
+mask-widths:
+  caption: How wide each reader or site draws
+  columns:
+    kind:
+    name:
+    num_patients:
+    size_difference: ['larger than the others, %', 0]
+    p_value: p
+    stands_out: stands out
+
 training-fit:
   caption: Fit of each structure on training {samples}
   columns:

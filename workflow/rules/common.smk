@@ -6,6 +6,7 @@ from quorum.core.paths import PROJECT, THEME
 from quorum.jobs.gpus import count_gpus
 from quorum.jobs.hooks import load_site
 from quorum.jobs.inputs.data import DataInputs
+from quorum.jobs.inputs.label_checks import LabelCheckInputs
 from quorum.jobs.inputs.paths import config_file, one_of, optional_path
 from quorum.jobs.inputs.resources import JobResources
 from quorum.jobs.inputs.runs import RunInputs
@@ -28,6 +29,7 @@ CONFIG = STUDY.config
 SITE = load_site(workflow)
 DATA = DataInputs(STUDY, checkpoints)
 RUNS = RunInputs(STUDY)
+CHECK = LabelCheckInputs(STUDY)
 
 # Every rule has these params:
 #   scripts=SCRIPTS         the folder `scripts`; Snakemake's linter allows no constant in `shell`

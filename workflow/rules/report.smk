@@ -85,6 +85,9 @@ if SCORES_MASKS and CONFIG.make_samples.shape_vox is None:
 if SCORES_MASKS and CONFIG.uses_folds and COHORT_TABLES:
     REPORT_TABLES += rules.describe_splits.output
 
+if CHECK.is_possible:
+    REPORT_TABLES += [rules.check_labels.output.suspects, rules.check_labels.output.widths]
+
 if IS_XML:
     REPORT_TABLES.append(rules.read_xml.output.sessions)
 
@@ -103,6 +106,7 @@ rule write_report:
             # Without held-out cases, the pictures show the masks of training cases.
             *branch(not CONFIG.run_folds, RUNS.training_fits("h5")),
         ],
+        suspect_masks=branch(CHECK.is_possible, rules.check_labels.output.predictions),
         explanations=RUNS.explanations("h5"),
         records=RUNS.all_runs("<results>/train_model/{run}/record.json", RUNS.scored),
         documents=REPORT_DOCUMENTS,

@@ -123,6 +123,11 @@ _OWN_SUBCOMMANDS = {
         "quorum.cli.export_samples:export_samples",
         extra="train",
     ),
+    "export suspects": Subcommand(
+        "write the masks that are probably wrong, to correct them in 3D Slicer",
+        "quorum.cli.export_suspects:export_suspects",
+        extra="train",
+    ),
     "score detections": Subcommand(
         "score a detector's candidates by LUNA16's rules",
         "quorum.cli.score_detections:score_detections",

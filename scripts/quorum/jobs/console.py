@@ -18,6 +18,7 @@ from quorum.pages.shared_folder import sharing_line
 from quorum.results.report import ASSETS, FIT_LINES, NO_SCORE_LINES, RESULT_LINES, TWO_READERS_LINES
 
 _MAX_NAMED_JOBS = 5
+_MAX_NAMED_SUSPECTS = 3
 _DESCRIPTION = Path("list_samples", "quorum.yaml")
 
 
@@ -75,7 +76,7 @@ def outcome_lines(results: Path, started_s: float = 0.0) -> list[str]:
     if papers.is_file():
         lines.append(f"papers: {papers.resolve()}")
     if not retrained:
-        lines += _result_lines(results)
+        lines += _suspect_lines(results) + _result_lines(results)
     return lines + _verdict_lines(results) + _next_study_lines(results) + _gpu_study_lines(results)
 
 
@@ -241,6 +242,27 @@ def _scored_runs(results: Path) -> list[str] | None:
     return [
         f"{row['experiment']}/fold{row['fold']}_seed{row['seed']}" for row in _read_rows(listed)
     ]
+
+
+def _suspect_lines(results: Path) -> list[str]:
+    """Return the first cases whose labels stand out, and any reader or site that does."""
+    table = results / "check_labels" / "suspects.csv"
+    cases = _read_rows(table)
+    if not cases or _trained_since(table, results, cases[0]["experiment"]):
+        return []
+    lines = []
+    if suspects := [row for row in cases if row["stands_out"] == "True"]:
+        lines.append(f"labels to check: {len(suspects)} of {len(cases)} stand out; see {table}")
+    for row in suspects[:_MAX_NAMED_SUSPECTS]:
+        reader = f", by {row['reader']}" if row["reader"] else ""
+        other_case = f", {row['other_case']}" if row["other_case"] else ""
+        lines.append(f"  {row['case']}{reader}: {row['detail']}{other_case}")
+    for row in _read_rows(table.with_name("mask_widths.csv")):
+        if row["stands_out"] == "True":
+            difference = float(row["size_difference"])
+            size = f"{100 * abs(difference):.0f} % {'larger' if difference > 0 else 'smaller'}"
+            lines.append(f"the masks of {row['kind']} {row['name']} are {size} than the others'")
+    return lines
 
 
 def _result_lines(results: Path) -> list[str]:

@@ -55,7 +55,7 @@ if outputs := [sys.argv[k + 1] for k, flag in enumerate(sys.argv) if flag.starts
     atexit.register(record_costs, outputs[0])
 if STEP == "extract_features":
     replace_dinov2()
-if STEP in ("predict_samples", "measure_fit"):
+if STEP in ("predict_samples", "measure_fit", "check_labels"):
     shrink_unet_inputs()
 if os.environ.get("BENCH_SKIPS_HASHING"):
     from quorum.core.content_digests import DigestCache

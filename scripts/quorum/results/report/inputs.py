@@ -95,6 +95,7 @@ class ReportInputs:
         origins: What made each of these files.
         samples: The images and masks.
         predictions: One file per run.
+        suspect_masks: The model's masks of the first cases in the table `suspects`.
         explanations: The heat maps, one file per run.
         catalog: The public collections of config/datasets.yaml.
         links: To the cards.
@@ -112,6 +113,7 @@ class ReportInputs:
     origins: Sequence[TableOrigin] = ()
     samples: SampleSet | None = None
     predictions: Sequence[Predictions] = ()
+    suspect_masks: Predictions | None = None
     explanations: Sequence[Explanations] = ()
     catalog: Mapping[str, Collection] = field(default_factory=dict)
     links: Sequence[Link] = ()

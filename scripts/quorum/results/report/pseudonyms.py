@@ -13,7 +13,7 @@ from quorum.results.report.inputs import ReportInputs
 from quorum.spreadsheets.personal_columns import identifying_columns
 
 # These have one name in each cell.
-_ID_COLUMNS = r"(.*_)?(sample|patient|nearest)_id|case|series_?uid"
+_ID_COLUMNS = r"(.*_)?(sample|patient|nearest)_id|(other_)?case|series_?uid"
 # By table, the column whose sentences may name cases.
 _SENTENCES = {"checks": "detail", "samples": "repairs"}
 
@@ -27,6 +27,8 @@ def with_pseudonyms(inputs: ReportInputs, names: PrivateNames) -> ReportInputs:
         inputs.samples.rename(names.of)
     for predictions in inputs.predictions:
         predictions.rename(names.of)
+    if inputs.suspect_masks:
+        inputs.suspect_masks.rename(names.of)
     for explanations in inputs.explanations:
         explanations.rename(names.of)
     tables = {name: _renamed(name, table, names) for name, table in inputs.tables.items()}

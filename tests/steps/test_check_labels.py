@@ -1,0 +1,183 @@
+"""The step check_labels on small folders, up to the report and the console."""
+
+from dataclasses import replace
+
+import nrrd
+import numpy as np
+import pytest
+from few_cases import study_of, train_on_all
+from labelled_folders import save
+from PIL import Image
+from sample_steps import list_data_set
+
+from quorum.cli.export_suspects import export_suspects
+from quorum.config.evaluation import ReportConfig
+from quorum.core.errors import InputError
+from quorum.core.tables import read_table, write_table
+from quorum.data.samples.shards import SampleSet
+from quorum.images.instances import PredictedObject
+from quorum.images.label_map import LabelMap
+from quorum.images.mask import Mask
+from quorum.inference.segmenting import Segmentation
+from quorum.jobs.console import outcome_lines
+from quorum.results.prediction.predict import WholeImageSegmenter
+from scripts.evaluate.check_labels import check_labels
+from scripts.report.write_report import write_report
+
+pytestmark = pytest.mark.slow
+
+ONE_STEP = {"max_steps": 1, "batch_size": 2, "schedule": {"warmup_steps": 0}}
+CASES = [f"meier{number:02}" for number in range(12)]
+SHIFTED, IN_TEST_SET = CASES[3], CASES[5]
+
+
+def save_folder(root, settings=""):
+    """Write images of a bright square. In two of them, Bob's outline is 12 pixels too far right."""
+    for number, case in enumerate(CASES):
+        square = np.zeros((48, 48), np.uint8)
+        square[4 + 2 * number : 18 + 2 * number, 6:20] = 1
+        noise = np.random.default_rng(number).integers(0, 60, square.shape, np.uint8)
+        save(root / f"images/{case}.png", noise + 150 * square)
+        save(root / f"masks/ann/{case}.png", square)
+        shift = 12 if case in (SHIFTED, IN_TEST_SET) else 0
+        save(root / f"masks/bob/{case}.png", np.roll(square, shift, 1))
+    patterns = "images: images/{case}.png\nmasks: masks/{reader}/{case}.png\n"
+    (root / "quorum.yaml").write_text(patterns + settings)
+
+
+def segment_what_is_bright(self, index, native=None):
+    """Stand in for a model that has learned, which would take minutes."""
+    image = self._samples.image(index)[:1]
+    is_bright = image > (float(image.min()) + float(image.max())) / 2
+    found = PredictedObject(Mask.of(is_bright[0]), self._samples.structures[0], 1.0)
+    return Segmentation(LabelMap.from_readers(is_bright), None, [None], [], [0.9], {}, [found], {})
+
+
+def trained_study(tmp_path, settings=""):
+    save_folder(tmp_path / "data", settings)
+    study = study_of(tmp_path / "data", train_model=ONE_STEP)
+    train_on_all(study, tmp_path)
+    path = tmp_path / "split_patients/splits.csv"
+    splits = read_table(path, "splits")
+    splits.loc[splits["patient_id"] == IN_TEST_SET, "part"] = "test"
+    write_table(splits, path, "splits")
+    return study
+
+
+def check_and_report(study, results):
+    """Return the table of suspects, and the report's page about the data."""
+    out = results / "check_labels"
+    shards = [results / "shard00.h5"]
+    check_labels(
+        models=[results / "train_model/unet/fold5_seed0/model.pt"],
+        splits=results / "split_patients/splits.csv",
+        shards=shards,
+        out_suspects=out / "suspects.csv",
+        out_widths=out / "mask_widths.csv",
+        out_predictions=out / "predictions.h5",
+    )
+    write_report(
+        study=study.config,
+        tables=[out, results / "samples.csv"],
+        shards=shards,
+        suspect_masks=out / "predictions.h5",
+        names=results / "names.csv",
+        out_report=results / "write_report",
+        config=ReportConfig(),
+    )
+    pages = "".join(page.read_text() for page in results.glob("write_report/*.html"))
+    return read_table(out / "suspects.csv", "suspects"), pages
+
+
+@pytest.mark.parametrize("settings", ["", "instances: true"], ids=["masks", "objects"])
+def test_the_table_the_report_and_the_console_name_a_readers_shifted_mask(
+    tmp_path, monkeypatch, settings
+):
+    study = trained_study(tmp_path, settings)
+    monkeypatch.setattr(WholeImageSegmenter, "segment", segment_what_is_bright)
+    suspects, pages = check_and_report(study, tmp_path)
+
+    assert sorted(suspects["case"]) == [case for case in CASES if case != IN_TEST_SET]
+    assert suspects["rank"].tolist() == list(range(1, len(CASES)))
+    assert suspects["stands_out"].sum() == 1
+    assert suspects.loc[0, ["case", "cause", "reader"]].tolist() == [SHIFTED, "shifted", "bob"]
+    assert "12 pixels (right)" in pages
+    assert 'class="model' in pages
+    for path in tmp_path.glob("write_report/**/*.*"):
+        assert b"meier" not in path.read_bytes(), path
+    assert any(SHIFTED in line and "bob" in line for line in outcome_lines(tmp_path))
+
+
+def test_the_suspects_masks_are_exported_for_slicer_as_they_are(tmp_path):
+    save_folder(tmp_path / "data")
+    (tmp_path / "list_samples").mkdir()
+    list_data_set(tmp_path / "list_samples", None, kind="folder", root=tmp_path / "data")
+    (tmp_path / "list_samples/listed.parquet").rename(tmp_path / "list_samples/samples.parquet")
+    with pytest.raises(InputError):
+        export_suspects(results=tmp_path, out_folder=tmp_path / "out")
+
+    common = {"score": 1, "is_held_out": True, "experiment": "unet", "data_kind": "scan"}
+    rows = [{"rank": 1, "case": case, "stands_out": case == SHIFTED, **common} for case in CASES]
+    write_table(rows, tmp_path / "check_labels/suspects.csv", "suspects")
+    export_suspects(results=tmp_path, out_folder=tmp_path / "out")
+
+    files = sorted(tmp_path.glob("out/*/*.seg.nrrd"))
+    assert files == [tmp_path / f"out/{reader}/{SHIFTED}.seg.nrrd" for reader in ("ann", "bob")]
+    for path in files:
+        original = Image.open(tmp_path / f"data/masks/{path.parent.name}/{SHIFTED}.png")
+        assert (nrrd.read(str(path), index_order="C")[0].squeeze() == np.array(original)).all()
+
+
+def test_a_classifier_ranks_every_case_with_the_run_that_held_it_out(tmp_path):
+    for number, case in enumerate(CASES):
+        noise = np.random.default_rng(number).integers(0, 256, (32, 32), np.uint8)
+        save(tmp_path / f"data/{('benign', 'malignant')[number % 2]}/{case}.png", noise)
+    task = {"name": "classification", "label": "class"}
+    settings = ONE_STEP | {"task": task, "network": {"name": "lenet"}}
+    first = train_on_all(study_of(tmp_path / "data", train_model=settings), tmp_path)
+    models = [tmp_path / f"fold{fold}.pt" for fold in (0, 1)]
+    for fold, path in enumerate(models):
+        replace(first, run=first.run.replace(fold=fold)).save(path)
+    splits = read_table(tmp_path / "split_patients/splits.csv", "splits")
+    splits = splits.sort_values("patient_id", key=lambda names: names.str[-2:])
+    splits["part"] = np.repeat(["fold0", "fold1", "fold2", "test"], [4, 4, 2, 2])
+    write_table(splits, tmp_path / "splits.csv", "splits")
+    check_labels(
+        models=models,
+        splits=tmp_path / "splits.csv",
+        shards=[tmp_path / "shard00.h5"],
+        out_suspects=tmp_path / "suspects.csv",
+        out_widths=tmp_path / "widths.csv",
+    )
+    suspects = read_table(tmp_path / "suspects.csv", "suspects")
+    by_name = suspects.sort_values("case", key=lambda names: names.str[-2:])
+    assert by_name["is_held_out"].tolist() == [True] * 8 + [False] * 2
+    assert by_name["structure"].tolist() == ["benign", "malignant"] * 5
+    assert not suspects["stands_out"].any()
+
+
+def test_an_untrained_model_names_no_cause_a_broken_one_stops_nothing_and_no_test_case_is_read(
+    tmp_path, monkeypatch
+):
+    study = trained_study(tmp_path)
+    read, array = set(), SampleSet.array
+
+    def record(self, name, index, *box):
+        read.add(self.sample_id[index])
+        return array(self, name, index, *box)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(SampleSet, "array", record)
+        suspects, _ = check_and_report(study, tmp_path)
+    assert read & set(CASES) == set(CASES) - {IN_TEST_SET}
+    assert suspects["cause"].isna().all()
+    assert suspects.loc[suspects["stands_out"], "case"].tolist() == [SHIFTED], "it is too dark"
+
+    def fail(*_):
+        raise InputError("the network's output is NaN", "a probability", "train again")
+
+    monkeypatch.setattr(WholeImageSegmenter, "segment", fail)
+    suspects, pages = check_and_report(study, tmp_path)
+    assert suspects.empty
+    assert "Labels to check" not in pages
+    assert not any("labels to check" in line for line in outcome_lines(tmp_path))
