@@ -88,7 +88,7 @@ def test_absence_only_lowers_the_quality_if_every_training_case_had_the_structur
         return summary_of(predictor_with(**changes).predict(heart(percent))).expected_quality
 
     assert quality(1) >= quality(95) > quality(60)
-    assert quality(0, min_confidences={}) < 0.5
+    assert quality(1, min_confidences={}) < 0.5
 
 
 @pytest.mark.parametrize(("percent", "agreement"), [(60, 1), (95, 0)])
