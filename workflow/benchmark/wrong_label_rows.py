@@ -13,7 +13,7 @@ import pandas as pd
 import yaml
 
 RUNS = yaml.safe_load(Path(__file__).with_name("wrong_labels.yaml").read_text(encoding="utf-8"))
-_COLUMNS = ["rank", "case", "stands_out", "cause", "detail", "other_case", "is_held_out"]
+_COLUMNS = ["rank", "case", "stands_out", "cause", "other_case", "is_held_out"]
 
 
 def main() -> None:

@@ -111,7 +111,7 @@ def _missing(case: MasksBesideModel, dices: FloatArray) -> Iterator[Repair]:
                 if each.structure == name
                 if each.mask.num_shared(drawn) < _MAX_COVERED_SHARE * each.mask.num_voxels
             ]
-            detail = f"{name}: {len(added)} not labelled"
+            detail = f"{name} is incomplete: the model finds {len(added)} more"
         else:
             added = [predicted]
             detail = f"{name} is not labelled"
