@@ -18,6 +18,8 @@ from sample_steps import CHECKED_TABLES, make_data_set, make_single_shard
 from scipy import ndimage
 
 import quorum
+from quorum.agreement.page.contours import draw_panels
+from quorum.agreement.structure import StructureMasks
 from quorum.cases.case import FolderCase
 from quorum.cases.planes import Outline, draw_close_ups, draw_planes
 from quorum.cli import main
@@ -152,6 +154,18 @@ def test_no_contour_and_no_heat_map_traces_the_letters():
 
     assert draw(spot | is_letter) == draw(spot)
     assert all("M" in path for path in (draw(spot)[1], draw(spot)[0][0].split(' d="')[1]))
+
+
+def test_the_projection_of_compare_lacks_the_letters_that_a_model_traced():
+    is_letter = burn(np.zeros(LESION.shape), letters("SMITH JOHN", 18), 1)[1]
+    spots = np.roll(LESION, 40, axis=0) | np.roll(LESION, (40, -99), axis=(0, 1))
+
+    def num_contours(drawn):
+        masks = {name: Mask.of(np.array([drawn] * 3)) for name in "ab"}
+        geometry = Geometry.regular((3, *LESION.shape), (1, 1, 1))
+        return draw_panels(StructureMasks(masks, {}, geometry), None)[0].paths["a"].count("M")
+
+    assert num_contours(spots | is_letter) == num_contours(spots) == 2
 
 
 def test_a_name_that_the_search_misses_is_covered_if_another_version_shows_it():

@@ -228,10 +228,12 @@ class _Scene:
         shape = np.array(self.vote_counts.shape)
         side_mm = (shape * self.spacing_mm)[1:].max()
         window = self._window(0, shape // 2 * (0, 1, 1), side_mm)
-        paths = {
-            name: plane_contour(window.cut(mask.max(axis=0, keepdims=True)))
-            for name, mask in self.masks.items()
-        }
+        paths = {}
+        for name, mask in self.masks.items():
+            projected = window.cut(mask.max(axis=0, keepdims=True))
+            # Searching every slice of the image for the letters that it may trace takes too long.
+            bars = shareable(projected[None, None].astype(np.uint8)).bars[0]
+            paths[name] = plane_contour(projected & ~bars)
         return self._panel("all lesions, projected", window, "", paths)
 
     def contours(self, title: str, window: _Window) -> PlaneView:

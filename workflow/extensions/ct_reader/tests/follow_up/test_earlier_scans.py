@@ -4,6 +4,7 @@ import pytest
 from cohort_factory import write_chest_series
 
 import quorum
+from quorum_ct_reader.outputs.page import write_report
 
 pytestmark = pytest.mark.slow
 
@@ -17,6 +18,9 @@ def test_a_cd_named_twice_is_compared_with_its_older_study(tmp_path):
     assert "About the earlier scan of 2023-01-01: There are 2 series" in " ".join(
         reading.limitations
     )
+    write_report(tmp_path / "report.html", reading)
+    assert "2023-01-01" in (tmp_path / "report.html").read_text("utf-8")
+    assert "2023-01-01" not in (tmp_path / "share/report.html").read_text("utf-8")
 
 
 def test_a_series_compared_with_itself_is_called_so(tmp_path):
