@@ -117,6 +117,15 @@ def test_bad_input_gets_an_error_and_no_output(pair, tmp_path):
     assert not out.exists()
 
 
+def test_an_earlier_result_that_is_an_input_stays(pair, tmp_path):
+    out = tmp_path / "out"
+    register_images(*pair[:2], masks=(pair[2],), out_folder=out, method="rigid")
+    for moving, masks in ((out / "warped.nii.gz", ()), (pair[0], (out / "masks",))):
+        with pytest.raises(InputError, match="is an input of this command"):
+            register_images(pair[0], moving, masks=masks, out_folder=out)
+    assert (out / "masks" / pair[2].name).exists()
+
+
 def test_a_full_disk_is_reported(pair, tmp_path):
     with pytest.raises(DiskError), limited_file_size(1000):
         register_images(*pair[:2], out_folder=tmp_path / "out", method="rigid")

@@ -9,6 +9,7 @@ import pytest
 from dicom_factory import write_series
 from heads import GRID, head, motion, tissues
 from image_folders import make_seg
+from scipy import ndimage
 
 from quorum.cases.reading import grid_file, read_channels, read_masks
 from quorum.core.errors import Dropped, InputError
@@ -107,8 +108,11 @@ def test_files_on_one_grid_need_the_channel_that_the_mask_lies_on(tmp_path, is_c
         assert grid_file(new, ()).endswith("T2.nii.gz")
 
 
-def test_a_case_that_cannot_be_aligned_is_excluded(tmp_path):
-    write_examination(tmp_path, np.random.default_rng(0).integers(0, 900, GRID.shape, np.int16))
+@pytest.mark.parametrize("is_head", [False, True], ids=["noise", "another head"])
+def test_a_case_that_cannot_be_aligned_is_excluded(tmp_path, is_head):
+    noise = np.random.default_rng(1).integers(0, 900, GRID.shape, np.int16)
+    other = (ndimage.gaussian_filter(noise, (1, 2, 2)) - 400) * 6 * (tissues().values > 0)
+    write_examination(tmp_path, other.astype(np.int16) if is_head else noise)
     (tmp_path / "quorum.yaml").write_text(f"{SETTINGS}register: rigid")
     (case,) = describe_folder(tmp_path).cases
     with pytest.raises(Dropped, match="registration failed"):

@@ -11,7 +11,7 @@ from scipy.spatial.transform import Rotation
 from quorum.core.errors import InputError
 from quorum.images.alignment.deformable import Deformation, Guide, deform
 from quorum.images.alignment.interpolation import DisplacedVoxels
-from quorum.images.alignment.linear import LinearRegistration, as_transform
+from quorum.images.alignment.matrices import as_transform
 from quorum.images.alignment.planes import moved
 from quorum.images.alignment.registration import register
 from quorum.images.alignment.template_matching import best_match
@@ -83,14 +83,6 @@ def test_a_part_of_the_head_is_found_in_the_whole_far_away():
 def test_identical_images_stay_where_they_are(grid):
     result = register(head("T1", grid), head("T1", grid)).after
     assert error_mm(result.transform, sitk.Transform(), grid) < 0.05
-
-
-def test_a_result_that_is_worse_than_none_is_refused(monkeypatch):
-    wrong = np.eye(4)
-    wrong[0, 3] = 12
-    monkeypatch.setattr(LinearRegistration, "rigid", lambda _: wrong)
-    with pytest.raises(InputError, match="worse than none"):
-        register(head("T2"), head("T1"), "rigid")
 
 
 @pytest.mark.parametrize(

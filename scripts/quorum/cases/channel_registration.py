@@ -58,7 +58,8 @@ class ChannelRegistration:
         """
         # Most folders need none of this, and it takes a while to import.
         from quorum.images.alignment.registration import register
-        from quorum.images.alignment.volumes import Volume, mean_of_channels, warp
+        from quorum.images.alignment.volumes import Volume, mean_of_channels
+        from quorum.images.alignment.warping import warp
 
         (values, geometry), (_, grid) = moving, fixed
         frame = self._frame_of[image]

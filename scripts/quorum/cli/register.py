@@ -14,7 +14,8 @@ from quorum.core.terminal import say
 from quorum.core.user_code import allow_classes
 from quorum.images.alignment.deformable import Guide
 from quorum.images.alignment.registration import Method, register
-from quorum.images.alignment.volumes import Volume, warp
+from quorum.images.alignment.volumes import Volume
+from quorum.images.alignment.warping import warp
 from quorum.pages.shared_folder import page_lines
 from quorum.registration.inputs import InputImage, read_input, read_mask_files
 from quorum.registration.outputs import write_masks, write_transform, write_warped
@@ -36,8 +37,8 @@ def register_images(
 ) -> None:
     """Align a moving image with a fixed one, and warp its masks along.
 
-    Both are volumes, or both are 2D images. Their modalities may differ. Nothing is trained, and a
-    result that matches worse than the images did before is refused.
+    Both are volumes, or both are 2D images. Their modalities may differ. Nothing is trained, and an
+    alignment that fits no better than a false one is refused.
 
     Args:
         fixed: The image that stays: NIfTI, NRRD, MetaImage, PNG, TIFF, JPEG, or a DICOM series.
@@ -85,7 +86,7 @@ def register_images(
     with fill_folder(out_folder, kind=PAGE_KIND) as folder:
         write_warped(folder, warped, fixed_image)
         write_masks(folder, warped_masks, fixed_image)
-        write_transform(folder, registration.after, fixed_image)
+        write_transform(folder, registration.after, fixed_image, moving_image)
         registration_page(registration, *volumes, warped_masks, summary, warnings).write(folder)
     for warning in warnings:
         LOG.warning("warning: %s", warning)

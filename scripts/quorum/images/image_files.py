@@ -106,6 +106,14 @@ def read_header(path: str | Path) -> ImageHeader:
         return ImageHeader(frames[0].stored_pixels.num_channels, geometry)
 
 
+def exif_orientation(path: Path) -> int | None:
+    """Return the EXIF orientation by which `read_image` turns a raster image, if any."""
+    if tiff_files.is_array(path):
+        return None
+    with _reading(path), _open_raster_image(path) as (image, _):
+        return image.getexif().get(_ORIENTATION)
+
+
 def write_volume(
     path: str | Path,
     array: Array,

@@ -27,6 +27,7 @@ from quorum.images.legend import Legend
 from quorum.images.limits import BadFile
 from quorum.images.suffixes import RASTER_SUFFIXES
 from quorum.names.files import image_stem, image_suffix, unique_plain_names
+from quorum.registration.itk_frames import ItkFrame, itk_frame
 
 
 class MovingMask(NamedTuple):
@@ -58,10 +59,12 @@ class InputImage:
     Attributes:
         values: (channel, z, y, x), as stored.
         grid: Its file or series, with the geometry.
+        itk_frame: Where ITK puts the same voxels.
     """
 
     values: Array
     grid: CaseGrid
+    itk_frame: ItkFrame
 
     @property
     def geometry(self) -> Geometry:
@@ -93,7 +96,8 @@ def read_input(location: Path) -> InputImage:
         loaded = load_case(case, data_set.root)
         values, _, geometry = loaded.image
     scan = loaded.scans[0] if loaded.scans else None
-    return InputImage(values, CaseGrid(str(location), geometry, geometry, scan))
+    frame = itk_frame(location, geometry, is_series=scan is not None)
+    return InputImage(values, CaseGrid(str(location), geometry, geometry, scan), frame)
 
 
 def read_mask_files(locations: Sequence[Path], image: InputImage) -> list[MovingMask]:

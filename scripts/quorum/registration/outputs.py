@@ -50,15 +50,17 @@ def write_masks(folder: Path, masks: Sequence[MovingMask], fixed: InputImage) ->
         write_labels(path, mask.labels, fixed.geometry, mask.segments)
 
 
-def write_transform(folder: Path, stage: Stage, fixed: InputImage) -> None:
-    """Write `transform.h5`, in ITK's format.
+def write_transform(folder: Path, stage: Stage, fixed: InputImage, moving: InputImage) -> None:
+    """Write `transform.h5` in ITK's format, and in the coordinates that ITK gives the two files.
 
     ITK opens a PNG or the like with two axes, and so needs a 2D transform for it. 3D Slicer needs
     three axes, which `transform_3d.h5` then has.
     """
-    is_flat = fixed.is_raster and fixed.geometry.shape[0] == 1
-    _write_h5(folder / ("transform_3d.h5" if is_flat else "transform.h5"), stage.transform)
-    if is_flat:
+    of_fixed, of_moving = (each.itk_frame.from_quorums(each.geometry) for each in (fixed, moving))
+    stage = stage.in_coordinates(of_fixed, of_moving)
+    is_2d = fixed.itk_frame.is_2d
+    _write_h5(folder / ("transform_3d.h5" if is_2d else "transform.h5"), stage.transform)
+    if is_2d:
         _write_h5(folder / "transform.h5", _in_2d(stage))
 
 
@@ -76,12 +78,11 @@ def _in_2d(stage: Stage) -> sitk.Transform:
     )
     if stage.deformation is None:
         return linear
-    shifts_mm, grid = stage.deformation
-    field = sitk.GetImageFromArray(
-        np.moveaxis(shifts_mm[::-1, 0], 0, -1).astype(float), isVector=True
-    )
+    grid = stage.deformation.grid
+    field = sitk.GetImageFromArray(stage.deformation.vectors_mm[0, ..., :2], isVector=True)
     field.SetSpacing(grid.spacing_mm[:0:-1])
     field.SetOrigin(grid.index_to_lps((0, 0, 0))[:2])
+    field.SetDirection(grid.direction[:2, :2].ravel())
     return sitk.CompositeTransform([linear, sitk.DisplacementFieldTransform(field)])
 
 

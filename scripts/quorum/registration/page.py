@@ -45,7 +45,8 @@ def describe(registration: Registration, grid: Geometry, *, has_spacing: bool) -
     distance = mean_distance_mm(before, after, grid)
     return [
         f"The {after.name} transform moves a point by {distance:.3g} {unit} on average.",
-        f"The images' mutual information rose from {before.similarity.mutual_information:.3f} to "
+        f"Its fit is {registration.fit:.2f}, where a false alignment has about 0.",
+        f"The images' mutual information went from {before.similarity.mutual_information:.3f} to "
         f"{after.similarity.mutual_information:.3f}.",
         f"{100 * after.folded_share:.2f} % of the voxels are folded.",
     ]

@@ -34,7 +34,7 @@ def in_unit_of(fixed: InputImage, moving: InputImage) -> tuple[InputImage, list[
     )
     warning = (
         f"only the {'fixed' if grid.has_spacing else 'moving'} image states its pixel size, so the "
-        "pixels of both were taken to be equally large, also in transform.h5; if they aren't, "
+        "pixels of both were taken to be equally large; if they aren't, "
         f"state the other's as `spacing_mm` in a file {SETTINGS_FILE} in its folder"
     )
     return replace(moving, grid=moving.grid._replace(stored=alike, geometry=alike)), [warning]

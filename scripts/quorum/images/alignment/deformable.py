@@ -60,10 +60,32 @@ class Deformation(NamedTuple):
     shifts_mm: FloatArray
     grid: Geometry
 
+    @property
+    def vectors_mm(self) -> FloatArray:
+        """The shifts in LPS, (z, y, x, 3)."""
+        directions = np.array([self.grid.vector(axis) for axis in _long_axes(self.grid)])
+        vectors_mm: FloatArray = np.moveaxis(self.shifts_mm, 0, -1) @ directions
+        return vectors_mm
+
+    def in_coordinates(self, matrix: FloatArray) -> Deformation:
+        """Return the same deformation in other coordinates, in which the grid stays rectangular.
+
+        Args:
+            matrix: (4, 4), takes a point to its new coordinates.
+        """
+        axes_xyz = matrix[:3, :3] @ self.grid.direction
+        scales = np.linalg.norm(axes_xyz, axis=0)[::-1]
+        grid = Geometry.regular(
+            self.grid.shape,
+            (scales * self.grid.spacing_mm).tolist(),
+            matrix[:3] @ [*self.grid.index_to_lps((0, 0, 0)), 1],
+            axes_xyz / scales[::-1],
+        )
+        return Deformation(self.shifts_mm * scales[_long_axes(grid), None, None, None], grid)
+
     def followed_by(self, linear: sitk.Transform) -> sitk.Transform:
         """Return the transform that deforms a point, and then applies a linear transform to it."""
-        vectors_lps = np.array([self.grid.vector(axis) for axis in _long_axes(self.grid)])
-        field = as_itk(np.moveaxis(self.shifts_mm, 0, -1) @ vectors_lps, self.grid)
+        field = as_itk(self.vectors_mm, self.grid)
         # A composite applies its last transform first.
         return sitk.CompositeTransform([linear, sitk.DisplacementFieldTransform(field)])
 

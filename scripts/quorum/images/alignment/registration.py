@@ -10,11 +10,22 @@ import SimpleITK as sitk
 
 from quorum.core.arrays import FloatArray
 from quorum.core.errors import InputError
+from quorum.images.alignment.backgrounds import Scene
 from quorum.images.alignment.deformable import Deformation, Guide, deform
-from quorum.images.alignment.linear import MIN_OVERLAP, LinearRegistration, as_transform
+from quorum.images.alignment.fit import (
+    InnerCorrelations,
+    edge_correlation,
+    fit_of,
+    inner_correlations,
+)
+from quorum.images.alignment.linear import refined
+from quorum.images.alignment.matrices import as_transform, without_zoom, zoom_of
+from quorum.images.alignment.plane_search import plausible_zooms
 from quorum.images.alignment.planes import flattening, moved
+from quorum.images.alignment.refusals import find_refusal, find_zoom_refusal, min_fit
 from quorum.images.alignment.similarity import Similarity, similarity
-from quorum.images.alignment.volumes import Volume, limited_grid, normalized, voxel_size_mm
+from quorum.images.alignment.starts import best_start
+from quorum.images.alignment.volumes import Volume, limited_grid, normalized
 from quorum.images.geometry import Geometry
 from quorum.images.resampling import resample_all
 
@@ -23,12 +34,22 @@ Method: TypeAlias = Literal["rigid", "affine", "deformable"]
 _MAX_VOXELS = 2_500_000
 """Larger images are compared on a coarser grid."""
 _MIN_LENGTH_VOX = 8
-# ASSUME: images that share less than 5 % of their information after alignment don't show the same
-# thing (choice).
-_MIN_MUTUAL_INFORMATION = 0.05
+_MIN_OVERLAP = 0.1
+"""The share of the smaller image that must lie in the other."""
 # ASSUME: before a deformation, a linear transform that gains less than 10 % only fits the local
 # motion, and would blur thick slices (choice).
 _MIN_LINEAR_GAIN = 1.1
+# ASSUME: a stage that loses more than a tenth of the edges' correlation has gone astray (choice).
+_MIN_KEPT_CORRELATION = 0.9
+# ASSUME: between modalities, a deformation that adds less than 3 % to the edges' correlation hasn't
+# found any motion (chosen on simulated heads).
+_MIN_EDGE_GAIN = 1.03
+_SAME_MODALITY_CORRELATION = 0.7
+_MIN_GAIN_OF_OUTLINES = 0.01
+_SAME_PATIENT_FIT = 0.45
+_MAX_TRIAL_VOXELS = 20_000
+_ALIGNED_CORRELATION = 0.85
+"""Volumes whose inner edges correlate so well need only a deformation."""
 _NUM_PROBES_PER_AXIS = 8
 
 
@@ -49,8 +70,7 @@ class Stage(NamedTuple):
     @property
     def transform(self) -> sitk.Transform:
         """Takes a point of the fixed image to the same anatomy in the moving one, in LPS [mm]."""
-        linear = as_transform(self.matrix)
-        return self.deformation.followed_by(linear) if self.deformation else linear
+        return _as_transform(self.matrix, self.deformation)
 
     @property
     def folded_share(self) -> float:
@@ -58,6 +78,13 @@ class Stage(NamedTuple):
         if self.deformation is None:
             return 0.0
         return float(np.mean(self.deformation.jacobian_determinants() <= 0))
+
+    def in_coordinates(self, of_fixed: FloatArray, of_moving: FloatArray) -> Stage:
+        """Return the same stage after a matrix (4, 4) has changed each image's coordinates."""
+        return self._replace(
+            matrix=of_moving @ self.matrix @ np.linalg.inv(of_fixed),
+            deformation=self.deformation and self.deformation.in_coordinates(of_fixed),
+        )
 
 
 @dataclass(frozen=True)
@@ -67,10 +94,12 @@ class Registration:
     Attributes:
         before: The images as their headers place them.
         after: The last stage that improved the match; `before` if they were aligned already.
+        fit: By how much the linear alignment leads the best false one; see `fit.fit_of`.
     """
 
     before: Stage
     after: Stage
+    fit: float
 
 
 def register(
@@ -93,46 +122,144 @@ def register(
         trusts_positions: Whether images that their headers place apart show different regions.
 
     Raises:
-        InputError: If an image is blank or too small, the images don't overlap or have nothing in
-            common, or they would match worse than before.
+        InputError: If an image is blank or too small, the images don't overlap, or no alignment
+            fits clearly better than a false one.
     """
-    _check_shapes(fixed.geometry, moving.geometry)
-    pair = _ImagePair(_prepared(fixed, "fixed"), _prepared(moving, "moving"))
-    before = pair.stage("none", np.eye(4))
-    if trusts_positions and before.similarity.overlap < MIN_OVERLAP:
-        raise InputError(
-            f"the images don't overlap: by their headers, {before.similarity.overlap:.0%} of the "
-            "smaller one lies in the other",
-            "two images of the same region",
-            "check that you named the right files; if they do show the same region, but come from "
-            "different scanners or sessions, add --ignore-positions",
+    alignment = Alignment(fixed, moving, method, trusts_positions=trusts_positions)
+    if error := alignment.refusal():
+        raise error
+    return alignment.finished(guide)
+
+
+class Alignment:
+    """The best linear alignment of two images, right or wrong. The arguments are `register`'s.
+
+    It is judged before any deformation, which could bend one image into the likeness of any other.
+    Inside, 2D images lie in the plane z = 0.
+
+    Attributes:
+        fit: As in `Registration`.
+    """
+
+    def __init__(
+        self, fixed: Volume, moving: Volume, method: Method, *, trusts_positions: bool
+    ) -> None:
+        _check_shapes(fixed.geometry, moving.geometry)
+        self._method = method
+        self._flattenings = [flattening(each.geometry, fixed.geometry) for each in (fixed, moving)]
+        images = self._flattened(_prepared(fixed, "fixed"), _prepared(moving, "moving"))
+        self._whole = _Pair(*images)
+        self._before = self._whole.stage("none", np.eye(4))
+        if trusts_positions:
+            _require_overlap(self._before)
+        self._fixed, self._moving = map(Scene, images)
+        self._linear = self._best_linear_stage()
+        self.fit = fit_of(self._fixed, self._moving, self._linear.matrix)
+
+    @property
+    def fits(self) -> bool:
+        """Whether it leads the best false position. A mirror image may still fit better."""
+        return self.fit >= min_fit(self._fixed)
+
+    def refusal(self) -> InputError | None:
+        """Return why the alignment can't be handed over, with the likely cause; None if it can."""
+        error = find_refusal(self._fixed, self._moving, self._linear.matrix, self.fit)
+        if error and self._method == "rigid":
+            return find_zoom_refusal(self._fixed, self._moving) or error
+        return error
+
+    def finished(self, guide: Guide | None = None) -> Registration:
+        """Return the result, with a deformation if the method has one."""
+        shared = self._shared(self._linear.matrix)
+        before, result = (self._restaged(each, shared) for each in (self._before, self._linear))
+        if self._method == "deformable":
+            result = self._deformed(result, shared, guide and Guide(*self._flattened(*guide)))
+        unflattenings = [np.linalg.inv(matrix) for matrix in self._flattenings]
+        before = before.in_coordinates(*unflattenings)
+        after = before if result.name == "none" else result.in_coordinates(*unflattenings)
+        return Registration(before, after, self.fit)
+
+    def _best_linear_stage(self) -> Stage:
+        fixed, moving = self._fixed.content, self._moving.content
+        is_2d = self._fixed.is_2d
+        may_deform = self._method == "deformable"
+        if may_deform and not is_2d and self._inner(self._before).edges > _ALIGNED_CORRELATION:
+            return self._before
+        zooms = [1.0]
+        if is_2d and self._method != "rigid":
+            zooms += plausible_zooms(fixed.geometry, moving.geometry)
+        start = best_start(fixed, moving, zooms)
+        shared = self._shared(start)
+        is_zoomed = not math.isclose(zoom_of(start, fixed.geometry), 1)
+        similar = refined(*shared, start, "similarity" if is_zoomed else "rigid", [0, 1, 2])
+        stages = [
+            shared.stage("affine" if is_zoomed else "rigid", each) for each in (start, similar)
+        ]
+        if self._method != "rigid":
+            stages.append(shared.stage("affine", refined(*shared, similar, "affine", [0, 1, 2])))
+
+        # The mutual information is more precise, but the edges are harder to mislead.
+        correlations = [edge_correlation(fixed, moving, stage.matrix) for stage in stages]
+        unmoved_correlation = edge_correlation(fixed, moving, np.eye(4))
+        min_correlation = _MIN_KEPT_CORRELATION * max(*correlations, unmoved_correlation)
+        pairs = zip(stages, correlations, strict=True)
+        sound = [stage for stage, correlation in pairs if correlation >= min_correlation]
+        best = max(sound or stages, key=_score)
+        before = self._restaged(self._before, shared)
+        min_gain = _MIN_LINEAR_GAIN if may_deform else 1
+        is_better = sound and _score(best) > min_gain * _score(before)
+        return best if is_better or unmoved_correlation < min_correlation else before
+
+    def _deformed(self, linear: Stage, shared: _Pair, guide: Guide | None) -> Stage:
+        """Return a linear stage with a deformation added, if that improves it."""
+        pair = self._whole if self._do_outlines_help(linear, shared) else shared
+        deformation = pair.deformation(linear.matrix, pair.fixed.geometry, guide)
+        deformed = shared.stage("deformable", linear.matrix, deformation)
+        if guide:
+            # Masks know better than the images' values where the structures belong.
+            rivals = linear, self._restaged(self._before, shared)
+            return deformed if _score(deformed) > min(map(_score, rivals)) else linear
+        unbent = self._inner(linear)
+        # Between modalities, shrinking a structure of the wrong contrast also gains information.
+        is_confirmed = (
+            unbent.values > _SAME_MODALITY_CORRELATION
+            or self._inner(deformed).edges > _MIN_EDGE_GAIN * unbent.edges
         )
+        return deformed if is_confirmed and _score(deformed) > _score(linear) else linear
 
-    linear = LinearRegistration(*pair.flat_images)
-    rigid_matrix = linear.rigid()
-    stages = [pair.stage("rigid", rigid_matrix)]
-    if method != "rigid":
-        stages.append(pair.stage("affine", linear.affine(rigid_matrix)))
-    result = max(stages, key=_score)
-    _require_common_content(max(before, result, key=_score))
-    if method == "deformable":
-        start = result if _score(result) > _MIN_LINEAR_GAIN * _score(before) else before
-        deformed = pair.deformed(start, guide)
-        # Masks know better than the images' values where the structures belong.
-        is_guided_well = guide is not None and _score(deformed) > _score(before)
-        result = deformed if is_guided_well else max(result, deformed, key=_score)
+    def _do_outlines_help(self, linear: Stage, shared: _Pair) -> bool:
+        """Return whether the inner tissue matches better if the outlines are pulled together.
 
-    if _score(result) > _score(before):
-        return Registration(before, result)
-    if mean_distance_mm(before, result, fixed.geometry) < voxel_size_mm(pair.fixed.geometry):
-        return Registration(before, before)
-    raise InputError(
-        "the registration is refused, because it is worse than none: the images' mutual "
-        f"information would fall from {_score(before):.3f} to {_score(result):.3f}",
-        "a better match than before",
-        "use the images as they are if they are aligned already, or else crop both to the region "
-        "that they have in common",
-    )
+        That is so if no tissue is missing, and two patients just differ in shape.
+        """
+        if shared is self._whole or self.fit >= _SAME_PATIENT_FIT:
+            return False
+        grid = limited_grid(shared.fixed.geometry, _MAX_TRIAL_VOXELS)
+        pulled, free = (
+            self._inner(linear._replace(deformation=pair.deformation(linear.matrix, grid)))
+            for pair in (self._whole, shared)
+        )
+        return pulled.edges > free.edges + _MIN_GAIN_OF_OUTLINES
+
+    def _inner(self, stage: Stage) -> InnerCorrelations:
+        return inner_correlations(self._fixed, self._moving, stage.transform)
+
+    def _shared(self, matrix: FloatArray) -> _Pair:
+        """Return the images without what only one of them shows, once a matrix has aligned them."""
+        fixed = self._fixed.without_missing_tissue(self._moving, matrix)
+        moving = self._moving.without_missing_tissue(self._fixed, np.linalg.inv(matrix))
+        is_whole = fixed is self._fixed.image and moving is self._moving.image
+        return self._whole if is_whole else _Pair(fixed, moving)
+
+    def _restaged(self, stage: Stage, pair: _Pair) -> Stage:
+        """Return a stage with how well it matches the parts of the images that a pair has."""
+        if stage is self._before and pair is self._whole:
+            return stage
+        return pair.stage(stage.name, stage.matrix, stage.deformation)
+
+    def _flattened(self, fixed: Volume, moving: Volume) -> list[Volume]:
+        pairs = zip((fixed, moving), self._flattenings, strict=True)
+        return [Volume(image.values, moved(image.geometry, matrix)) for image, matrix in pairs]
 
 
 def mean_distance_mm(first: Stage, second: Stage, grid: Geometry) -> float:
@@ -144,35 +271,51 @@ def mean_distance_mm(first: Stage, second: Stage, grid: Geometry) -> float:
     return float(np.mean(list(map(math.dist, *ends_mm))))
 
 
-class _ImagePair:
-    """Two `_prepared` images, and the stages of their registration."""
+class _Pair(NamedTuple):
+    """Two `_prepared` images."""
 
-    def __init__(self, fixed: Volume, moving: Volume) -> None:
-        self.fixed = fixed
-        self._moving = moving
-        self._flatten_fixed = flattening(fixed.geometry, fixed.geometry)
-        self._flatten_moving = flattening(moving.geometry, fixed.geometry)
-        self.flat_images = (
-            Volume(fixed.values, moved(fixed.geometry, self._flatten_fixed)),
-            Volume(moving.values, moved(moving.geometry, self._flatten_moving)),
-        )
+    fixed: Volume
+    moving: Volume
 
-    def stage(self, name: Literal["none", "rigid", "affine"], flat_matrix: FloatArray) -> Stage:
-        """Return the stage of a matrix between the `flat_images`."""
-        matrix = np.linalg.inv(self._flatten_moving) @ flat_matrix @ self._flatten_fixed
-        return Stage(name, similarity(self.fixed, self._moving, as_transform(matrix)), matrix)
+    def stage(
+        self,
+        name: Literal["none"] | Method,
+        matrix: FloatArray,
+        deformation: Deformation | None = None,
+    ) -> Stage:
+        """Return a transform with how well the images match after it."""
+        moving, unzoomed = without_zoom(self.moving, matrix)
+        match = similarity(self.fixed, moving, _as_transform(unzoomed, deformation))
+        return Stage(name, match, matrix, deformation)
 
-    def deformed(self, start: Stage, guide: Guide | None) -> Stage:
-        """Return a linear stage with a deformation added."""
-        linear = start.transform
-        deformation = deform(self.fixed, self._moving, linear, self.fixed.geometry, guide)
-        match = similarity(self.fixed, self._moving, deformation.followed_by(linear))
-        return Stage("deformable", match, start.matrix, deformation)
+    def deformation(
+        self, matrix: FloatArray, grid: Geometry, guide: Guide | None = None
+    ) -> Deformation:
+        """Return the best deformation before a matrix; see `deform`."""
+        moving, unzoomed = without_zoom(self.moving, matrix)
+        guide = guide and guide._replace(moving=without_zoom(guide.moving, matrix)[0])
+        return deform(self.fixed, moving, as_transform(unzoomed), grid, guide)
+
+
+def _as_transform(matrix: FloatArray, deformation: Deformation | None) -> sitk.Transform:
+    linear = as_transform(matrix)
+    return deformation.followed_by(linear) if deformation else linear
 
 
 def _score(stage: Stage) -> float:
     match = stage.similarity
-    return match.mutual_information if match.overlap >= MIN_OVERLAP else 0.0
+    return match.mutual_information if match.overlap >= _MIN_OVERLAP else 0.0
+
+
+def _require_overlap(before: Stage) -> None:
+    if before.similarity.overlap < _MIN_OVERLAP:
+        raise InputError(
+            f"the images don't overlap: by their headers, {before.similarity.overlap:.0%} of the "
+            "smaller one lies in the other",
+            "two images of the same region",
+            "check that you named the right files; if they do show the same region, but come from "
+            "different scanners or sessions, add --ignore-positions",
+        )
 
 
 def _check_shapes(fixed: Geometry, moving: Geometry) -> None:
@@ -203,13 +346,3 @@ def _prepared(image: Volume, role: str) -> Volume:
         )
     grid = limited_grid(image.geometry, _MAX_VOXELS)
     return image if grid is image.geometry else Volume(resample_all(*image, grid), grid)
-
-
-def _require_common_content(stage: Stage) -> None:
-    if _score(stage) < _MIN_MUTUAL_INFORMATION:
-        raise InputError(
-            "the images don't seem to show the same thing: in the best position that was found, "
-            f"their mutual information is only {_score(stage):.3f}",
-            f"at least {_MIN_MUTUAL_INFORMATION}",
-            "check that you named the right files, and that they state the true voxel size",
-        )

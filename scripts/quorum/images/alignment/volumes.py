@@ -2,6 +2,7 @@
 
 import itertools
 import math
+import statistics
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -29,6 +30,14 @@ class Volume(NamedTuple):
         """Return the values averaged over voxels as large as a grid's, if those are larger."""
         return Volume(*average_to_voxel_size(self.values, self.geometry, grid))
 
+    def enlarged(self, zoom: float) -> Volume:
+        """Return the same values, with all coordinates multiplied by a factor."""
+        grid = self.geometry
+        spacing_mm = np.multiply(grid.spacing_mm, zoom).tolist()
+        origin_mm = zoom * grid.index_to_lps((0, 0, 0))
+        geometry = Geometry.regular(grid.shape, spacing_mm, origin_mm, grid.direction)
+        return self._replace(geometry=geometry)
+
     def on_grid(self, grid: Geometry, transform: sitk.Transform | None = None) -> FloatArray:
         """Return the values at a grid's points after a transform, without aliasing; nan outside."""
         return resample(as_itk(*self.averaged_for(grid)), grid, transform, sitk.sitkLinear, np.nan)
@@ -36,6 +45,16 @@ class Volume(NamedTuple):
     def labels_on_grid(self, grid: Geometry, transform: sitk.Transform | None = None) -> Array:
         """Return the nearest voxels' values at a grid's points after a transform; 0 outside."""
         return resample(as_itk(*self), grid, transform, sitk.sitkNearestNeighbor, 0)
+
+
+class MaskedVolume(Volume):
+    """A volume whose unknown parts don't grow on a coarser grid, where they would leave nothing."""
+
+    def averaged_for(self, grid: Geometry) -> Volume:
+        """Return the mean of the known values in each larger voxel that is at least half known."""
+        sums, geometry = average_to_voxel_size(np.nan_to_num(self.values), self.geometry, grid)
+        shares, _ = average_to_voxel_size(~np.isnan(self.values), self.geometry, grid)
+        return Volume(sums / np.where(shares >= 0.5, shares, np.nan), geometry)
 
 
 def resample(
@@ -50,19 +69,6 @@ def resample(
     moved = sitk.Resample(image, reference, transform or sitk.Transform(), interpolator, outside)
     values: Array = sitk.GetArrayFromImage(moved)
     return values
-
-
-def warp(values: Array, geometry: Geometry, grid: Geometry, transform: sitk.Transform) -> Array:
-    """Return an image (channel, z, y, x) on a grid after a transform, with the same type of values.
-
-    It is interpolated linearly. Where a channel doesn't reach, it has its lowest value.
-    """
-    warped = np.empty((len(values), *grid.shape), values.dtype)
-    for number, channel in enumerate(values):
-        moved = Volume(channel, geometry).on_grid(grid, transform)
-        moved[np.isnan(moved)] = np.nanmin(channel)
-        warped[number] = moved if values.dtype.kind == "f" else np.rint(moved)
-    return warped
 
 
 def mean_of_channels(values: Array, geometry: Geometry) -> Volume:
@@ -123,6 +129,20 @@ def upright_grid(geometry: Geometry, spacing_mm: float) -> Geometry:
 def voxel_size_mm(geometry: Geometry) -> float:
     """Return the shortest step between a grid's voxels."""
     return min(axis.spacing_mm for axis in geometry.axes if len(axis) > 1)
+
+
+def longest_side_mm(geometry: Geometry) -> float:
+    """Return a grid's extent along its longest axis."""
+    return max(_sides_mm(geometry))
+
+
+def size_mm(geometry: Geometry) -> float:
+    """Return the side of a cube as large as a grid or, in 2D, of such a square."""
+    return statistics.geometric_mean(_sides_mm(geometry))
+
+
+def _sides_mm(geometry: Geometry) -> list[float]:
+    return [len(axis) * axis.spacing_mm for axis in geometry.axes if len(axis) > 1]
 
 
 def _coarser_axis(axis: GridAxis, spacing_mm: float) -> GridAxis:
