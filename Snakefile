@@ -67,6 +67,7 @@ include: "workflow/rules/topics/papers.smk"
 include: "workflow/rules/topics/pretrained_weights.smk"
 include: "workflow/rules/topics/published_files.smk"
 include: "workflow/rules/topics/ranking.smk"
+include: "workflow/rules/topics/rounds.smk"
 include: "workflow/rules/topics/whole_images.smk"
 include: "workflow/rules/topics/xml_annotations.smk"
 

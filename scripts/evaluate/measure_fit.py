@@ -10,31 +10,24 @@ Example:
         --out-predictions out/predictions.h5
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 
 from quorum.core.command_line import run_step
 
 import numpy as np
-import pandas as pd
 import torch
 
-from quorum.agreement.lesion_scores.instances import InstanceScorer
 from quorum.core.errors import InputError
 from quorum.core.files import atomic_file
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import current_provenance, step
 from quorum.core.tables import Row, read_table, write_table
-from quorum.data.samples.native_masks import NativeImageMasks
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.split import TRAINING_PART, run_samples
-from quorum.images.instances import PredictedObject
-from quorum.images.label_map import LabelMap
 from quorum.learning.planning.fingerprint import spread_out
 from quorum.learning.training.model_files import load_model
-from quorum.learning.training.run_spec import RunSpec
-from quorum.metrics.overlap import dice_of_counts
-from quorum.results.evaluation.object_scores import instance_scorer
+from quorum.results.evaluation.structure_scores import dice_by_structure, f1_by_class
 from quorum.results.prediction.predict import WholeImageSegmenter
 from quorum.results.prediction.prediction_files import PredictionAttributes, PredictionsWriter
 
@@ -120,9 +113,11 @@ def measure_fit(
             writer.put_image(row, predicted.masks, probabilities=None)
             if run.legend.object_kind:
                 writer.put_objects(row, predicted.objects)
-                fits = _object_fits(predicted.objects, instance_scorer(samples, index))
+                fits = f1_by_class(predicted.objects, samples, index)
             else:
-                fits = _mask_fits(predicted.masks, native, run)
+                fits = dice_by_structure(
+                    predicted.masks, run.structures, samples, index, run.consensus
+                )
             rows += [
                 {
                     **run.id_columns,
@@ -131,7 +126,7 @@ def measure_fit(
                     "structure": structure,
                     "fit": fit,
                 }
-                for structure, fit in fits
+                for structure, fit in fits.items()
             ]
     write_table(rows, out_fit, "training_fit")
     dropped = {"not needed": len(parts.train) - len(cases)}
@@ -153,29 +148,6 @@ def _choose_cases(samples: SampleSet, training: Sequence[int]) -> list[int]:
         num_missing = max(_MIN_CASES - int(is_present[cases].sum()), 0)
         cases += spread_out(others, num_missing)
     return cases
-
-
-def _object_fits(
-    predicted: Sequence[PredictedObject], scorer: InstanceScorer
-) -> Iterator[tuple[str, float]]:
-    """Yield each class that a case has, with its F1."""
-    for row in pd.DataFrame(scorer.count(scorer.match(predicted))).itertuples():
-        if row.num_lesions:
-            f1 = dice_of_counts(row.num_found, row.num_lesions + row.num_predicted, if_empty=0)
-            yield row.structure, float(f1)
-
-
-def _mask_fits(
-    predicted: LabelMap, native: NativeImageMasks, run: RunSpec
-) -> Iterator[tuple[str, float]]:
-    """Yield each structure that a case has, with its Dice on the labelled voxels with data."""
-    is_unknown = ~native.coverage
-    predicted = predicted.without(is_unknown)
-    references = native.consensus_map(run.consensus).without(is_unknown)
-    for number, structure in enumerate(run.structures):
-        reference = references.mask(number)
-        if reference.num_voxels:
-            yield structure, reference.dice(predicted.mask(number))
 
 
 if __name__ == "__main__":

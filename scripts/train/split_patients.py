@@ -34,11 +34,13 @@ from quorum.data.splits.checks import (
 from quorum.data.splits.dividing import divide_patients
 from quorum.data.splits.earlier_parts import (
     find_seen_patients,
+    inherited_folds,
     inherited_test_set,
     read_imported_parts,
     with_parts_of_others,
 )
 from quorum.data.splits.keyed_digests import restored_patients
+from quorum.data.splits.split import TRAINING_PART
 from quorum.data.splits.stratification import (
     count_strata,
     patient_sites,
@@ -57,6 +59,7 @@ def split_patients(
     out_nnunet_splits: Path | None = None,
     out_assignments: Path | None = None,
     needs_folds: bool = True,
+    holds_out_only_earlier: bool = False,
     config: SplitConfig,
 ) -> None:
     """Split patients into a locked test set and balanced folds.
@@ -70,7 +73,7 @@ def split_patients(
 
     Patients keep the parts that earlier runs gave them, and only new patients join the test set.
     If a patient has to move all the same, a warning says so. The test set of a study that is
-    fine-tuned stays locked.
+    fine-tuned stays locked, and the patients whom its model held out keep their fold.
 
     Source: Sechidis et al. 2011, doi 10.1007/978-3-642-23808-6_10 (iterative stratification).
 
@@ -87,6 +90,8 @@ def split_patients(
         out_assignments: JSON with the parts that earlier runs gave. It is read if it exists, and
             then updated.
         needs_folds: Whether a run holds out a fold. If not, the patients may be too few for folds.
+        holds_out_only_earlier: Whether the patients whom the fine-tuned models held out form the
+            only fold, so that all new patients are trained on.
         config: Sizes of the parts.
 
     Raises:
@@ -104,32 +109,50 @@ def split_patients(
         recorded = Assignments.read(out_assignments)
     binding = recorded.binding_under(config)
     ancestors = Assignments.read(earlier_assignments).lineage if earlier_assignments else []
+    records = {path: load_record(path) for path in earlier_records}
     learned = {
         digest
-        for path in earlier_records
-        for digest in restored_patients(load_record(path).patients, path)
+        for path, record in records.items()
+        for digest in restored_patients(record.patients, path)
     }
     seen = find_seen_patients(listed, learned, ancestors)
+    held_out = inherited_folds(
+        listed, ancestors, [each.run.fold for each in records.values()], seen
+    )
     imported_parts = read_imported_parts(listed, config)
     others = [Assignments.read(path) for path in other_assignments]
     own_parts = inherited_test_set(listed, learned, ancestors) | binding.parts_of(listed)
+    own_parts |= {
+        patient_id: folds
+        for patient_id, folds in held_out.items()
+        if own_parts.get(patient_id, {TRAINING_PART}) == {TRAINING_PART}
+    }
+    lone_fold = set(held_out) if holds_out_only_earlier else set()
     earlier_parts = with_parts_of_others(own_parts, others, listed, seen, config) | imported_parts
 
     # Keep those parts and the published ones, and balance the new patients over the parts.
     part_of = divide_patients(
-        sample_table, listed, earlier_parts, seen, config, needs_folds=needs_folds
+        sample_table,
+        listed,
+        earlier_parts,
+        seen,
+        config,
+        needs_folds=needs_folds,
+        lone_fold=lone_fold,
     )
 
     # Refuse a split that would spoil the scores, and say who has moved.
     refuse_seen_held_out(part_of, seen, learned)
     refuse_trained_in_test_set(part_of, recorded.parts_of(listed))
     refuse_conflicting_folds(part_of, listed, recorded.parts_of(listed))
+    num_folds = 1 if lone_fold else config.num_folds
     if needs_folds:
-        require_full_masks(listed, part_of, config.num_folds)
+        require_full_masks(listed, part_of, num_folds)
     check_test_fraction(part_of, recorded.config.test_fraction, config.test_fraction)
     warn_of_moves(part_of, recorded.parts_of(listed), "earlier runs")
     warn_of_moves(part_of, imported_parts, "split_patients.from_file")
-    if not recorded.parts:
+    # A fine-tuning moves the earlier model's patients to the part `train` on purpose.
+    if not (recorded.parts or seen):
         for path, other in zip(other_assignments, others, strict=True):
             warn_of_moves(part_of, other.parts_of(listed), f"the study {path.parent.parent.name}")
     report_earlier_test_set(part_of, listed, ancestors)
@@ -147,7 +170,7 @@ def split_patients(
     if out_assignments:
         binding.with_split(listed, part_of, ancestors).save(out_assignments)
     if out_nnunet_splits:
-        write_splits_file(out_nnunet_splits, listed, part_of, config.num_folds)
+        write_splits_file(out_nnunet_splits, listed, part_of, num_folds)
     write_table(splits.sort_values("patient_id"), out_splits, "splits")
 
 

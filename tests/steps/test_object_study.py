@@ -17,8 +17,9 @@ from quorum.images.instances import PredictedObject, majority_instances
 from quorum.images.label_map import LabelMapBuilder
 from quorum.images.mask import Mask
 from quorum.pages.pictures import PictureView, contour_path, object_path
+from quorum.results.evaluation.rounds.held_out import Round, image_digests
 from quorum.results.new_images.predictors import load_predictor
-from quorum.results.prediction.prediction_files import PredictionsWriter
+from quorum.results.prediction.prediction_files import Predictions, PredictionsWriter
 from quorum.results.report import CARD_FILES
 from scripts.evaluate.compare_experiments import compare_experiments
 from scripts.evaluate.freeze_plan import freeze_plan
@@ -139,6 +140,13 @@ def finish_study(data, results):
     return {path.name: path.read_text() for path in texts}
 
 
+def scores_of_round(results):
+    samples = open_shards([results / "shard00.h5"])
+    predictions = [Predictions(results / "predictions.h5")]
+    study = Round(samples, image_digests(results / "listed.parquet"), predictions, [], "majority")
+    return sorted(study.cases()["score"])
+
+
 def test_a_study_of_boxes_reports_average_precisions_and_no_mask_dice_or_volume(tmp_path):
     save_boxes(tmp_path / "data")
     pages = finish_study(tmp_path / "data", tmp_path / "results")
@@ -160,6 +168,9 @@ def test_a_study_of_boxes_reports_average_precisions_and_no_mask_dice_or_volume(
     assert held_out["cyst", "ap50"] == 0.505
     assert "dice" not in {measure for _, measure in held_out}
 
+    # The next round would be compared by the F1: 2/3 for the cysts, and 1 for the stone.
+    assert scores_of_round(tmp_path / "results") == pytest.approx([5 / 6] * 9 + [1])
+
 
 def test_a_study_of_several_readers_instances_has_a_panoptic_quality_and_their_test(tmp_path):
     save_instances(tmp_path / "data")
@@ -173,6 +184,7 @@ def test_a_study_of_several_readers_instances_has_a_panoptic_quality_and_their_t
     assert tests["endpoint"].tolist() == ["f1", "count"]
     assert tests["reader"].tolist() == pytest.approx([7 / 9, 4 / 9])
     assert "Dice" not in pages["readers.html"]
+    assert scores_of_round(tmp_path / "results") == pytest.approx([2 / 3] * NUM_CASES)
 
 
 @pytest.mark.parametrize("is_2d", [False, True])

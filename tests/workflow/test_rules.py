@@ -34,6 +34,7 @@ OTHER_TARGETS = [
     "preview_masks",
     "check_labels/suspects.csv",
     "measure_fit/unet/fold0_seed0.csv",
+    "compare_rounds/gains.csv",
     "list_dataset/rider_lung_ct.csv",
     "reproduce_papers/results.csv",
 ]

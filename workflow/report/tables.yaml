@@ -606,6 +606,15 @@ mask-widths:
     p_value: p
     stands_out: stands out
 
+changed-labels:
+  caption: Held-out {samples} whose labels have changed since they were first scored
+  columns:
+    sample_id: '{sample}'
+    change:
+    measure:
+    first_score: [at first, 2]
+    score: [today, 2]
+
 training-fit:
   caption: Fit of each structure on training {samples}
   columns:

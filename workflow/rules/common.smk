@@ -9,6 +9,7 @@ from quorum.jobs.inputs.data import DataInputs
 from quorum.jobs.inputs.label_checks import LabelCheckInputs
 from quorum.jobs.inputs.paths import config_file, one_of, optional_path
 from quorum.jobs.inputs.resources import JobResources
+from quorum.jobs.inputs.rounds import RoundInputs
 from quorum.jobs.inputs.runs import RunInputs
 from quorum.jobs.params import (
     as_flags,
@@ -30,6 +31,7 @@ SITE = load_site(workflow)
 DATA = DataInputs(STUDY, checkpoints)
 RUNS = RunInputs(STUDY)
 CHECK = LabelCheckInputs(STUDY)
+ROUNDS = RoundInputs(STUDY, RUNS)
 
 # Every rule has these params:
 #   scripts=SCRIPTS         the folder `scripts`; Snakemake's linter allows no constant in `shell`

@@ -88,6 +88,9 @@ if SCORES_MASKS and CONFIG.uses_folds and COHORT_TABLES:
 if CHECK.is_possible:
     REPORT_TABLES += [rules.check_labels.output.suspects, rules.check_labels.output.widths]
 
+if ROUNDS.segmenters or ROUNDS.classifiers:
+    REPORT_TABLES += rules.compare_rounds.output
+
 if IS_XML:
     REPORT_TABLES.append(rules.read_xml.output.sessions)
 

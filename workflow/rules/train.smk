@@ -28,7 +28,9 @@ rule split_patients:
         # As inputs, these would let another study's run repeat this one's.
         others=untracked(DATA.other_splits_flag),
         folds=untracked_flags(needs_folds=bool(CONFIG.run_folds or RUNS.scored)),
-        settings=as_flags(CONFIG.split_patients),
+        settings=as_flags(
+            CONFIG.split_patients, holds_out_only_earlier=STUDY.holds_out_only_earlier
+        ),
     shell:
         "python {params.scripts:q}/train/split_patients.py {params.files}"
         " --out-assignments {params.assignments:q} {params.others} {params.folds} {params.settings}"

@@ -13,6 +13,13 @@ from quorum.metrics.failures import PairedLead
 
 MODEL_MEASURES = {"f1": "F1", "count_error": "relative count error", "dice": "Dice"}
 """What a sentence calls each measure of the table `compared_model_differences`."""
+DIFFERENCE_CLAIMS = {
+    "better": "{name} is better than {baseline}",
+    "worse": "{name} is worse than {baseline}",
+    "inconclusive": "{name} isn’t clearly better or worse than {baseline}",
+    "none": "There are too few patients to tell {name} from {baseline}",
+}
+"""The sentence for each of its answers."""
 
 _WORST_COUNT_ERROR = 2
 _KEYS = ["structure", "case", "patient_id"]
@@ -45,10 +52,15 @@ def model_difference_rows(
             if len(parts) > 1:
                 parts = {None: paired.groupby(["case", "patient_id"]).mean()} | parts
             for structure, scores in parts.items():
-                yield {"structure": structure, **_difference(scores, measure)}
+                yield {"structure": structure, **paired_difference(scores, measure)}
 
 
-def _difference(scores: pd.DataFrame, measure: str) -> Row:
+def paired_difference(scores: pd.DataFrame, measure: str) -> Row:
+    """Return a row of `compared_model_differences`, without its structure.
+
+    `scores` has a row per case, `patient_id` in its index, and a column for the model and one for
+    its baseline, under their names.
+    """
     name, baseline = scores.columns
     patients = scores.index.get_level_values("patient_id")
     differences = scores[name] - scores[baseline]

@@ -20,7 +20,8 @@ class PretrainedConfig(Settings):
     """The results folder of an earlier study of your own, whose model is fine-tuned.
 
     Its weights, spacing, channels' units, intensity window, network and crops are inherited, unless
-    you set them. Labels and channels are matched by name. Its patients are never held out.
+    you set them. Labels and channels are matched by name. The patients whom its model learned from
+    are never held out, and those whom it held out stay so.
     """
     weights: str | None = None
     """Where the weights come from; empty for a random initialisation.

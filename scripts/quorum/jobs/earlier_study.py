@@ -2,9 +2,13 @@
 
 import csv
 import dataclasses
+import functools
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from pathlib import Path
+from typing import NamedTuple
 
+from quorum.config.cohort import SplitConfig
 from quorum.config.experiment import Experiment
 from quorum.config.task import DownsamplingTaskConfig
 from quorum.config.training import selects_other_plugin
@@ -19,6 +23,14 @@ from quorum.learning.training.run_spec import RunSpec
 
 _KEY = "train_model.start_from.study"
 _EXPECTED = "the results folder of a finished training, such as results/studies/my_folder"
+
+
+class _EarlierPatients(NamedTuple):
+    """The `patient_digest` of those whom the models learned from, and whom they didn't."""
+
+    learned: frozenset[str]
+    locked: frozenset[str]
+    held_out: frozenset[str]
 
 
 @dataclass(frozen=True)
@@ -84,38 +96,68 @@ class EarlierStudy:
     def study_defaults(self, source: SourceConfig) -> Block:
         """Return the settings that make a data set's samples like this study's.
 
-        If a folder has too few patients who are new to this study, no fold is held out.
+        The patients whom its model held out stay held out. If a folder has none of them, and too
+        few patients who are new to this study, no fold is held out.
         """
         run = next(iter(self.runs.values()))
         defaults: Block = {"make_samples": {"spacing_mm": list(run.spacing_zyx_mm)}}
         if isinstance(source, FolderSource):
             channels = [dataclasses.asdict(channel) for channel in run.legend.channels]
             defaults["source"] = {"inherited_channels": channels}
-            if source.has_too_few_new_patients(self._known_patients()):
-                defaults["run_folds"] = []
-                defaults["cross_validates_probes"] = False
+            learned, locked, held_out = self._patients
+            if self.has_only_own_to_hold_out(source):
+                defaults |= {"run_folds": [0], "cross_validates_probes": False}
+            elif source.has_too_few_new_patients(learned | locked | held_out):
+                defaults |= {"run_folds": [], "cross_validates_probes": False}
+            elif self._shares_held_out(source):
+                # A linear probe would be trained on them for its other folds.
+                fold = run.fold if run.fold < min(run.num_folds, SplitConfig().num_folds) else 0
+                defaults |= {"run_folds": [fold], "cross_validates_probes": False}
         return defaults
 
-    def _known_patients(self) -> frozenset[str]:
-        """Return the `patient_digest` of each patient whom it has learned from, or locked."""
+    def has_only_own_to_hold_out(self, source: SourceConfig) -> bool:
+        """Return whether a folder has its held-out patients, and too few new ones for folds."""
+        if not (isinstance(source, FolderSource) and self._shares_held_out(source)):
+            return False
+        learned, locked, held_out = self._patients
+        return source.has_too_few_new_patients(learned | locked | held_out)
+
+    def _shares_held_out(self, source: FolderSource) -> bool:
+        """Return whether a folder has some of its held-out patients, and others to train on."""
+        _, locked, held_out = self._patients
+        if not held_out:
+            return False
+        return 0 < source.count_new_patients(locked | held_out) < source.count_new_patients(locked)
+
+    @functools.cached_property
+    def _patients(self) -> _EarlierPatients:
         # These load pandas, which would slow every start of Snakemake.
         from quorum.data.splits.assignments import Assignments
         from quorum.data.splits.keyed_digests import restored_patients
-        from quorum.data.splits.split import TEST_PART
+        from quorum.data.splits.split import TEST_PART, fold_name
 
-        learned = [
+        def in_parts(records: Sequence[Assignments], parts: Collection[str]) -> frozenset[str]:
+            return frozenset(
+                patient_digest(patient)
+                for record in records
+                for patient, part in record.parts.items()
+                if part in parts
+            )
+
+        learned = frozenset(
             digest
             for path in self.records
             for digest in restored_patients(load_record(path).patients, path)
-        ]
+        )
         lineage = Assignments.read(self.assignments).lineage if self.assignments else []
-        locked = [
-            patient_digest(patient)
-            for record in lineage
-            for patient, part in record.parts.items()
-            if part == TEST_PART
-        ]
-        return frozenset(learned + locked)
+        folds = [fold_name(run.fold) for run in self.runs.values()]
+        held_out = in_parts(lineage[:1], folds) - learned
+        return _EarlierPatients(learned, in_parts(lineage, [TEST_PART]), held_out)
+
+    def run_name_for(self, experiment: Experiment) -> str:
+        """Return the run that an experiment starts from, such as `unet/fold0_seed0`."""
+        folder, _ = self._run_for(experiment)
+        return f"{folder.parent.name}/{folder.name}"
 
     def inherit_settings(self, experiment: Experiment, overrides: Block) -> Experiment:
         """Return an experiment with the weights, network and window of the same task's model.

@@ -130,6 +130,16 @@ class Study:
         """The numbers of the split's folds."""
         return tuple(range(self.config.split_patients.num_folds))
 
+    @property
+    def holds_out_only_earlier(self) -> bool:
+        """Whether its only fold is that of the patients whom the earlier study's model held out."""
+        needs_other_folds = self.config.train_nnunet.schedules or any(
+            experiment.settings.has_validation_fold for experiment in self.experiments()
+        )
+        if not self.earlier or self.config.run_folds != (0,) or needs_other_folds:
+            return False
+        return self.earlier.has_only_own_to_hold_out(self.config.source)
+
     def folds_of(self, name: str) -> tuple[int, ...]:
         """Return an experiment's `trained_folds`. A linear probe may have more than the others."""
         if self.config.cross_validates_probes and self.experiment(name).settings.is_linear_probe:

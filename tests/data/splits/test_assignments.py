@@ -23,7 +23,7 @@ def cases(numbers) -> list[ListedSample]:
 
 
 def split(
-    results, samples, needs_folds=True, earlier=None, others=(), **settings
+    results, samples, needs_folds=True, earlier=None, others=(), is_lone=False, **settings
 ) -> dict[str, str]:
     """Split the samples once more in a results folder, and return each patient's part."""
     write_listing(samples, results / "samples.parquet")
@@ -35,6 +35,7 @@ def split(
         out_splits=results / "splits.csv",
         out_assignments=results / "assignments.json",
         needs_folds=needs_folds,
+        holds_out_only_earlier=is_lone,
         config=SplitConfig(**settings),
     )
     return read_table(results / "splits.csv", "splits").set_index("patient_id")["part"].to_dict()
@@ -218,7 +219,8 @@ def test_trained_patients_never_enter_the_test_set(tmp_path):
 def earlier(tmp_path, monkeypatch):
     """The folder and the parts of a study whose model has learned from all its folds."""
     parts = split(tmp_path / "earlier", cases(range(20)))
-    record = SimpleNamespace(patients=list(map(patient_digest, parts.keys() - locked(parts))))
+    learned = list(map(patient_digest, parts.keys() - locked(parts)))
+    record = SimpleNamespace(patients=learned, run=SimpleNamespace(fold=5))
     monkeypatch.setattr("scripts.train.split_patients.load_record", lambda path: record)
     (tmp_path / "earlier/record.json").touch()
     return tmp_path / "earlier", parts
@@ -228,6 +230,23 @@ def test_fine_tuning_keeps_the_earlier_test_set_locked(tmp_path, earlier):
     folder, parts = earlier
     tuned = split(tmp_path, cases(range(20)), needs_folds=False, earlier=folder, test_fraction=0)
     assert locked(tuned) == locked(parts)
+
+
+@pytest.mark.parametrize(("num_new", "is_lone"), [(0, True), (3, True), (9, True), (60, False)])
+def test_fine_tuning_keeps_the_earlier_fold_held_out(tmp_path, monkeypatch, num_new, is_lone):
+    parts = split(tmp_path / "earlier", cases(range(30)), test_fraction=0)
+    held_out = {patient for patient, part in parts.items() if part == "fold2"}
+    learned = list(map(patient_digest, parts.keys() - held_out))
+    record = SimpleNamespace(patients=learned, run=SimpleNamespace(fold=2))
+    monkeypatch.setattr("scripts.train.split_patients.load_record", lambda path: record)
+    (tmp_path / "earlier/record.json").touch()
+    samples = cases(range(30 + num_new))
+    tuned = split(tmp_path, samples, earlier=tmp_path / "earlier", is_lone=is_lone, test_fraction=0)
+    if is_lone:
+        assert tuned == {name: "fold0" if name in held_out else "train" for name in tuned}
+    else:
+        assert {tuned[patient] for patient in held_out} == {"fold2"}
+        assert len({tuned[patient] for patient in tuned.keys() - parts.keys()}) == 5
 
 
 def test_a_chain_of_fine_tunings_remembers_the_first_studys_images(tmp_path, earlier):

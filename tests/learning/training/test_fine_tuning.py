@@ -17,6 +17,7 @@ from quorum.config.experiment import Experiment
 from quorum.core.errors import InputError
 from quorum.core.pseudonyms import Pseudonyms, patient_digest
 from quorum.core.tables import read_table
+from quorum.data.splits.assignments import Assignments
 from quorum.data.splits.keyed_digests import restored_patients
 from quorum.folders.masks.channels import inherit_scaling
 from quorum.images.legend import EIGHT_BIT, HU, RELATIVE, Channel
@@ -177,6 +178,23 @@ def test_only_new_patients_count_towards_a_scored_run(first, monkeypatch):
     monkeypatch.setattr("quorum.data.datasets.folder.study._MIN_PATIENTS_TO_HOLD_OUT", 2)
     assert study_of(first / "data").config.run_folds == (0,)
     assert study_of(first / "data", train_model=tuning(first)).config.run_folds == ()
+
+
+def test_the_earlier_held_out_patients_give_a_score_unless_the_user_wants_none(first, tmp_path):
+    results = shutil.copytree(first / "results", tmp_path / "results")
+    data = shutil.copytree(first / "data", tmp_path / "data")
+    for number in (2, 3):
+        save(data / f"images/c{number}.nii.gz", ct(number))
+        save(data / f"masks/c{number}.nii.gz", LABELS)
+    # As if the model had held out c2 as its fold.
+    path = results / "split_patients/assignments.json"
+    record = Assignments.read(path)
+    record.model_copy(update={"parts": record.parts | {"c2": "fold5"}}).save(path)
+
+    study = study_of(data, train_model=tuning(tmp_path))
+    assert (study.config.run_folds, study.holds_out_only_earlier) == ((0,), True)
+    assert not study_of(data, train_model=tuning(tmp_path), run_folds=[]).holds_out_only_earlier
+    assert study_of(first / "data", train_model=tuning(tmp_path)).config.run_folds == ()
 
 
 def test_what_the_user_sets_is_not_inherited(first):

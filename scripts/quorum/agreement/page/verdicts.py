@@ -8,7 +8,7 @@ import pandas as pd
 
 from quorum.agreement.fifth_reader import wording
 from quorum.agreement.fifth_reader.endpoints import combine
-from quorum.agreement.model_differences import MODEL_MEASURES
+from quorum.agreement.model_differences import DIFFERENCE_CLAIMS, MODEL_MEASURES
 from quorum.agreement.page import charts
 from quorum.agreement.tables import ReaderComparison
 from quorum.core.files import safe_file_name
@@ -24,13 +24,6 @@ from quorum.pages.formatting import (
 )
 from quorum.pages.scores import format_score
 from quorum.pages.tables import Table
-
-_CLAIMS = {
-    "better": "{name} is better than {baseline}",
-    "worse": "{name} is worse than {baseline}",
-    "inconclusive": "{name} isn’t clearly better or worse than {baseline}",
-    "none": "There are too few patients to tell {name} from {baseline}",
-}
 
 
 class StructureVerdicts:
@@ -149,7 +142,7 @@ def difference_sentences(comparison: ReaderComparison) -> list[str]:
     """Return a sentence for every two models and each measure, over all structures."""
     overall = comparison.model_differences.drop_duplicates(["name", "baseline", "measure"])
     return [
-        f"{_CLAIMS[row['answer']].format_map(row)} in {MODEL_MEASURES[row['measure']]}: "
+        f"{DIFFERENCE_CLAIMS[row['answer']].format_map(row)} in {MODEL_MEASURES[row['measure']]}: "
         f"{format_number(row['mean'], 3)} against {format_number(row['baseline_mean'], 3)}, a "
         f"difference of {_difference(row)}, on {format_count(row['num_cases'], 'case')}; "
         f"{_lead(row)}."

@@ -1,6 +1,6 @@
 """Give each patient a part of the split, keeping duplicates together and earlier parts in force."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 import pandas as pd
 
@@ -11,7 +11,7 @@ from quorum.data.samples.sample import ListedSample
 from quorum.data.splits.checks import (
     NEW_SPLIT_FIX,
 )
-from quorum.data.splits.split import TEST_PART, TRAINING_PART
+from quorum.data.splits.split import TEST_PART, TRAINING_PART, fold_name
 from quorum.data.splits.stratification import (
     count_strata,
     extend_split,
@@ -28,8 +28,12 @@ def divide_patients(
     config: SplitConfig,
     *,
     needs_folds: bool,
+    lone_fold: Collection[str] = (),
 ) -> dict[str, str]:
-    """Return each patient's part: the published one, `train` if `seen`, an earlier or a new one."""
+    """Return each patient's part: the published one, `train` if `seen`, an earlier or a new one.
+
+    If some patients are to be a `lone_fold`, all others outside the test set get the part `train`.
+    """
     # Patients are split by their original IDs, since pseudonyms follow a random key.
     original_ids = sample_table["original_patient_id"].fillna(sample_table["patient_id"])
     listed_id_of = dict(zip(original_ids, sample_table["patient_id"], strict=True))
@@ -70,8 +74,14 @@ def divide_patients(
             # If any part is published, no test set is added: the other patients all go to folds.
             config = config.replace(test_fraction=0.0)
         # If sparse masks leave too few patients for the folds, `checks.require_full_masks` says so.
-        needs_folds = needs_folds and not sparse
+        needs_folds = needs_folds and not sparse and not lone_fold
         assigned = extend_split(joined, earlier_part_of, config, needs_folds=needs_folds)
+        if lone_fold:
+            assigned |= {
+                first: TRAINING_PART if set(groups[first]).isdisjoint(lone_fold) else fold_name(0)
+                for first, part in assigned.items()
+                if part != TEST_PART
+            }
         assigned |= dict.fromkeys(trained, TRAINING_PART)
         part_of |= {patient_id: assigned[first_of[patient_id]] for patient_id in unassigned.index}
     return {listed_id_of[patient_id]: part for patient_id, part in part_of.items()}

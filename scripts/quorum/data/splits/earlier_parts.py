@@ -1,6 +1,6 @@
 """What binds a new split: the parts that other studies gave, and whom earlier models have seen."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 from quorum.config.cohort import SplitConfig
 from quorum.config.types import expand_path
@@ -11,7 +11,7 @@ from quorum.core.pseudonyms import patient_digest
 from quorum.data.samples.patient_ids import is_among
 from quorum.data.samples.sample import ListedSample
 from quorum.data.splits.assignments import Assignments
-from quorum.data.splits.split import TEST_PART, TRAINING_PART
+from quorum.data.splits.split import TEST_PART, TRAINING_PART, fold_name
 
 
 def find_seen_patients(
@@ -42,6 +42,22 @@ def inherited_test_set(
         for earlier in ancestors
         for patient_id, parts in earlier.binding_under(earlier.config).parts_of(listed).items()
         if parts == {TEST_PART} and patient_id not in trained
+    }
+
+
+def inherited_folds(
+    listed: Sequence[ListedSample],
+    ancestors: Sequence[Assignments],
+    folds: Collection[int],
+    seen: set[str],
+) -> dict[str, set[str]]:
+    """Return the folds of the patients whom the fine-tuned models held out, given those `folds`."""
+    held_out = set(map(fold_name, folds))
+    return {
+        patient_id: parts
+        for earlier in ancestors[:1]
+        for patient_id, parts in earlier.parts_of(listed).items()
+        if parts <= held_out and patient_id not in seen
     }
 
 

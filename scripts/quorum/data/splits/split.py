@@ -181,9 +181,10 @@ def run_samples(
 
     score = usable(parts.score, samples_of(samples, splits, parts.score)) if parts.score else []
 
-    # The patients of a final model may be too few for any fold.
-    holds_out = bool(parts.score) or has_validation
-    validation_parts = parts.validate if holds_out else [*parts.validate, TRAINING_PART]
+    # The patients of a final model may be too few for any fold, and a lone fold has no next one.
+    has_next_fold = bool(parts.score) and splits["part"].isin(parts.validate).any()
+    is_enough = has_next_fold or has_validation
+    validation_parts = parts.validate if is_enough else [*parts.validate, TRAINING_PART]
     validate = samples_of(samples, splits, validation_parts)
     if has_validation:
         # If training is restricted, such as to some sites, validation is restricted likewise.

@@ -167,6 +167,15 @@ class FolderSource(FolderSettings, CaseSource):
             lambda: has_too_few_new_patients(self.require_root(), self, known),
         )
 
+    def count_new_patients(self, known: frozenset[str]) -> int:
+        """Return the number of its labelled patients who have none of these `patient_digest`."""
+        from quorum.data.datasets.folder.study import count_new_patients
+
+        return saved_for_jobs(
+            f"new patients {self!r} {sorted(known)}",
+            lambda: count_new_patients(self.require_root(), self, known),
+        )
+
     def has_objects(self) -> bool:
         """Return whether its samples are whole images with instances or boxes."""
         from quorum.data.datasets.folder.study import has_objects

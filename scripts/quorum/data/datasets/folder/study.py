@@ -92,6 +92,11 @@ def has_too_few_new_patients(
     return not folder.has_folds and _has_too_few_to_score(folder, known, is_split_given=False)
 
 
+def count_new_patients(root: Path, folder_settings: FolderSettings, known: frozenset[str]) -> int:
+    """Return the number of labelled patients whose `patient_digest` isn't `known`."""
+    return _cached_if_dicom(_count_patients, FolderOutline.of(root, folder_settings), known)
+
+
 def has_objects(root: Path, folder_settings: FolderSettings) -> bool:
     """Return whether a folder's labels are instances or boxes. No image is read."""
     return FolderOutline.of(root, folder_settings).has_objects

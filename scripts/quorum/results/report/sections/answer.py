@@ -21,6 +21,7 @@ from quorum.results.report import RESULT_LINES, SECTIONS, SUMMARIES
 from quorum.results.report.latex import latex_table
 from quorum.results.report.section import Content, File, Section
 from quorum.results.report.sections.differences import describe_differences
+from quorum.results.report.sections.rounds import describe_flattery, describe_gain
 from quorum.results.report.sections.training_fit import TrainingFit
 from quorum.results.report.summary import MainResult, ResultRow
 from quorum.results.report.tables import make_table
@@ -147,8 +148,14 @@ class MainResults(Section):
                 continue
             result = summary_type(self.inputs).summarize(table)
             if result is not None and math.isfinite(result.rows[0].value):
-                results.append(self._with_repeated_access(result))
+                results.append(self._with_earlier_rounds(self._with_repeated_access(result)))
         return results
+
+    def _with_earlier_rounds(self, result: MainResult) -> MainResult:
+        """Return a result with its gain over an earlier model, and any flattery by corrections."""
+        remarks = [*result.remarks, *describe_gain(self.inputs, result.experiment)]
+        cautions = filter(None, [result.caution, describe_flattery(self.inputs, result.experiment)])
+        return dataclasses.replace(result, remarks=remarks, caution="; ".join(cautions))
 
     def _with_repeated_access(self, result: MainResult) -> MainResult:
         """Return a result that says so if its experiment wasn't the first to use the test set."""

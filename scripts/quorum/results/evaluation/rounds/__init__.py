@@ -1,0 +1,1 @@
+"""Rounds of labelling and training: the gain over the last model, and what was corrected since."""
