@@ -57,6 +57,7 @@ include: "workflow/rules/evaluate.smk"
 # Topics that only some studies need.
 include: "workflow/rules/topics/collections.smk"
 include: "workflow/rules/topics/external_models.smk"
+include: "workflow/rules/topics/heat_maps.smk"
 include: "workflow/rules/topics/label_checks.smk"
 include: "workflow/rules/topics/linear_probes.smk"
 include: "workflow/rules/topics/local_images.smk"
