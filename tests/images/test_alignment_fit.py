@@ -62,6 +62,14 @@ def test_masks_are_aligned_by_their_outlines():
     assert error_mm(found, true, FLAT_GRID) < 0.5
 
 
+def test_a_disc_with_nothing_but_noise_inside_is_aligned_by_its_outline():
+    _, y, x = np.indices(FLAT_GRID.shape)
+    rng = np.random.default_rng(0)
+    discs = (rng.normal(100 * (np.hypot(x - center, y - 40) < 15), 5) for center in (35, 42))
+    found = register(*(Volume(disc, FLAT_GRID) for disc in discs), "rigid").after.transform
+    assert found.TransformPoint((35, 40, 0)) == pytest.approx((42, 40, 0), abs=1)
+
+
 @pytest.mark.parametrize("is_fixed_cut", [True, False])
 def test_the_edge_of_a_field_of_view_pulls_no_tissue(is_fixed_cut):
     true = motion(angle=0.05)

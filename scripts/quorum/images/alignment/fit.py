@@ -17,7 +17,14 @@ from quorum.core.arrays import FloatArray
 from quorum.images.alignment.backgrounds import Scene
 from quorum.images.alignment.edges import edge_directions
 from quorum.images.alignment.matrices import as_transform, without_zoom
-from quorum.images.alignment.volumes import Volume, limited_grid, size_mm
+from quorum.images.alignment.volumes import (
+    MaskedVolume,
+    Volume,
+    coarser_grid,
+    limited_grid,
+    longest_side_mm,
+    size_mm,
+)
 
 # ASSUME: these settings suit any images (chosen on the tuning half of
 # tests/bench/bench_registration_refusals.py).
@@ -26,6 +33,7 @@ _SIZES_2D = (48**2, 96**2)
 _SIZES_3D = (20**3, 30**3)
 _MIN_FALSE_SHIFT_VOX = 3.5
 _MIN_SHARED_VOXELS = 30
+_BLANK_SIDE_VOX = 12
 _MIN_INNER_DEVIATION = 0.02
 """Of values from 0 to 1. An image that varies less, such as a mask, has only its outline."""
 _CERTAIN_CORRELATION = 0.92
@@ -58,13 +66,13 @@ def fit_of(fixed: Scene, moving: Scene, matrix: FloatArray) -> float:
     whole = _match(fixed.content, moving.content, matrix, sizes[0])
     # A symmetric shape matches itself when it is turned over, too.
     by_outline = whole.correlation - float(whole.shifted.max())
-    if _is_blank(fixed.interior) or _is_blank(moving.interior):
-        return by_outline
     matches = [_match(fixed.interior, moving.interior, matrix, size) for size in sizes]
     by_interior = statistics.fmean(
         each.correlation - max(float(each.shifted.max()), each.turned_over) for each in matches
     )
-    return max(by_interior, by_outline) if whole.correlation > _CERTAIN_CORRELATION else by_interior
+    is_blank = _is_blank(fixed.interior) and _is_blank(moving.interior)
+    may_use_outline = is_blank or whole.correlation > _CERTAIN_CORRELATION
+    return max(by_interior, by_outline) if may_use_outline else by_interior
 
 
 def edge_correlation(fixed: Volume, moving: Volume, matrix: FloatArray) -> float:
@@ -101,8 +109,12 @@ def _sizes(image: Volume) -> tuple[int, int]:
 
 
 def _is_blank(image: Volume) -> bool:
-    known = image.values[~np.isnan(image.values)]
-    return known.size < _MIN_SHARED_VOXELS or float(known.std()) < _MIN_INNER_DEVIATION
+    if np.isfinite(image.values).sum() < _MIN_SHARED_VOXELS:
+        return True
+    # Averaging removes the noise.
+    grid = coarser_grid(image.geometry, longest_side_mm(image.geometry) / _BLANK_SIDE_VOX)
+    values = MaskedVolume(*image).averaged_for(grid).values
+    return bool(np.isnan(values).all() or np.nanstd(values) < _MIN_INNER_DEVIATION)
 
 
 def _match(fixed: Volume, moving: Volume, matrix: FloatArray, num_voxels: int) -> _Match:
