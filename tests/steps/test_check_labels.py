@@ -134,7 +134,8 @@ def test_a_classifier_ranks_every_case_with_the_run_that_held_it_out(tmp_path):
         save(tmp_path / f"data/{('benign', 'malignant')[number % 2]}/{case}.png", noise)
     task = {"name": "classification", "label": "class"}
     settings = ONE_STEP | {"task": task, "network": {"name": "lenet"}}
-    first = train_on_all(study_of(tmp_path / "data", train_model=settings), tmp_path)
+    study = study_of(tmp_path / "data", train_model=settings)
+    first = train_on_all(study, tmp_path)
     models = [tmp_path / f"fold{fold}.pt" for fold in (0, 1)]
     for fold, path in enumerate(models):
         replace(first, run=first.run.replace(fold=fold)).save(path)
@@ -154,6 +155,20 @@ def test_a_classifier_ranks_every_case_with_the_run_that_held_it_out(tmp_path):
     assert by_name["is_held_out"].tolist() == [True] * 8 + [False] * 2
     assert by_name["structure"].tolist() == ["benign", "malignant"] * 5
     assert not suspects["stands_out"].any()
+
+    for num_suspects in (0, 2):
+        table = suspects.assign(stands_out=suspects["rank"] <= num_suspects)
+        write_table(table, tmp_path / "suspects.csv", "suspects")
+        write_report(
+            study=study.config,
+            tables=[tmp_path / "suspects.csv", tmp_path / "widths.csv"],
+            shards=[tmp_path / "shard00.h5"],
+            out_report=tmp_path / "report",
+            config=ReportConfig(),
+        )
+        assert "all 10 " in (tmp_path / "report/data.html").read_text()
+        front_page = (tmp_path / "report/index.html").read_text()
+        assert ("Labels to check" in front_page) == bool(num_suspects)
 
 
 def test_an_untrained_model_names_no_cause_a_broken_one_stops_nothing_and_no_test_case_is_read(

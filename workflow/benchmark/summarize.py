@@ -16,6 +16,7 @@ from prose_figures import benchmark_phrases, readme_phrases
 from registration_rows import registration_rows, registration_task
 from restoration_rows import readme_rows, restoration_rows
 from scipy.stats import rankdata
+from wrong_label_rows import wrong_label_rows
 
 from quorum.agreement.fifth_reader.wording import format_advantage, format_value
 from quorum.config.network import NETWORKS
@@ -96,6 +97,7 @@ def with_current_figures(runs: pd.DataFrame) -> dict[Path, str]:
         BENCHMARKS: [
             format_table(runs),
             _format_heat_maps(),
+            _markdown(list(wrong_label_rows(PUBLISHED))),
             _format_polyps_by_measure(),
             format_networks(PUBLISHED, FIRST_RUNS, title="First run"),
             format_networks(PUBLISHED, PAIRED_RUNS, title="Method, then its baseline"),

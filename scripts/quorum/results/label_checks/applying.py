@@ -122,6 +122,7 @@ def check_classes(
             by_run.append(task.predict_probabilities(predict, store, weights))
         is_held_out |= {index: cases[index] for index in indices}
 
+    assert isinstance(task, ClassificationTask)
     probabilities = np.concatenate(by_run)
     target = samples.columns["target"][list(is_held_out)]
     if task.is_exclusive:

@@ -9,7 +9,7 @@ import numpy as np
 from quorum.core.arrays import BoolArray, FloatArray
 from quorum.results.label_checks.appearance import FEATURES, UsualAppearance
 from quorum.results.label_checks.mask_check import MaskCheck
-from quorum.results.label_checks.other_cases import MaskOwner, find_owners
+from quorum.results.label_checks.other_cases import find_owners
 from quorum.results.label_checks.repairs import MIN_GAIN, Repair, describe_swap
 from quorum.results.label_checks.suspicion import (
     MIN_CASES,
@@ -58,7 +58,10 @@ def judge_masks(
     suspicions = []
     for position, check in enumerate(checks):
         suspicion = judge.judge(check, fits[check.is_held_out])
-        suspicions.append(_with_owner(suspicion, owners.get(position), checks))
+        if position in owners:
+            owner, detail = checks[owners[position]].index, "the mask fits another case"
+            suspicion = replace(suspicion, cause=Cause.OTHER_CASE, detail=detail, other_index=owner)
+        suspicions.append(suspicion)
     return suspicions
 
 
@@ -162,7 +165,7 @@ class _Judge:
     def _by_absence(self, check: MaskCheck) -> Suspicion:
         is_missed = self.is_expected & _is_absent(check)
         detail = "is empty, unlike in nearly all other cases"
-        return self._suspicion(check, int(is_missed.argmax()), is_missed.any(), detail)
+        return self._suspicion(check, int(is_missed.argmax()), float(is_missed.any()), detail)
 
     def _suspicion(self, check: MaskCheck, number: int, score: float, detail: str) -> Suspicion:
         suspicion = Suspicion(check.index, float(score), check.is_held_out, reader=check.reader)
@@ -183,16 +186,3 @@ def _is_expected(checks: Sequence[MaskCheck]) -> BoolArray:
     num_absent = np.sum([_is_absent(check) for check in checks], axis=0)
     is_expected: BoolArray = num_present >= _MIN_PREVALENCE * (num_present + num_absent)
     return is_expected & (num_present >= MIN_CASES)
-
-
-def _with_owner(
-    suspicion: Suspicion, owner: MaskOwner | None, checks: Sequence[MaskCheck]
-) -> Suspicion:
-    if owner is None or not owner.is_certain:
-        return suspicion
-    return replace(
-        suspicion,
-        cause=Cause.OTHER_CASE,
-        detail="the mask fits another case",
-        other_index=checks[owner.position].index,
-    )

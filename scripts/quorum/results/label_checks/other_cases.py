@@ -1,10 +1,9 @@
 """Find masks that belong to another case: exchanged with its masks, or a copy of them."""
 
 import hashlib
-from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import NamedTuple, Self
+from typing import Self
 
 import numpy as np
 
@@ -53,20 +52,11 @@ class MaskSketch:
         return cls(digest, dice, drawn, predicted)
 
 
-class MaskOwner(NamedTuple):
-    """The case to which a mask belongs."""
-
-    position: int
-    """Among the sketches."""
-    is_certain: bool
-    """Whether that case has the same mask, or this case's. Otherwise, it may fit by chance."""
-
-
-def find_owners(sketches: Sequence[MaskSketch], cases: Sequence[int]) -> dict[int, MaskOwner]:
-    """Return, by their positions, the masks that fit another case far better than their own.
+def find_owners(sketches: Sequence[MaskSketch], cases: Sequence[int]) -> dict[int, int]:
+    """Return, the position of each sketch whose mask belongs to another, with that one's position.
 
     Among hundreds of lesions, some have one place and shape by chance. So the other case must have
-    the very same mask, or else a mask that doesn't fit it either.
+    the very same mask, or else one that fits this case.
 
     Args:
         sketches: Of all readers and cases.
@@ -88,18 +78,14 @@ def find_owners(sketches: Sequence[MaskSketch], cases: Sequence[int]) -> dict[in
         }
         if max(fits.values(), default=-1) >= max(min_dice, dices[k] + MIN_GAIN):
             best_fit[k] = max(fits, key=fits.__getitem__)
-    owners = {}
-    for k, other in best_fit.items():
-        is_mutual = other in best_fit and cases[best_fit[other]] == cases[k]
-        owners[k] = MaskOwner(other, is_certain=is_mutual)
+    owners = {
+        k: other
+        for k, other in best_fit.items()
+        if other in best_fit and cases[best_fit[other]] == cases[k]
+    }
 
-    fitting = defaultdict(list)
-    for k in np.flatnonzero(dices >= min_dice).tolist():
-        fitting[sketches[k].digest].append(k)
-    for k in poor:
-        for other in fitting[sketches[k].digest][:1]:
-            owners[k] = MaskOwner(other, is_certain=True)
-    return owners
+    fitting = {sketches[k].digest: k for k in np.flatnonzero(dices >= min_dice).tolist()}
+    return owners | {k: fitting[sketches[k].digest] for k in poor if sketches[k].digest in fitting}
 
 
 def _thumbnail(masks: Sequence[Mask], case: MasksBesideModel) -> IntArray:
@@ -109,7 +95,8 @@ def _thumbnail(masks: Sequence[Mask], case: MasksBesideModel) -> IntArray:
         labels[masks[number].box][masks[number].inside] = number + 1
     sides = zip(case.shape, _THUMBNAIL_3D if case.shape[0] > 1 else _THUMBNAIL_2D, strict=True)
     nearest = [((np.arange(new) + 0.5) * old / new).astype(int) for old, new in sides]
-    return labels[np.ix_(*nearest)]
+    thumbnail: IntArray = labels[np.ix_(*nearest)]
+    return thumbnail
 
 
 def _dice(first: IntArray | None, second: IntArray | None) -> float:

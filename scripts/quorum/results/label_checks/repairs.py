@@ -139,7 +139,7 @@ def _skipped_slices(case: MasksBesideModel, _: FloatArray) -> Iterator[Repair]:
             yield Repair(Cause.SKIPPED_SLICES, detail, case.dices(masks))
 
 
-def _mirrored(mask: Mask, axes: Sequence[int]) -> Mask:
+def _mirrored(mask: Mask, axes: tuple[int, ...]) -> Mask:
     box = list(mask.box)
     for axis in axes:
         box[axis] = slice(mask.shape[axis] - box[axis].stop, mask.shape[axis] - box[axis].start)
@@ -155,7 +155,7 @@ def _shifted(mask: Mask, offset: IntArray) -> Mask:
 
 def _best_correlation(moving: Mask, fixed: Mask) -> IntArray:
     """Return roughly the offset (z, y, x) at which two masks share the most voxels."""
-    num_axes = np.count_nonzero(np.greater(moving.shape, 1))
+    num_axes = sum(length > 1 for length in moving.shape)
     excess = max(moving.inside.size, fixed.inside.size) / _MAX_CORRELATED_VOX
     stride = math.ceil(excess ** (1 / max(num_axes, 1)))
     small_fixed, small_moving = (

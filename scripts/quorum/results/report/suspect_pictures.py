@@ -36,7 +36,7 @@ def draw_suspect(
     display = sample_display(samples, slices[0].values, in_first_slice.masks())
     levels = [image.map(lambda values: display.levels(values)[0]) for image in slices]
 
-    layers = (("model tone0", "model", predicted), ("consensus", "label", drawn))
+    layers = (("model tone0 suspect", "model", predicted), ("consensus suspect", "label", drawn))
     return Picture(
         title=inputs.picture_title(sample_id),
         pixels=join_planes(levels, samples.coverage(index) | samples.is_sparse[index], view),

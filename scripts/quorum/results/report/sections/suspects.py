@@ -6,6 +6,7 @@ from typing import NamedTuple
 import pandas as pd
 from markupsafe import Markup
 
+from quorum.agreement.voting import reader_indices
 from quorum.inference.lesion_errors import describe_colors
 from quorum.pages.formatting import Record, python_rows
 from quorum.results.label_checks import MAX_PICTURES
@@ -32,6 +33,7 @@ class SuspectLabels(Section):
     pages = {"index": 13, "data": 21}
     required_tables = ("suspects",)
     optional_tables = ("mask_widths",)
+    is_folded = False
 
     def build(self) -> Content | None:
         """Return the cases that stand out, the first of them as pictures."""
@@ -69,6 +71,9 @@ class SuspectLabels(Section):
             return draw_sample(replace(self.inputs, predictions=[masks]), index).inline()
         shows_all = row["cause"] in _CAUSES_OF_ALL_STRUCTURES
         structures = samples.structures if shows_all else [row["structure"]]
-        first_reader = (row["reader"] or "").partition("; ")[0]
-        reader = samples.legend.reader_number(first_reader) - 1 if first_reader else None
-        return draw_suspect(self.inputs, masks, index, structures, reader).inline()
+        named_first = (
+            reader
+            for reader in reader_indices(samples.reader_bits[index])
+            if f"{row['reader']};".startswith(f"{samples.legend.reader_name(reader)};")
+        )
+        return draw_suspect(self.inputs, masks, index, structures, next(named_first, None)).inline()
