@@ -12,7 +12,7 @@ from quorum.config.evaluation import BootstrapConfig
 from quorum.core.tables import read_table, write_table
 from quorum.learning.tasks.detection.calibration import DetectionCalibration
 from quorum.metrics.bootstrap import Bootstrap
-from quorum.metrics.ranks import risk_coverage_curve
+from quorum.metrics.ranks import risk_coverage_curve, weighted_aurc
 from quorum.metrics.risk_coverage import compare_rankings, describe_ranking
 from quorum.results.prediction.quality import f1_between_runs
 from scripts.evaluate.score_ranking import score_ranking
@@ -142,3 +142,13 @@ def test_detectors_are_judged_by_the_f1_of_their_joint_marks_in_whole_scans(tmp_
 
     write_table([row | same | {"is_cube": True} for row in rows], table, "detections")
     assert rank(tmp_path, models).empty
+
+
+@pytest.mark.parametrize("num_levels", [1, 4, 1000])
+def test_the_weighted_area_is_that_of_the_repeated_cases(num_levels):
+    random = np.random.default_rng(num_levels)
+    confidence, risk = random.integers(num_levels, size=30) / 7, random.random(30)
+    weights = random.poisson(1, (20, 30))
+    curves = (risk_coverage_curve(confidence.repeat(row), risk.repeat(row)) for row in weights)
+    expected = [curve.mean() for curve in curves]
+    assert weighted_aurc(confidence, risk, weights) == pytest.approx(expected, abs=1e-9)
