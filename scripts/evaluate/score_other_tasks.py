@@ -30,6 +30,8 @@ from quorum.data.samples.shard_writer import MAX_SINGLE_CHUNK_VOX
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.split import TEST_PART, fold_name, samples_of
 from quorum.inference.heat_map_scores import with_fixed_point
+from quorum.inference.heat_maps import describe_withheld_maps
+from quorum.learning.networks.dinov2_probe import has_lesion_map
 from quorum.learning.tasks.classification.feature_files import add_features_for
 from quorum.learning.tasks.classification.task import ClassificationTask
 from quorum.learning.tasks.rating.task import PREDICTED_MASKS
@@ -43,6 +45,7 @@ from quorum.results.evaluation.analysis_plan import (
     read_frozen_plan,
     read_test_set_accesses,
 )
+from quorum.results.prediction.describing import describe_classifier
 from quorum.results.prediction.explanations.held_out_maps import HeldOutMaps
 from quorum.results.prediction.explanations.weight_images import weight_image_tables
 from quorum.results.prediction.judge import UsesJudges
@@ -120,6 +123,8 @@ def score_other_tasks(
             tables["left_out"] = pd.concat([run.left_out for run in runs])
         if heat_maps := [row for run in runs for row in run.heat_maps]:
             tables["heat_map_scores"] = with_fixed_point(pd.DataFrame(heat_maps))
+        if withheld := [row for model in trained for row in _withheld_maps(model)]:
+            tables["withheld_maps"] = pd.DataFrame(withheld).assign(data_kind=samples.data_kind)
         if is_test:
             tables["test_set_accesses"] = read_test_set_accesses(access_log)
         for name, table in (tables | weight_image_tables(trained[0])).items():
@@ -128,6 +133,13 @@ def score_other_tasks(
     num_scored = scores["sample_id"].nunique()
     dropped = {"not scored by the task, or in another part": len(samples) - num_scored}
     log_counts("samples", came_in=len(samples), dropped=dropped, went_out=num_scored)
+
+
+def _withheld_maps(model: TrainedModel) -> list[Row]:
+    if not has_lesion_map(model.settings.network):
+        return []
+    reasons = describe_withheld_maps(describe_classifier([model]))
+    return [model.run.id_columns | {"reason": reason} for reason in reasons]
 
 
 class _RunScores(NamedTuple):

@@ -117,7 +117,9 @@ def _encode_samples(
 def _stored(sample_id: str, windows: Encoding, has_patches: bool) -> SampleFeatures:
     patches = None
     if has_patches:
-        patches = WindowPatches(local_contrast(windows.features), windows.slab_weights)
+        patches = WindowPatches(
+            local_contrast(windows.features), windows.slab_weights, windows.field
+        )
     return SampleFeatures(sample_id, merge_windows(windows.pooled()), patches)
 
 

@@ -17,7 +17,7 @@ from quorum.inference.heat_map_scores import score_heat_map, with_fixed_point
 from quorum.inference.heat_maps import join_windows
 from quorum.learning.networks.blocks.dinov2 import NUM_FEATURES, Dinov2
 from quorum.learning.networks.dinov2_probe import NUM_PATCH_FEATURES, Dinov2ProbeConfig
-from quorum.learning.tasks.classification.calibration import ClassificationCalibration
+from quorum.learning.tasks.classification.calibration import ClassificationCalibration, MapVerdict
 from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.task import create_task
 from quorum.results.export.ensembles import export_ensemble
@@ -36,7 +36,7 @@ def save_probe(tmp_path, monkeypatch):
 
     monkeypatch.setattr(Dinov2, "forward", brightness)
 
-    def save(depth):
+    def save(depth, map_verdicts=()):
         network = {"name": "dinov2_probe", "num_patches": [4, 4], "dimensions": min(depth + 1, 3)}
         run = tiny_run_spec(
             crop_vox=(depth, SIDE_PX, SIDE_PX),
@@ -50,7 +50,9 @@ def save_probe(tmp_path, monkeypatch):
         weights = create_task(run).build_network(0).state_dict()
         signs = torch.tensor([[1.0], [-1.0]]).expand(-1, NUM_PATCH_FEATURES)
         weights["lesions.detector.weight"] = signs / NUM_PATCH_FEATURES
-        calibration = ClassificationCalibration(class_weights=[1, 1], thresholds=[0.5, 0.5])
+        calibration = ClassificationCalibration(
+            class_weights=[1, 1], thresholds=[0.5, 0.5], map_verdicts=map_verdicts
+        )
         TrainedModel(run, weights, calibration).save(tmp_path / "model/model.pt")
         return tmp_path / "model/model.pt"
 
@@ -92,6 +94,23 @@ def test_a_long_volume_is_mapped_to_its_end(save_probe, tmp_path):
     heat = sitk.GetArrayFromImage(sitk.ReadImage(out / "heat_maps/x_bright.nii.gz"))
     assert heat.shape == hu.shape
     assert hu.flat[heat.argmax()] == 400
+
+
+@pytest.mark.parametrize("is_exported", [False, True])
+def test_a_map_that_has_found_nothing_is_not_written(save_probe, tmp_path, caplog, is_exported):
+    verdicts = [MapVerdict(is_shown=False, auroc=0.61), MapVerdict(is_shown=True, auroc=0.9)]
+    model = save_probe(depth=1, map_verdicts=verdicts)
+    if is_exported:
+        model = export_ensemble(load_ensembles([model])[0], tmp_path / "onnx")
+    Image.fromarray(grey_image(spot(1, 2), spot(2, 0))).save(tmp_path / "x.png")
+    out = tmp_path / "out"
+    predict(images=tmp_path / "x.png", models=[model], out_folder=out, heat_maps=True)
+    assert [path.name for path in out.glob("heat_maps/*.tif")] == ["x_dark.tif"]
+    assert len(read_table(out / "classes.csv", "classified_images")) == 2
+    for text in (caplog.text, *(page.read_text() for page in out.rglob("index.html"))):
+        if "heat map" in text:
+            assert "no heat map of bright" in text
+    assert "AUROC 0.61" in caplog.text
 
 
 def test_evaluate_scores_each_finding_where_it_has_a_mask(save_probe, tmp_path):

@@ -254,12 +254,16 @@ class ClassifiedImage(ImageResult):
         """Write the heat maps into `heat_maps` in a folder, and return `summarize` with them."""
         summary = self.summarize()
         model, heat = self._model, self._explained_map
-        if heat is None:
+        is_withheld = model.classes[self.explained] in model.withheld_maps
+        if heat is None and not is_withheld:
             return summary._replace(remarks=[*summary.remarks, "the network gives no heat map"])
         for output in mapped_outputs(model, self.explained):
             if (values := self.heat_map(output)) is not None:
                 name = model.classes[output]
                 write_heat_map(folder / "heat_maps", self.image, values, name, top_of_scale(model))
+        if heat is None:
+            remark = "no heat map, because its detector has found nothing"
+            return summary._replace(remarks=[*summary.remarks, remark])
         self._shows_heat = True
         remark = f"heat map for {model.classes[self.explained]}{'' if heat.any() else ': empty'}"
         if model.has_lesion_maps:
@@ -292,6 +296,8 @@ class ClassifiedImage(ImageResult):
 
     def _compute_heat_map(self, output: int) -> FloatArray | None:
         """Return `heat_map`. Except for lesion maps, each window counts with its probability."""
+        if self._model.classes[output] in self._model.withheld_maps:
+            return None
         if self._model.has_lesion_maps:
             maps = [of_window[output] for of_window in self._lesion_maps]
         else:

@@ -17,6 +17,10 @@ from quorum.inference.point_postprocessing import PointRule
 from quorum.inference.scale import Scale, WholeImageSizes
 
 # Far beyond any real model: the limits for files of unknown origin.
+# ASSUME: a lesion detector with a lower AUROC has found nothing, however many patients make it
+# significant (chosen on BUSI's training images, with some of their labels shuffled).
+MIN_MAP_AUROC = 0.7
+
 _MAX_CHANNELS = 64
 _MAX_CROP_VALUES = 1 << 28
 _MAX_RUNS = 200
@@ -263,6 +267,8 @@ class ClassifierDescription(ModelDescription):
     """Whether its network is one that gives any."""
     has_lesion_maps: bool = False
     """Whether its heat maps show lesions, on one scale for all images."""
+    withheld_maps: dict[str, float] = Field(default_factory=dict)
+    """The outputs whose lesion map has found nothing, each with its detector's AUROC."""
 
     @property
     def has_findings(self) -> bool:

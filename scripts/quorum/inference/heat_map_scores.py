@@ -51,16 +51,17 @@ def reference_structures(
     """Return the structures that each map is scored against, by its finding or as `ANY_LESION`.
 
     A finding has the structure of its own name. If none has, each is scored against all lesions.
-    A model without heat maps has no entry.
+    A map that the model doesn't give has no entry.
     """
     names = [structure.name for structure in structures]
     lesions = [structure.name for structure in structures if structure.is_lesion] or names
     if not (names and model.has_heat_maps):
         return {}
     if not model.has_findings:
-        return {ANY_LESION: lesions}
+        return {} if model.withheld_maps else {ANY_LESION: lesions}
     own = {finding: [name] for finding, name in match_names(model.classes, names).items()}
-    return own or dict.fromkeys(model.classes, lesions)
+    references = own or dict.fromkeys(model.classes, lesions)
+    return {name: each for name, each in references.items() if name not in model.withheld_maps}
 
 
 def scored_maps(

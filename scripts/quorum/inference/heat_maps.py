@@ -10,7 +10,7 @@ from pathlib import Path
 
 import numpy as np
 import scipy  # loads its parts on first use
-from markupsafe import Markup
+from markupsafe import Markup, escape
 from PIL import Image
 
 from quorum.core.arrays import FloatArray, IntArray, paste
@@ -18,7 +18,7 @@ from quorum.core.files import safe_file_name
 from quorum.images.image_files import write_raster, write_raster_image, write_volume
 from quorum.images.mask import Mask
 from quorum.images.shareable import shareable
-from quorum.inference.description import ClassifierDescription
+from quorum.inference.description import MIN_MAP_AUROC, ClassifierDescription
 from quorum.inference.preparation import NewImage
 from quorum.names.findings import NO_FINDING
 from quorum.pages.heat_colors import color_scale, draw_color_scale, overlay
@@ -85,6 +85,9 @@ def top_of_scale(model: ClassifierDescription) -> float:
 
 def describe_heat_maps(model: ClassifierDescription) -> Markup:
     """Return what a model's maps show, with their colour scale, for a paragraph."""
+    withheld = " ".join(describe_withheld_maps(model))
+    if len(model.withheld_maps) == len(model.classes):
+        return escape(withheld)
     meaning = (
         "The heat map shows which places raise the probability of its class. "
         "These needn’t be the lesion."
@@ -92,7 +95,25 @@ def describe_heat_maps(model: ClassifierDescription) -> Markup:
     unit = "1 is each map’s own maximum"
     if model.has_lesion_maps:
         meaning, unit = LESION_MAP_MEANING, "1 is the peak of a typical training lesion"
-    return Markup("{} Scale: {}, where {}.").format(meaning, color_scale(top_of_scale(model)), unit)
+    scale = color_scale(top_of_scale(model))
+    return Markup("{} Scale: {}, where {}. {}").format(meaning, scale, unit, withheld).strip()
+
+
+def describe_withheld_maps(model: ClassifierDescription) -> list[str]:
+    """Return why each of a model's maps that has found nothing isn't shown."""
+    reasons = []
+    for name, auroc in model.withheld_maps.items():
+        fault = f"hardly separates the classes (AUROC {auroc:.2f}, where {MIN_MAP_AUROC} is needed)"
+        if auroc >= MIN_MAP_AUROC:
+            fault = (
+                f"reaches an AUROC of {auroc:.2f}, but with too few patients to rule out chance, "
+                "or from other places in each fold"
+            )
+        reasons.append(
+            f"There is no heat map{f' of {name}' if model.has_findings else ''}, because it would "
+            f"point at arbitrary places: in a cross-validation, its detector {fault}."
+        )
+    return list(dict.fromkeys(reasons))
 
 
 def write_heat_map(

@@ -30,6 +30,7 @@ from quorum.inference.card import ModelCard
 from quorum.inference.class_thresholds import Threshold
 from quorum.inference.classes import ClassifiedImage
 from quorum.inference.description import ModelDescription
+from quorum.inference.heat_maps import describe_withheld_maps
 from quorum.inference.image_result import DicomFormat, ImageResult, Outputs
 from quorum.inference.in_memory import (
     Axes,
@@ -424,6 +425,9 @@ class Predictor:
                 "pass the results folder of the training as --models instead of the .onnx file, "
                 "or remove --heat-maps",
             )
+        if outputs.heat_maps and self.classifier:
+            for reason in describe_withheld_maps(self.classifier.model):
+                LOG.warning("warning: %s", reason)
 
     def contour_names(self, outputs: Outputs) -> list[str]:
         """Return what the page may draw on an image, in the order of the colours."""

@@ -4,17 +4,20 @@ import numpy as np
 import pytest
 import torch
 from network_factory import build
+from PIL import Image, ImageDraw
 from sklearn.metrics import roc_auc_score
 
 from quorum.config.experiment import Experiment
+from quorum.learning.networks.dinov2_probe.scanned_field import find_field
 from quorum.learning.tasks.classification.feature_files import (
     SampleFeatures,
     WindowPatches,
     open_features,
     write_features,
 )
-from quorum.learning.tasks.classification.lesion_models import fit_lesion_model
+from quorum.learning.tasks.classification.lesion_models import LesionFit, fit_lesion_model
 from quorum.learning.tasks.classification.linear_models import fit_calibrated
+from quorum.learning.tasks.classification.map_verdicts import judge_detectors
 from quorum.names.classes import healthy_classes
 
 NUM_IMAGES, NUM_PATCHES, NUM_FEATURES = 120, 36, 12
@@ -36,10 +39,11 @@ def fit(path, looks, labels, is_healthy):
     patches -= patches.mean(1, keepdims=True)
     names = np.arange(NUM_IMAGES).astype(str)
     windows = torch.from_numpy(patches).mT.reshape(NUM_IMAGES, 1, NUM_FEATURES, 1, 6, 6)
-    stored = [WindowPatches(each, torch.ones(1, 1, 1, 1, 1)) for each in windows]
+    weights = torch.ones(1, 1, 1, 1, 1), torch.ones(1, 1, 1, 6, 6)
+    stored = [WindowPatches(each, *weights) for each in windows]
     write_features(map(SampleFeatures, names, torch.zeros(NUM_IMAGES, 1), stored), path / "f.h5")
     with open_features(path / "f.h5") as file:
-        model, logits = fit_lesion_model(file, names, labels, FOLDS, np.array(is_healthy))
+        model, logits, _ = fit_lesion_model(file, names, labels, FOLDS, np.array(is_healthy))
     return model, logits, patches, lesion_at
 
 
@@ -80,6 +84,71 @@ def test_noise_is_not_predicted_out_of_fold(tmp_path):
     looks = np.zeros((NUM_IMAGES, 1, NUM_FEATURES))
     _, logits, *_ = fit(tmp_path, looks, labels[:, None], [True, False])
     assert roc_auc_score(labels, logits[:, 0]) == pytest.approx(0.5, abs=0.15)
+
+
+def is_shown(separation, num_images, num_patients=None, agreement=1, num_classes=2):
+    """Return the verdict on logits in which the last class is so many deviations higher."""
+    numbers = np.arange(num_images)
+    labels = numbers % num_classes
+    logits = np.random.default_rng(0).normal(size=(num_images, num_classes))
+    logits[:, -1] += separation * (labels == num_classes - 1)
+    logits = logits[:, 1:] if num_classes == 2 else logits
+    lesion_fit = LesionFit(None, logits, np.full(logits.shape[1], agreement))
+    patients = numbers % (num_patients or num_images)
+    verdicts = judge_detectors(lesion_fit, labels[:, None], numbers // num_classes % 4, patients)
+    (shown,) = {verdict.is_shown for verdict in verdicts}
+    return shown
+
+
+def test_a_map_needs_a_detector_that_separates_a_class_clearly_and_beyond_chance():
+    assert is_shown(2, num_images=60)
+    assert is_shown(2, num_images=90, num_classes=3)
+    assert not is_shown(0, num_images=600)
+    # An AUROC of 0.61, which so many images make significant.
+    assert not is_shown(0.4, num_images=2000)
+    assert not is_shown(9, num_images=600, num_patients=6)
+    assert not is_shown(2, num_images=60, agreement=0.1)
+
+
+def screen():
+    """Return a scanner's screen of 12 x 16 patches, and where its field is. That has a cyst."""
+    field = np.zeros((12, 16), bool)
+    field[1:9, 3:12] = True
+    pixels = np.kron(field, np.ones((14, 14))) * np.random.default_rng(0).uniform(
+        30, 200, (168, 224)
+    )
+    pixels[42:84, 84:126] = 0
+    pixels[14:150, 4:16] = np.linspace(255, 0, 136)[:, None]
+    image = Image.fromarray(pixels.astype(np.uint8))
+    ImageDraw.Draw(image).multiline_text((176, 20), "Gain 80\nDR 65\n12 MHz\n30 fps", 255)
+    ImageDraw.Draw(image).text((50, 145), "LEFT BREAST 10:00", 255)
+    return torch.tensor(np.array(image) / 127.5 - 1).float()[None, None], torch.from_numpy(field)
+
+
+def test_the_field_has_its_cyst_but_no_text_and_no_grey_scale():
+    image, field = screen()
+    assert torch.equal(find_field(image)[0, 0] > 0, field)
+    assert find_field(image[..., 14:126, 42:168]).all()
+    assert find_field(torch.zeros_like(image)).all()
+
+
+@torch.no_grad()
+def test_the_frame_counts_for_nothing_except_in_a_model_of_version_3_2():
+    head = build("dinov2_probe", num_patches=[2, 2]).lesions
+    field = screen()[1].float()[None, None, None]
+    patches = torch.randn(1, head.detector.in_features, 1, 12, 16)
+    # What is written in the frame also shifts the mean that each patch is relative to.
+    with_text = patches + 9 * torch.randn_like(patches) * (1 - field)
+    with_text += (patches - with_text).mean((3, 4), keepdim=True)
+    slabs = torch.ones(1, 1, 1, 1, 1)
+    torch.testing.assert_close(head(with_text, slabs, field), head(patches, slabs, field))
+    assert not (head.maps(with_text, field) * (1 - field)).any()
+
+    weights = head.state_dict()
+    del weights["frame_weight"]
+    head.load_state_dict(weights)
+    scores = head.detector(with_text.movedim(1, -1)).movedim(-1, 1)
+    torch.testing.assert_close(head.maps(with_text, field), scores.relu())
 
 
 @pytest.mark.parametrize("informative", ["features", "other logits"])

@@ -37,7 +37,8 @@ def write_as_features(sample_ids, features, path):
 
     def stored(sample_id, pooled):
         patches = pooled[None, :NUM_PATCH_FEATURES] * torch.tensor([[3, -1], [-1, -1]])
-        return SampleFeatures(sample_id, pooled, WindowPatches(patches, torch.ones(1, 1, 1, 1, 1)))
+        weights = torch.ones(1, 1, 1, 1, 1), torch.ones(1, 1, 1, 2, 2)
+        return SampleFeatures(sample_id, pooled, WindowPatches(patches, *weights))
 
     write_features(map(stored, sample_ids, torch.from_numpy(features)), path)
 

@@ -54,6 +54,7 @@ ClassifierDescription:
 - whole_image_sizes.max_px
 - whole_image_sizes.median_px
 - whole_image_sizes.min_px
+- withheld_maps
 DetectionMetadata:
 - context_vox
 - crop_vox

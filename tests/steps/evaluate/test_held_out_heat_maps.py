@@ -19,13 +19,14 @@ from quorum.learning.networks.blocks.dinov2 import NUM_FEATURES, Dinov2
 from quorum.results.prediction.explanations.files import Explanations
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.sections.heat_map_scores import HeatMapScores
+from quorum.results.report.sections.withheld_maps import WithheldMaps
 from scripts.train.extract_features import extract_features
 
 CROP_VOX = (3, 56, 56)
 NUM_PATIENTS = 20
 
 
-def write_volumes(folder):
+def write_volumes(folder, has_true_classes=True):
     """Write volumes of which every second has a bright spot. Some are longer than the crop."""
     generator = np.random.default_rng(0)
     patients = [f"p{number}" for number in range(NUM_PATIENTS)]
@@ -47,7 +48,9 @@ def write_volumes(folder):
                 image=image[None].astype(np.int16),
                 masks=LabelMap.from_readers(mask[None]),
                 num_readers=1,
-                labels={"class": ("normal", "tumour")[number % 2]},
+                labels={
+                    "class": ("normal", "tumour")[(number if has_true_classes else number // 2) % 2]
+                },
             )
             writer.add(sample)
     parts = [f"fold{number % NUM_FOLDS}" for number in range(NUM_PATIENTS)]
@@ -115,3 +118,20 @@ def test_the_maps_of_volumes_find_what_only_the_classes_told_of(tmp_path, probe)
     assert scores["heat_map_dice"].min() > 0.5
     (table,) = HeatMapScores(ReportInputs(tables=tables)).build().tables
     assert table.rows[0]["the map’s peak is in the mask"].startswith("1.00")
+
+
+@pytest.mark.slow
+def test_classes_that_the_images_do_not_show_get_no_map_but_a_reason(tmp_path, probe):
+    cohort = write_volumes(tmp_path, has_true_classes=False)
+    experiment = cohort.write_experiment("classes", **probe)
+    features = tmp_path / "features.h5"
+    extract_features(experiment=experiment, shards=cohort.shards, out_features=features)
+    model = cohort.train(experiment, tmp_path / "run", fold=0, features=features)
+    runs = TrainedRuns(cohort, experiment, [model])
+    tables = runs.score(tmp_path / "tables", features=features)
+
+    assert "heat_map_scores" not in tables
+    (table,) = WithheldMaps(ReportInputs(tables=tables)).build().tables
+    assert table.rows[0]["reason"].startswith("There is no heat map")
+    explain(runs, model, tmp_path, ["cam"])
+    assert not len(Explanations(tmp_path / "maps.h5").sample_id)

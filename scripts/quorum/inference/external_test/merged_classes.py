@@ -50,6 +50,7 @@ def with_merged_classes(predictor: Predictor, folder: StatedDataSet) -> Predicto
         negative_class=negative_class,
         is_exclusive=negative_class is None,
         thresholds=[[0.5] * len(classes)] * model.num_runs,
+        withheld_maps={name: auroc for name in classes for auroc in model.withheld_maps.values()},
     )
     membership = np.array([[new == name for name in classes] for new in new_names], float)
     networks = _SummingNetworks(predictor.classifier.networks, membership)

@@ -66,7 +66,7 @@ from quorum.inference.heat_map_scores import (
     HOW_MAPS_ARE_SCORED,
     format_heat_map_scores,
 )
-from quorum.inference.heat_maps import describe_heat_maps
+from quorum.inference.heat_maps import describe_heat_maps, describe_withheld_maps
 from quorum.inference.lesion_errors import describe_colors, error_gallery, worst_errors
 from quorum.inference.page import ReviewPage
 from quorum.inference.postprocessing import describe_dropped
@@ -238,6 +238,8 @@ class ExternalTestPage(ReviewPage):
         if self._heat_maps is not None:
             sentence = "The heat maps were compared with the masks (95 % CI)"
             lines += ["", *result_lines(sentence, format_heat_map_scores(self._heat_maps))]
+        if self._withheld_maps:
+            lines += ["", *self._withheld_maps]
         if self.thresholds is not None:
             lines += ["", *self._threshold_lines(self.thresholds), _FLATTERS]
         return lines
@@ -350,8 +352,13 @@ class ExternalTestPage(ReviewPage):
             parts = [Paragraph(describe_rules(self._lesions), "note"), *parts, *self._errors(names)]
         return PageSection(f"{capitalize(self._lesions.noun)}s found and missed", parts)
 
+    @property
+    def _withheld_maps(self) -> list[str]:
+        classifier = self._predictor.classifier
+        return describe_withheld_maps(classifier.model) if classifier else []
+
     def _heat_maps_section(self) -> PageSection:
-        parts: list[Part] = []
+        parts: list[Part] = [*self._withheld_maps]
         if self._heat_maps is not None and (classifier := self._predictor.classifier):
             table = format_heat_map_scores(self._heat_maps)
             parts = [

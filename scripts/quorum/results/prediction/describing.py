@@ -97,7 +97,21 @@ def describe_classifier(models: Sequence[TrainedModel]) -> ClassifierDescription
         thresholds=tuple(calibration.thresholds for calibration in calibrations),
         has_heat_maps=models[0].settings.network.has_heat_maps,
         has_lesion_maps=has_lesion_map(models[0].settings.network),
+        withheld_maps=_withheld_maps(models[0].run.classes, calibrations),
     )
+
+
+def _withheld_maps(
+    classes: Sequence[str], calibrations: Sequence[ClassificationCalibration]
+) -> dict[str, float]:
+    """Return the outputs whose map has failed in most runs, with the mean AUROC of these."""
+    tested = [calibration.map_verdicts for calibration in calibrations if calibration.map_verdicts]
+    withheld = {}
+    for name, verdicts in zip(classes, zip(*tested, strict=True), strict=False):
+        failed = [verdict.auroc for verdict in verdicts if not verdict.is_shown]
+        if 2 * len(failed) > len(verdicts):
+            withheld[name] = round(sum(failed) / len(failed), 3)
+    return withheld
 
 
 def _known_categories(runs: Sequence[RunSpec], name: str) -> tuple[str, ...]:

@@ -12,6 +12,7 @@ from quorum.core.arrays import BoolArray, IntArray
 from quorum.core.errors import InputError
 from quorum.data.samples.shards import SampleSet
 from quorum.data.splits.split import fold_name, samples_of
+from quorum.learning.tasks.classification.calibration import ClassificationCalibration
 from quorum.learning.tasks.classification.task import ClassificationTask, large_images
 from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.store import StreamedStore
@@ -75,7 +76,7 @@ def positive_nodules(
 
     Each crop is shifted from the centre at random. Of a whole image that is larger than the crop,
     it is the window with the highest logit. The number of the fold's nodules that are predicted as
-    negative is returned too.
+    negative, or whose lesion map has found nothing, is returned too.
     """
     part = fold_name(model.run.fold)
     indices = task.select(samples, samples_of(samples, splits, [part]), part)
@@ -83,6 +84,13 @@ def positive_nodules(
     store = StreamedStore(samples, indices, arrays=task.arrays, columns=task.columns, device=device)
     with torch.inference_mode():
         output_by_sample_id = task.outputs_to_explain(task.score(predict, store, model.calibration))
+    if isinstance(model.calibration, ClassificationCalibration) and model.calibration.map_verdicts:
+        verdicts = model.calibration.map_verdicts
+        output_by_sample_id = {
+            name: output
+            for name, output in output_by_sample_id.items()
+            if verdicts[output].is_shown
+        }
 
     crop_vox = np.array(model.settings.crop_vox)
     generator = np.random.default_rng(0)

@@ -17,12 +17,13 @@ class LesionHead(nn.Module):
     """Attention pooling: a linear detector weights the patches, and a linear layer reads the mean.
 
     Each output has its own row of both. Patches are (batch, feature, slab, y, x), from
-    `local_contrast`.
+    `local_contrast`. Their field (batch, 1, slab, y, x) is from `find_field`.
 
     Source: Ilse 2018, Attention-based deep multiple instance learning (arXiv 1802.04712).
 
     Attributes:
         typical_peaks: Each detector's highest score in the median training image with a lesion.
+        frame_weight: 0, so that only the field counts. It is 1 in a model of Quorum 3.2.
     """
 
     def __init__(self, num_views: int, num_outputs: int) -> None:
@@ -30,17 +31,23 @@ class LesionHead(nn.Module):
         self.detector = nn.Linear(num_views * NUM_PATCH_FEATURES, num_outputs, bias=False)
         self.classifier = nn.Linear(num_views * NUM_PATCH_FEATURES, num_outputs)
         self.typical_peaks = nn.Buffer(torch.ones(num_outputs))
+        self.frame_weight = nn.Buffer(torch.tensor(0.0))
+        self.register_load_state_dict_pre_hook(_complete_weights)  # type: ignore[no-untyped-call]
 
-    def forward(self, patches: Tensor, slab_weights: Tensor) -> Tensor:
+    def forward(self, patches: Tensor, slab_weights: Tensor, field: Tensor) -> Tensor:
         """Return logits (batch, output). Slabs (batch, 1, slab, 1, 1) of weight 0 don't count."""
-        scores = _at_each_patch(self.detector, patches) + _PADDING_SCORE * (slab_weights == 0)
+        field = torch.maximum(field, self.frame_weight)
+        patches = relative_to_field(patches, field)
+        is_ignored = slab_weights * field == 0
+        scores = _at_each_patch(self.detector, patches) + _PADDING_SCORE * is_ignored
         attention = scores.flatten(2).softmax(2)
         return (attention * _at_each_patch(self.classifier, patches).flatten(2)).sum(2)
 
-    def maps(self, patches: Tensor) -> Tensor:
+    def maps(self, patches: Tensor, field: Tensor) -> Tensor:
         """Return the scores (batch, output, slab, y, x): 0 or more, and 1 for a typical lesion."""
-        scores = _at_each_patch(self.detector, patches)
-        return scores.relu() / self.typical_peaks[:, None, None, None]
+        field = torch.maximum(field, self.frame_weight)
+        scores = _at_each_patch(self.detector, relative_to_field(patches, field))
+        return scores.relu() * field / self.typical_peaks[:, None, None, None]
 
 
 def local_contrast(features: Tensor) -> Tensor:
@@ -62,6 +69,20 @@ def local_contrast(features: Tensor) -> Tensor:
     # Together, the kernel (1, 2, 1) / 4. Its zeros beyond the border keep corners from peaking.
     smooth = functional.avg_pool2d(functional.avg_pool2d(centred, 2, 1, padding=1), 2, 1)
     return smooth.reshape(-1, width // NUM_FEATURES * NUM_PATCH_FEATURES, num_slabs, rows, columns)
+
+
+def relative_to_field(patches: Tensor, field: Tensor) -> Tensor:
+    """Return `local_contrast` against the mean of each slice's field, instead of the whole slice's.
+
+    Otherwise, every patch would carry the frame's features with the opposite sign.
+    """
+    shares = field / field.mean((3, 4), keepdim=True)
+    return patches - (patches * (shares - 1)).mean((3, 4), keepdim=True)
+
+
+def _complete_weights(_: nn.Module, weights: dict[str, Tensor], prefix: str, *__: object) -> None:
+    """Let a model whose file doesn't mention the frame keep looking at it."""
+    weights.setdefault(f"{prefix}frame_weight", torch.tensor(1.0))
 
 
 def _at_each_patch(layer: nn.Linear, patches: Tensor) -> Tensor:

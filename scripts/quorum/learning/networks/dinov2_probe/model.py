@@ -14,6 +14,7 @@ from quorum.learning.networks.blocks.settings import DINOV2_NUM_BLOCKS, DINOV2_P
 from quorum.learning.networks.blocks.tensors import resize_to
 from quorum.learning.networks.dinov2_probe import Dinov2ProbeConfig, count_views
 from quorum.learning.networks.dinov2_probe.lesion_head import LesionHead, local_contrast
+from quorum.learning.networks.dinov2_probe.scanned_field import find_field
 
 # ASSUME: mean, standard deviation and maximum, chosen by cross-validation in the training sets of
 # COVID-CT and BUSI. The maximum doesn't dilute a small finding.
@@ -29,10 +30,12 @@ class Encoding(NamedTuple):
     """(batch, feature, slab, y, x)."""
     slab_weights: Tensor
     """(batch, 1, slab, 1, 1), of mean 1. They are 0 where a volume is only padded."""
+    field: Tensor
+    """(batch, 1, slab, y, x): 1 where any view has its scanned field, and otherwise 0."""
 
     def pooled(self) -> Tensor:
         """Return the features' statistics over all patches: (batch, feature, 1, 1, 1)."""
-        return torch.cat(_statistics(*self), 1)
+        return torch.cat(_statistics(self.features, self.slab_weights), 1)
 
 
 class Dinov2Probe(nn.Module):
@@ -81,7 +84,10 @@ class Dinov2Probe(nn.Module):
             views.reshape(-1, 3, height, width), size_px, mode="bilinear"
         )
         maps = self.features(resized).reshape(-1, self._num_views, num_slabs, NUM_FEATURES, *grid)
-        return Encoding(maps.transpose(2, 3).flatten(1, 2), _slab_weights(slabs))
+        field = find_field(resized).reshape(-1, self._num_views, num_slabs, *grid)
+        return Encoding(
+            maps.transpose(2, 3).flatten(1, 2), _slab_weights(slabs), field.amax(1, keepdim=True)
+        )
 
     def _apply_head(self, maps: Tensor) -> Tensor:
         return add_depth(self.head(drop_depth(maps, self._config.dimensions)))
@@ -96,7 +102,7 @@ class PlainProbe(Dinov2Probe):
         Each statistic's difference from `center` is shared among the patches that cause it.
         """
         image = add_depth(prepare_inputs(self, inputs, self._config.dimensions))
-        maps, weights = self.encode(image)
+        maps, weights, _ = self.encode(image)
         mean, deviation, maximum = _statistics(maps, weights)
         centers = self.center.reshape(_NUM_STATISTICS, -1, 1, 1, 1)
         is_maximum = (maps == maximum).float()
@@ -136,8 +142,9 @@ class LesionProbe(Dinov2Probe):
     def _pooled_with_maps(self, image: Tensor) -> tuple[Tensor, Tensor]:
         encoding = self.encode(image)
         patches = local_contrast(encoding.features)
-        logits = self.lesions(patches, encoding.slab_weights)[:, :, None, None, None]
-        return torch.cat([encoding.pooled(), logits], 1), self.lesions.maps(patches)
+        logits = self.lesions(patches, encoding.slab_weights, encoding.field)
+        pooled = torch.cat([encoding.pooled(), logits[:, :, None, None, None]], 1)
+        return pooled, self.lesions.maps(patches, encoding.field)
 
 
 def merge_windows(pooled: Tensor) -> Tensor:

@@ -31,6 +31,15 @@ class DiameterBaseline(Calibration):
         return probabilities
 
 
+class MapVerdict(Calibration):
+    """Whether the detector behind a lesion map has found something."""
+
+    is_shown: bool
+    """Whether it separates the classes clearly, beyond chance, and alike in all folds."""
+    auroc: float
+    """How well it does, in a cross-validation among the training images."""
+
+
 class ClassificationCalibration(Calibration):
     """The calibration of a classifier. Each tuple has one entry per output."""
 
@@ -42,6 +51,8 @@ class ClassificationCalibration(Calibration):
     """The baseline; empty if the samples have no diameter."""
     negative_class: str | None = None
     """Of two exclusive classes, the name of the one without an output."""
+    map_verdicts: tuple[MapVerdict, ...] = ()
+    """Empty without a lesion map, and for a model of Quorum 3.2, which didn't test it."""
 
     def summary(self) -> CalibrationSummary:
         """Return the thresholds."""

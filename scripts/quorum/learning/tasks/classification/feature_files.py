@@ -5,6 +5,7 @@ pooled        float32  (n, feature)                   the statistics of each who
 num_windows   int64    (n,)                           how many of the rows below each sample has
 patches       float16  (window, slab, y, x, feature)  only for a probe with a lesion map
 slab_weights  float32  (window, slab)                 0 for a slab that only repeats another
+field         bool     (window, slab, y, x)           false in the frame around the scanned field
 """
 
 import contextlib
@@ -21,6 +22,7 @@ from quorum.core.arrays import FloatArray
 from quorum.core.errors import reading
 from quorum.core.files import atomic_file
 from quorum.data.samples.shards import SampleSet
+from quorum.learning.networks.dinov2_probe.lesion_head import relative_to_field
 from quorum.learning.networks.dinov2_probe.model import LesionProbe
 
 FEATURES = "pooled_features"
@@ -34,11 +36,13 @@ class WindowPatches(NamedTuple):
     """(window, feature, slab, y, x)."""
     slab_weights: Tensor
     """(window, 1, slab, 1, 1)."""
+    field: Tensor
+    """(window, 1, slab, y, x)."""
 
     def rows(self) -> FloatArray:
         """Return the patches that count: (patch, feature)."""
-        by_slab = self.values.movedim(1, -1)[self.slab_weights[:, 0, :, 0, 0] > 0]
-        return by_slab.flatten(0, 2).numpy()
+        values = relative_to_field(self.values, self.field)
+        return values.movedim(1, -1)[(self.slab_weights * self.field)[:, 0] > 0].numpy()
 
 
 class SampleFeatures(NamedTuple):
@@ -69,7 +73,8 @@ class FeatureFile:
         windows = slice(*self._first_windows[row : row + 2])
         values = torch.from_numpy(self._file["patches"][windows]).float()
         weights = torch.from_numpy(self._file["slab_weights"][windows])
-        return WindowPatches(values.movedim(-1, 1), weights[:, None, :, None, None])
+        field = torch.from_numpy(self._file["field"][windows]).float()
+        return WindowPatches(values.movedim(-1, 1), weights[:, None, :, None, None], field[:, None])
 
 
 @contextlib.contextmanager
@@ -102,6 +107,7 @@ def write_features(features: Iterable[SampleFeatures], path: Path) -> None:
             if patches:
                 _append(file, "patches", patches.values.movedim(1, -1).half())
                 _append(file, "slab_weights", patches.slab_weights.flatten(1))
+                _append(file, "field", patches.field[:, 0].bool())
         file["sample_id"] = np.array(sample_ids, h5py.string_dtype("utf-8"))
         file["num_windows"] = num_windows
 

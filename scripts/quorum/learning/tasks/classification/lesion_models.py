@@ -56,10 +56,20 @@ class LesionModel(NamedTuple):
         )
 
 
+class LesionFit(NamedTuple):
+    """The model of all samples, and how it did in a cross-validation."""
+
+    model: LesionModel
+    logits: FloatArray
+    """Each sample's, from the other folds: (n, outputs)."""
+    agreements: FloatArray
+    """The median correlation of its detectors' scores with those of the folds: (outputs,)."""
+
+
 def fit_lesion_model(
     file: FeatureFile, sample_ids: Array, labels: IntArray, folds: Array, is_healthy: BoolArray
-) -> tuple[LesionModel, FloatArray]:
-    """Return the model of all samples, and their logits (n, outputs) from the other folds.
+) -> LesionFit:
+    """Fit a model to all samples, and another one without each fold.
 
     Args:
         file: The patches.
@@ -69,7 +79,8 @@ def fit_lesion_model(
         folds: Each sample's fold, (n,).
         is_healthy: Which of a finding's classes have no lesion, (class,).
     """
-    num_patches = len(file.patches(sample_ids[0]).rows())
+    first = file.patches(sample_ids[0])
+    num_patches = int((first.slab_weights > 0).expand_as(first.field).sum())
     used = _varied_samples(labels, _MAX_PATCHES // num_patches)
     projection = _principal_axes(file, sample_ids[used[:_MAX_PROJECTION_IMAGES]])
     bags = Bags.of([file.patches(name).rows() @ projection for name in sample_ids[used]])
@@ -77,12 +88,18 @@ def fit_lesion_model(
     def fit(is_used: BoolArray) -> LesionModel:
         findings = np.where(is_used[:, None], labels[used], UNKNOWN).T
         models = [_fit_finding(bags, finding, is_healthy) for finding in findings]
-        return LesionModel.join(models).before(projection)
+        return LesionModel.join(models)
 
+    model = fit(np.ones(len(used), bool))
     without = {fold: fit(folds[used] != fold) for fold in np.unique(folds)}
+    # Each detector's scores have a standard deviation of 1, so a covariance is a correlation.
+    weighted = model.detectors @ bags.covariance
+    correlations = [(weighted * other.detectors).sum(1) for other in without.values()]
+
+    without = {fold: other.before(projection) for fold, other in without.items()}
     pairs = zip(sample_ids, folds, strict=True)
     logits = [without[fold].logits(file.patches(name).rows()) for name, fold in pairs]
-    return fit(np.ones(len(used), bool)), np.array(logits)
+    return LesionFit(model.before(projection), np.array(logits), np.median(correlations, axis=0))
 
 
 def _varied_samples(labels: IntArray, count: int) -> IntArray:

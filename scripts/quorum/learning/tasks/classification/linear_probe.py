@@ -11,7 +11,7 @@ from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.core.errors import InputError
 from quorum.learning.networks.blocks.added_inputs import CLINICAL_PREFIX
 from quorum.learning.networks.dinov2_probe.model import LesionProbe
-from quorum.learning.tasks.classification.calibration import ClassificationCalibration
+from quorum.learning.tasks.classification.calibration import ClassificationCalibration, MapVerdict
 from quorum.learning.tasks.classification.feature_files import FEATURES, open_features
 from quorum.learning.tasks.classification.lesion_models import LesionModel, fit_lesion_model
 from quorum.learning.tasks.classification.linear_models import (
@@ -20,6 +20,7 @@ from quorum.learning.tasks.classification.linear_models import (
     Standardisation,
     fit_calibrated,
 )
+from quorum.learning.tasks.classification.map_verdicts import judge_detectors
 from quorum.learning.tasks.classification.task import ClassificationTask
 from quorum.learning.training.fine_tuning import load_start
 from quorum.learning.training.fit import TrainingData, TrainingResult
@@ -79,12 +80,13 @@ def fit_linear_probe(
     if task.is_exclusive:
         labels = labels.argmax(1, keepdims=True)
     lesion_model, lesion_logits = None, None
+    map_verdicts: tuple[MapVerdict, ...] = ()
     if isinstance(network, LesionProbe):
         with open_features(features_file) as file:
             sample_ids = data.samples.sample_id[train]
-            lesion_model, lesion_logits = fit_lesion_model(
-                file, sample_ids, labels, folds, is_healthy
-            )
+            lesion_fit = fit_lesion_model(file, sample_ids, labels, folds, is_healthy)
+        lesion_model, lesion_logits, _ = lesion_fit
+        map_verdicts = judge_detectors(lesion_fit, labels, folds, data.samples.patient_id[train])
     model, logits = fit_calibrated(
         features, labels, folds, len(is_healthy), _PENALTY, lesion_logits
     )
@@ -96,6 +98,7 @@ def fit_linear_probe(
         class_weights=(1.0,) * task.num_outputs(),
         thresholds=task.choose_thresholds(probabilities, target, training_target=target),
         negative_class=task.negative_class,
+        map_verdicts=map_verdicts,
     )
 
     own_weights, lesion_slopes = np.hsplit(model.weights, [features.shape[1]])
@@ -105,6 +108,9 @@ def fit_linear_probe(
     statistics = TrainingStatistics(
         num_parameters=sum(values.size for name, values in fitted.items() if name != "center")
     )
+    if lesion_model:
+        # The starting weights may be those of an earlier probe.
+        fitted["lesions.frame_weight"] = np.zeros(1)
     weights = network.state_dict()
     for name, values in fitted.items():
         weights[name] = torch.tensor(values, dtype=torch.float32).reshape(weights[name].shape)

@@ -94,7 +94,7 @@ class HeldOutMaps:
         if self._features and isinstance(network, LesionProbe):
             with open_features(self._features) as file, torch.no_grad():
                 patches = file.patches(self._samples.sample_id[index])
-                maps = list(network.lesions.maps(patches.values)[:, output].numpy())
+                maps = list(network.lesions.maps(patches.values, patches.field)[:, output].numpy())
         else:
             maps = list(self._window_maps(network, index, starts, output))
         return join_windows(maps, starts, crop_vox, size_vox) if maps else None
