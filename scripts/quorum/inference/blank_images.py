@@ -60,7 +60,7 @@ def _is_empty_screen(image: CaseImage, model: ModelDescription) -> bool:
     if len(stands_out) == 1 and stands_out.mean() <= _MAX_TEXT_SHARE:
         for box in find_text(np.nan_to_num(image.values[:, 0]).max(axis=0)):
             stands_out[0, *box] = False
-    return np.count_nonzero(stands_out) <= _MAX_HOT_PIXELS
+    return int(np.count_nonzero(stands_out)) <= _MAX_HOT_PIXELS
 
 
 def _faint_difference(model: ModelDescription, number: int) -> float:
