@@ -107,10 +107,10 @@ def background_values(values: Array, geometry: Geometry) -> FloatArray:
     grey = normalized(mean_of_channels(values, geometry)).values
     level, share = _commonest_on_rim(grey)
     is_background = _rim(grey.shape)
-    if share < _MIN_SHARE_OF_RIM and not (
-        len(grey) == 1 and abs(level - 0.5) > 0.5 - _END_OF_SCALE
-    ):
-        level = float(len(grey) == 1 and np.nanmedian(grey) > 0.5)
+    is_2d = len(grey) == 1
+    is_slide_or_dark_field = is_2d and min(level, 1 - level) < _END_OF_SCALE
+    if share < _MIN_SHARE_OF_RIM and not is_slide_or_dark_field:
+        level = float(is_2d and np.nanmedian(grey) > 0.5)
         is_background = np.ones_like(is_background)
     is_background &= np.abs(grey - level) <= _NARROW_RANGE
     medians: FloatArray = np.median(values[:, is_background], axis=1)

@@ -197,16 +197,21 @@ class Alignment:
         ]
         if self._method != "rigid":
             stages.append(shared.stage("affine", refined(*shared, similar, "affine", [0, 1, 2])))
+        return self._best_of(stages, self._restaged(self._before, shared))
 
-        # The mutual information is more precise, but the edges are harder to mislead.
+    def _best_of(self, stages: list[Stage], before: Stage) -> Stage:
+        """Return the linear stage that matches best, or `before` if none gains enough.
+
+        The mutual information is more precise, but the edges are harder to mislead.
+        """
+        fixed, moving = self._fixed.content, self._moving.content
         correlations = [edge_correlation(fixed, moving, stage.matrix) for stage in stages]
         unmoved_correlation = edge_correlation(fixed, moving, np.eye(4))
         min_correlation = _MIN_KEPT_CORRELATION * max(*correlations, unmoved_correlation)
         pairs = zip(stages, correlations, strict=True)
         sound = [stage for stage, correlation in pairs if correlation >= min_correlation]
         best = max(sound or stages, key=_score)
-        before = self._restaged(self._before, shared)
-        min_gain = _MIN_LINEAR_GAIN if may_deform else 1
+        min_gain = _MIN_LINEAR_GAIN if self._method == "deformable" else 1
         is_better = sound and _score(best) > min_gain * _score(before)
         return best if is_better or unmoved_correlation < min_correlation else before
 
