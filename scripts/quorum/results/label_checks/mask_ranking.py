@@ -118,6 +118,8 @@ class UsualFit:
         # Adding the model's own mask always fits, so the model must be sure, and seldom wrong.
         is_reliable = self.dice - _DOUBT_SD * self.dice_spread >= _MIN_USUAL_DICE
         is_credible = is_gained & is_reliable & (self.sureness(check) == 1)
+        # ASSUME: false positives are common, so the misfit must stand out too (tuned on BUSI).
+        is_credible &= self.scores(check) >= 1
         if repair.cause == Cause.MISSING and not is_credible.any():
             return 0
         handicap = _SHIFT_HANDICAP if repair.cause == Cause.SHIFTED else 0
