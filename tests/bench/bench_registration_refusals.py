@@ -30,9 +30,10 @@ def main() -> None:
     parser.add_argument("sources", type=Path)
     parser.add_argument("--half", choices=HALVES, default="held_out")
     parser.add_argument("--rounds", type=int, default=6)
+    parser.add_argument("--seed", type=int, default=1)
     options = parser.parse_args()
     sitk.ProcessObject.SetGlobalDefaultNumberOfThreads(1)
-    pairs = Pairs(options.sources, options.half)
+    pairs = Pairs(options.sources, options.half, options.seed)
     streams = {kind: pairs.of_kind(*kind) for kind in KINDS}
     rows = []
     for _, ((relation, name), count) in itertools.product(range(options.rounds), KINDS.items()):

@@ -48,14 +48,16 @@ class Pair(NamedTuple):
 class Pairs:
     """Makes the pairs of one half of the data sets in a folder."""
 
-    def __init__(self, sources: Path, half: str) -> None:
+    def __init__(self, sources: Path, half: str, seed: int) -> None:
         self._sources = sources
         self._half = HALVES.index(half)
+        self._seed = seed
         self._scans: dict[tuple[str, Path], Scan] = {}
 
     def of_kind(self, relation: str, name: str) -> Iterator[Pair]:
         """Yield the pairs of a data set without end. `relation` is the name of a method."""
-        self._rng = np.random.default_rng([self._half, zlib.crc32(f"{relation} {name}".encode())])
+        kind = zlib.crc32(f"{relation} {name}".encode())
+        self._rng = np.random.default_rng([self._half, kind, self._seed])
         scans = self._cycle(name)
         while True:
             yield getattr(self, relation)(scans)

@@ -48,6 +48,23 @@ def test_another_section_with_the_same_outline_is_refused():
         register(section()[0], section(seed=1, angle=40)[0])
 
 
+def test_volumes_of_very_different_shape_fit_only_with_a_deformation():
+    rng = np.random.default_rng(0)
+    grid = Geometry.regular((32, 32, 32), (2, 2, 2))
+
+    def texture(sigma_vox):
+        values = ndimage.gaussian_filter(rng.normal(size=grid.shape), sigma_vox)
+        return values / values.std()
+
+    moving = Volume(texture(2), grid)
+    positions = np.indices(grid.shape) + 3.7 * np.array([texture(6) for _ in range(3)])
+    fixed = Volume(ndimage.map_coordinates(moving.values, positions, order=1, mode="nearest"), grid)
+    assert register(fixed, moving).after.name == "deformable"
+    for other, method in ((moving, "affine"), (Volume(texture(2), grid), "deformable")):
+        with pytest.raises(InputError, match="don't seem to show the same thing"):
+            register(fixed, other, method)
+
+
 @pytest.mark.parametrize(("grid", "axis"), [(FLAT_GRID, 2), (GRID, 0)], ids=["2D", "3D"])
 def test_a_mirror_image_is_refused_as_such(grid, axis):
     mirrored = Volume(np.flip(head("T1", grid).values, axis), grid)

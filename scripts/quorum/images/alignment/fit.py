@@ -62,17 +62,20 @@ def fit_of(fixed: Scene, moving: Scene, matrix: FloatArray) -> float:
     It is about 0 or less for a false alignment, and at most about 1. `matrix` (4, 4) takes the
     fixed image's points to the moving one's.
     """
-    sizes = _sizes(fixed.image)
-    whole = _match(fixed.content, moving.content, matrix, sizes[0])
+    whole = _match(fixed.content, moving.content, matrix, _sizes(fixed.image)[0])
     # A symmetric shape matches itself when it is turned over, too.
     by_outline = whole.correlation - float(whole.shifted.max())
-    matches = [_match(fixed.interior, moving.interior, matrix, size) for size in sizes]
-    by_interior = statistics.fmean(
-        each.correlation - max(float(each.shifted.max()), each.turned_over) for each in matches
-    )
+    by_interior = _lead(fixed.interior, moving.interior, matrix)
     is_blank = _is_blank(fixed.interior) and _is_blank(moving.interior)
     may_use_outline = is_blank or whole.correlation > _CERTAIN_CORRELATION
     return max(by_interior, by_outline) if may_use_outline else by_interior
+
+
+def bent_fit_of(fixed: Scene, moving: Scene, transform: sitk.Transform) -> float:
+    """Return the fit inside the outlines after a deformation, which raises a false one's too."""
+    grid = fixed.interior.geometry
+    warped = Volume(moving.interior.on_grid(grid, transform), grid)
+    return _lead(fixed.interior, warped, np.eye(4))
 
 
 def edge_correlation(fixed: Volume, moving: Volume, matrix: FloatArray) -> float:
@@ -102,6 +105,14 @@ def inner_correlations(fixed: Scene, moving: Scene, transform: sitk.Transform) -
     edges = (_unit(edge_directions(np.where(is_shared, each, np.nan))) for each in (first, second))
     values = (_unit(each[is_shared] - each[is_shared].mean()) for each in (first, second))
     return InnerCorrelations(float(np.vdot(*edges)), float(np.vdot(*values)))
+
+
+def _lead(fixed: Volume, moving: Volume, matrix: FloatArray) -> float:
+    """Return the lead over the best false position, as the mean on a coarse grid and a fine one."""
+    matches = [_match(fixed, moving, matrix, size) for size in _sizes(fixed)]
+    return statistics.fmean(
+        each.correlation - max(float(each.shifted.max()), each.turned_over) for each in matches
+    )
 
 
 def _sizes(image: Volume) -> tuple[int, int]:

@@ -25,7 +25,9 @@ def min_fit(image: Scene) -> float:
     return _MIN_FIT_2D if image.is_2d else _MIN_FIT_3D
 
 
-def find_refusal(fixed: Scene, moving: Scene, matrix: FloatArray, fit: float) -> InputError | None:
+def find_refusal(
+    fixed: Scene, moving: Scene, matrix: FloatArray, fit: float, *, is_enough: bool
+) -> InputError | None:
     """Return why a linear alignment can't be handed over; None if it can.
 
     Args:
@@ -33,6 +35,7 @@ def find_refusal(fixed: Scene, moving: Scene, matrix: FloatArray, fit: float) ->
         moving: The moving image.
         matrix: (4, 4), the best alignment that was found.
         fit: Its `fit_of`.
+        is_enough: Whether that fit tells it from a false alignment.
     """
     if fit < _CERTAIN_FIT and _is_mirrored(fixed, moving, matrix, fit):
         return InputError(
@@ -42,7 +45,7 @@ def find_refusal(fixed: Scene, moving: Scene, matrix: FloatArray, fit: float) ->
             if fixed.is_2d
             else "check in a viewer which of them has a wrong orientation, and correct its header",
         )
-    if fit >= min_fit(fixed):
+    if is_enough:
         return None
     headers = "" if fixed.is_2d else ", and that their headers have the true size and orientation"
     return InputError(

@@ -1,5 +1,6 @@
 """Register two images stage by stage, and refuse a result that can't be trusted."""
 
+import functools
 import itertools
 import math
 from dataclasses import dataclass
@@ -14,6 +15,7 @@ from quorum.images.alignment.backgrounds import Scene
 from quorum.images.alignment.deformable import Deformation, Guide, deform
 from quorum.images.alignment.fit import (
     InnerCorrelations,
+    bent_fit_of,
     edge_correlation,
     fit_of,
     inner_correlations,
@@ -44,6 +46,10 @@ _MIN_KEPT_CORRELATION = 0.9
 # ASSUME: between modalities, a deformation that adds less than 3 % to the edges' correlation hasn't
 # found any motion (chosen on simulated heads).
 _MIN_EDGE_GAIN = 1.03
+# ASSUME: volumes of two people that fit a little belong together if a deformation adds this much to
+# the fit (chosen on the tuning half of bench_registration_refusals.py).
+_MIN_FIT_TO_BEND = 0.05
+_MIN_GAIN_OF_BENDING = 0.12
 _SAME_MODALITY_CORRELATION = 0.7
 _MIN_GAIN_OF_OUTLINES = 0.01
 _SAME_PATIENT_FIT = 0.45
@@ -134,7 +140,7 @@ def register(
 class Alignment:
     """The best linear alignment of two images, right or wrong. The arguments are `register`'s.
 
-    It is judged before any deformation, which could bend one image into the likeness of any other.
+    It must fit before any deformation, which could bend one image into the likeness of any other.
     Inside, 2D images lie in the plane z = 0.
 
     Attributes:
@@ -156,14 +162,15 @@ class Alignment:
         self._linear = self._best_linear_stage()
         self.fit = fit_of(self._fixed, self._moving, self._linear.matrix)
 
-    @property
+    @functools.cached_property
     def fits(self) -> bool:
         """Whether it leads the best false position. A mirror image may still fit better."""
-        return self.fit >= min_fit(self._fixed)
+        return self.fit >= min_fit(self._fixed) or self._differs_only_in_shape()
 
     def refusal(self) -> InputError | None:
         """Return why the alignment can't be handed over, with the likely cause; None if it can."""
-        error = find_refusal(self._fixed, self._moving, self._linear.matrix, self.fit)
+        matrix = self._linear.matrix
+        error = find_refusal(self._fixed, self._moving, matrix, self.fit, is_enough=self.fits)
         if error and self._method == "rigid":
             return find_zoom_refusal(self._fixed, self._moving) or error
         return error
@@ -178,6 +185,15 @@ class Alignment:
         before = before.in_coordinates(*unflattenings)
         after = before if result.name == "none" else result.in_coordinates(*unflattenings)
         return Registration(before, after, self.fit)
+
+    def _differs_only_in_shape(self) -> bool:
+        """Return whether a deformation raises a weak fit by more than it would a false one."""
+        if self._method != "deformable" or self._fixed.is_2d or self.fit < _MIN_FIT_TO_BEND:
+            return False
+        grid = limited_grid(self._whole.fixed.geometry, _MAX_TRIAL_VOXELS)
+        bent = self._linear._replace(deformation=self._whole.deformation(self._linear.matrix, grid))
+        gain = bent_fit_of(self._fixed, self._moving, bent.transform) - self.fit
+        return gain >= _MIN_GAIN_OF_BENDING
 
     def _best_linear_stage(self) -> Stage:
         fixed, moving = self._fixed.content, self._moving.content
