@@ -342,3 +342,13 @@ def test_the_pins_resolve_to_wheels(platform):
     assert {"torch", "imagecodecs", "onnxruntime"} <= set(resolved)
     unpinned = set(resolved) - set(CONSTRAINTS)
     assert not [name for name in unpinned if not name.startswith(GPU_LIBRARIES)]
+
+
+def test_every_rules_conda_environment_exists():
+    paths = {
+        (rules.parent / name).resolve()
+        for rules in (ROOT / "workflow/rules").rglob("*.smk")
+        for name in re.findall(r'conda:\s+"(.+)"', rules.read_text())
+    }
+    assert paths
+    assert [path for path in paths if not path.is_file()] == []

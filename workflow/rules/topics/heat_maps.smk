@@ -22,7 +22,7 @@ rule explain_predictions:
     benchmark:
         "<benchmarks>/explain_predictions/{experiment}/fold{fold}_seed{seed}.tsv"
     conda:
-        "../../envs/quorum.yaml"
+        "../../../envs/quorum.yaml"
     threads: 1
     resources:
         # Measured: 1.1 GB; 17 s of CPU for the tiny run.
