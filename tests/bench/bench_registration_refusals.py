@@ -30,7 +30,7 @@ def main() -> None:
     parser.add_argument("sources", type=Path)
     parser.add_argument("--half", choices=HALVES, default="held_out")
     parser.add_argument("--rounds", type=int, default=6)
-    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--seed", type=int, default=2)
     options = parser.parse_args()
     sitk.ProcessObject.SetGlobalDefaultNumberOfThreads(1)
     pairs = Pairs(options.sources, options.half, options.seed)

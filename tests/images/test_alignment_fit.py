@@ -72,6 +72,12 @@ def test_a_mirror_image_is_refused_as_such(grid, axis):
         register(head("T2", grid), mirrored, "affine")
 
 
+def test_a_volume_that_lies_prone_against_its_header_is_refused_as_such():
+    prone = Volume(np.flip(head("T1").values, (1, 2)), GRID)
+    with pytest.raises(InputError, match="turned by a right angle"):
+        register(head("T2"), prone, "rigid")
+
+
 def test_masks_are_aligned_by_their_outlines():
     true = motion(FLAT_GRID, angle=0)
     masks = (np.uint8(tissues(FLAT_GRID, each).values == 2) for each in (true, None))

@@ -38,6 +38,9 @@ _MIN_INNER_DEVIATION = 0.02
 """Of values from 0 to 1. An image that varies less, such as a mask, has only its outline."""
 _CERTAIN_CORRELATION = 0.92
 _CHANCE_DEVIATIONS = 3
+_SIZE_OF_DETAILS_2D = 144**2
+_SEARCHED_DEVIATIONS = 8
+"""What the best of all angles, zooms and shifts reaches by chance, on the coarse grid."""
 
 
 class _Match(NamedTuple):
@@ -55,6 +58,11 @@ class _Match(NamedTuple):
     shifted: FloatArray
     turned_over: float
 
+    @property
+    def lead(self) -> float:
+        """By how much the correlation exceeds that of the best false position."""
+        return self.correlation - max(float(self.shifted.max()), self.turned_over)
+
 
 def fit_of(fixed: Scene, moving: Scene, matrix: FloatArray) -> float:
     """Return by how much the correlation of two images' edges exceeds that of any false position.
@@ -69,6 +77,20 @@ def fit_of(fixed: Scene, moving: Scene, matrix: FloatArray) -> float:
     is_blank = _is_blank(fixed.interior) and _is_blank(moving.interior)
     may_use_outline = is_blank or whole.correlation > _CERTAIN_CORRELATION
     return max(by_interior, by_outline) if may_use_outline else by_interior
+
+
+def unsought_fit_of(fixed: Scene, moving: Scene, matrix: FloatArray) -> float:
+    """Return the part of two 2D images' fit that the search for their position can't have made.
+
+    Among all angles and zooms, it finds some match for the large shapes of any two eyes. It doesn't
+    for their fine vessels.
+    """
+    coarse, fine = (
+        _match(fixed.interior, moving.interior, matrix, size)
+        for size in (_SIZES_2D[0], _SIZE_OF_DETAILS_2D)
+    )
+    beyond_chance = coarse.correlation - _SEARCHED_DEVIATIONS * float(coarse.shifted.std())
+    return max(min(coarse.lead, beyond_chance), fine.lead)
 
 
 def bent_fit_of(fixed: Scene, moving: Scene, transform: sitk.Transform) -> float:
@@ -109,10 +131,7 @@ def inner_correlations(fixed: Scene, moving: Scene, transform: sitk.Transform) -
 
 def _lead(fixed: Volume, moving: Volume, matrix: FloatArray) -> float:
     """Return the lead over the best false position, as the mean on a coarse grid and a fine one."""
-    matches = [_match(fixed, moving, matrix, size) for size in _sizes(fixed)]
-    return statistics.fmean(
-        each.correlation - max(float(each.shifted.max()), each.turned_over) for each in matches
-    )
+    return statistics.fmean(_match(fixed, moving, matrix, size).lead for size in _sizes(fixed))
 
 
 def _sizes(image: Volume) -> tuple[int, int]:

@@ -19,6 +19,7 @@ from quorum.images.alignment.fit import (
     edge_correlation,
     fit_of,
     inner_correlations,
+    unsought_fit_of,
 )
 from quorum.images.alignment.linear import refined
 from quorum.images.alignment.matrices import as_transform, without_zoom, zoom_of
@@ -46,9 +47,9 @@ _MIN_KEPT_CORRELATION = 0.9
 # ASSUME: between modalities, a deformation that adds less than 3 % to the edges' correlation hasn't
 # found any motion (chosen on simulated heads).
 _MIN_EDGE_GAIN = 1.03
-# ASSUME: volumes of two people that fit a little belong together if a deformation adds this much to
-# the fit (chosen on the tuning half of bench_registration_refusals.py).
-_MIN_FIT_TO_BEND = 0.05
+# ASSUME: a weak fit is true if it is one of details, in 2D, or if a deformation adds this much to
+# that of volumes (chosen on the tuning half of bench_registration_refusals.py).
+_MIN_WEAK_FIT = 0.05
 _MIN_GAIN_OF_BENDING = 0.12
 _SAME_MODALITY_CORRELATION = 0.7
 _MIN_GAIN_OF_OUTLINES = 0.01
@@ -165,7 +166,13 @@ class Alignment:
     @functools.cached_property
     def fits(self) -> bool:
         """Whether it leads the best false position. A mirror image may still fit better."""
-        return self.fit >= min_fit(self._fixed) or self._differs_only_in_shape()
+        if self.fit >= min_fit(self._fixed):
+            return True
+        if self.fit < _MIN_WEAK_FIT:
+            return False
+        if self._fixed.is_2d:
+            return unsought_fit_of(self._fixed, self._moving, self._linear.matrix) >= _MIN_WEAK_FIT
+        return self._method == "deformable" and self._differs_only_in_shape()
 
     def refusal(self) -> InputError | None:
         """Return why the alignment can't be handed over, with the likely cause; None if it can."""
@@ -188,8 +195,6 @@ class Alignment:
 
     def _differs_only_in_shape(self) -> bool:
         """Return whether a deformation raises a weak fit by more than it would a false one."""
-        if self._method != "deformable" or self._fixed.is_2d or self.fit < _MIN_FIT_TO_BEND:
-            return False
         grid = limited_grid(self._whole.fixed.geometry, _MAX_TRIAL_VOXELS)
         bent = self._linear._replace(deformation=self._whole.deformation(self._linear.matrix, grid))
         gain = bent_fit_of(self._fixed, self._moving, bent.transform) - self.fit
