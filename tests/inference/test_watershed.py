@@ -30,9 +30,11 @@ from quorum.inference.watershed import Foreground
 
 CLASSES = (Structure("red", is_lesion=True), Structure("white", is_lesion=True))
 SHAPE = (1, 64, 96)
-# By an image's value: the background, the borders and cores of both classes, and a faint border.
-PROBABILITIES = np.float32([[0, 0, 0, 0], *(0.9 * np.eye(4) + 0.02), [0.55, 0.05, 0, 0]])
-FAINT = 5
+# By an image's value: the background, the borders and cores of both classes, a faint border, dust.
+PROBABILITIES = np.float32(
+    [[0, 0, 0, 0], *(0.9 * np.eye(4) + 0.02), [0.55, 0.05, 0, 0], [0, 0, 0, 0]]
+)
+FAINT, DUST = 5, 6
 
 
 class ReadsLabels(Networks):
@@ -123,7 +125,8 @@ def images(tmp_path):
     folder = tmp_path / "images"
     folder.mkdir()
     corners = [disc(0, 0, 12, "white"), disc(63, 95, 12, "red")]
-    for name, values in {"a": image_of(), "b": 0 * image_of(), "c": image_of(corners)}.items():
+    no_objects = np.where(image_of(), np.uint8(DUST), np.uint8(0))
+    for name, values in {"a": image_of(), "b": no_objects, "c": image_of(corners)}.items():
         Image.fromarray(values).save(folder / f"{name}.png")
     return folder
 
@@ -150,7 +153,12 @@ def test_a_model_of_boxes_reports_no_mask(images, tmp_path, num_runs):
     predictor = predictor_of("boxes", num_runs)
     out = tmp_path / "out"
     predict_folder(predictor, images, out)
-    assert {path.suffix for path in out.glob("[!.]*")} == {".csv", ".json", ".html"}
+    assert {path.suffix or path.name for path in out.glob("[!.]*")} == {
+        ".csv",
+        ".json",
+        ".html",
+        "share",
+    }
     for name in ("objects.csv", "structures.csv"):
         filled = pd.read_csv(out / name).dropna(axis=1, how="all")
         assert filled.filter(regex="voxels|_ml|area|diameter|dice|intensity").empty
