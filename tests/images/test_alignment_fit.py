@@ -9,7 +9,7 @@ from scipy import ndimage
 from sections import SLIDE, section
 
 from quorum.core.errors import InputError
-from quorum.images.alignment.registration import register
+from quorum.images.alignment.registration import Alignment, register
 from quorum.images.alignment.volumes import Volume
 from quorum.images.alignment.warping import warp
 from quorum.images.geometry import Geometry
@@ -46,6 +46,26 @@ def test_a_rigid_transform_of_an_enlarged_section_is_refused_with_the_factor():
 def test_another_section_with_the_same_outline_is_refused():
     with pytest.raises(InputError, match="don't seem to show the same thing"):
         register(section()[0], section(seed=1, angle=40)[0])
+
+
+@pytest.mark.parametrize(
+    ("shared_sigma_px", "own_weight", "fits"),
+    [(14, 0.3, False), (1.2, 1, True)],
+    ids=["large shapes", "fine details"],
+)
+def test_a_weak_fit_in_2d_counts_only_if_details_match(shared_sigma_px, own_weight, fits):
+    grid = Geometry.regular((1, 144, 144), (1, 1, 1))
+
+    def texture(seed, sigma_px):
+        noise = np.random.default_rng(seed).normal(size=grid.shape)
+        values = ndimage.gaussian_filter(noise, (0, sigma_px, sigma_px))
+        return values / values.std()
+
+    shared = texture(0, shared_sigma_px)
+    images = (Volume(shared + own_weight * texture(seed, 1.5), grid) for seed in (1, 2))
+    alignment = Alignment(*images, "rigid", trusts_positions=True)
+    assert 0.05 < alignment.fit < 0.16
+    assert alignment.fits == fits
 
 
 def test_volumes_of_very_different_shape_fit_only_with_a_deformation():
