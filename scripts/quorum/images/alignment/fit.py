@@ -79,7 +79,7 @@ def fit_of(fixed: Scene, moving: Scene, matrix: FloatArray) -> float:
     return max(by_interior, by_outline) if may_use_outline else by_interior
 
 
-def unsought_fit_of(fixed: Scene, moving: Scene, matrix: FloatArray) -> float:
+def fit_beyond_chance(fixed: Scene, moving: Scene, matrix: FloatArray) -> float:
     """Return the part of two 2D images' fit that the search for their position can't have made.
 
     Among all angles and zooms, it finds some match for the large shapes of any two eyes. It doesn't

@@ -22,6 +22,7 @@ _MIN_RIVAL_SHARE = 0.7
 """Of the fit. A mirror image that starts with less isn't refined."""
 _MIN_ZOOM_DIFFERENCE = 0.05
 _MAX_TURNED_FIT = 0.3
+"""What a volume in a wrong orientation can reach. One in the true orientation must exceed it."""
 _MIN_TURNED_LEAD = 0.05
 _WRONG_ORIENTATIONS = (("z", 90), ("z", 180), ("z", 270), ("x", 180), ("y", 180))
 """Axes and angles [°]: a patient on a side, prone, or feet first."""

@@ -17,9 +17,9 @@ from quorum.images.alignment.fit import (
     InnerCorrelations,
     bent_fit_of,
     edge_correlation,
+    fit_beyond_chance,
     fit_of,
     inner_correlations,
-    unsought_fit_of,
 )
 from quorum.images.alignment.linear import refined
 from quorum.images.alignment.matrices import as_transform, without_zoom, zoom_of
@@ -171,7 +171,9 @@ class Alignment:
         if self.fit < _MIN_WEAK_FIT:
             return False
         if self._fixed.is_2d:
-            return unsought_fit_of(self._fixed, self._moving, self._linear.matrix) >= _MIN_WEAK_FIT
+            return (
+                fit_beyond_chance(self._fixed, self._moving, self._linear.matrix) >= _MIN_WEAK_FIT
+            )
         return self._method == "deformable" and self._differs_only_in_shape()
 
     def refusal(self) -> InputError | None:
