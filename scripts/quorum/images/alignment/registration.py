@@ -171,9 +171,8 @@ class Alignment:
         if self.fit < _MIN_WEAK_FIT:
             return False
         if self._fixed.is_2d:
-            return (
-                fit_beyond_chance(self._fixed, self._moving, self._linear.matrix) >= _MIN_WEAK_FIT
-            )
+            beyond_chance = fit_beyond_chance(self._fixed, self._moving, self._linear.matrix)
+            return beyond_chance >= _MIN_WEAK_FIT
         return self._method == "deformable" and self._differs_only_in_shape()
 
     def refusal(self) -> InputError | None:
