@@ -229,6 +229,21 @@ def test_a_poor_model_gets_a_warning_although_it_beats_its_baseline():
     assert "is poor, with a Dice of 0.16; failures in 12 of 19 patients" in warning
 
 
+def test_a_warning_beside_a_reader_names_its_other_reference():
+    rows = [
+        ("others", "dice", 0.45, 3),
+        ("others", "reader_dice", 0.8, 0),
+        ("others", "dice_difference", -0.35, 0),
+        ("consensus", "dice", 0.47, 4),
+        ("consensus", "hit_rate", 0.7, 0),
+    ]
+    shared = {"subset": "whole", "num_samples": 12, "num_patients": 12}
+    summary = table("reference measure value num_failed_patients", rows, **shared)
+    (answer,) = MainResults(ReportInputs(tables={"summary": summary})).answers()
+    assert "poor, with a Dice of 0.47; failures in 4 of 12 patients" in answer.warning
+    assert "(against the consensus). What to try" in answer.warning
+
+
 def test_a_score_of_too_few_patients_is_printed_without_an_interval():
     def printed(low):
         file, _ = MainResults(ReportInputs(tables=masks(0.2, low))).build().files

@@ -137,7 +137,9 @@ class SegmentationSummary(Summary):
         failures = failures_in(dice)
         if failures is None or dice["value"] is None:
             return ""
-        return describe_poor_masks(dice["value"], hits["value"], failures, self.terms.patient)
+        poor = describe_poor_masks(dice["value"], hits["value"], failures, self.terms.patient)
+        # The answer beside a reader has another reference, and so other figures.
+        return f"{poor} (against the consensus)" if poor and result.is_beside_reader else poor
 
     def _on_test_set(self, experiment: str) -> dict[str, Estimate]:
         """Return the Dice of an experiment's ensemble on the test set, if that is open."""
