@@ -12,6 +12,15 @@ from workflow_copy import failed_logs, quorum
 pytestmark = pytest.mark.release
 
 
+def remove_results_but_keys(results: Path):
+    """A model lists its patients by keyed hashes, and a new key would be random."""
+    keys = {path: path.read_bytes() for path in results.rglob("*.key")}
+    shutil.rmtree(results)
+    for path, key in keys.items():
+        path.parent.mkdir(parents=True)
+        path.write_bytes(key)
+
+
 def assert_same_files_after_failures(project: Path, argv: list, patterns: list[str]):
     """Cut off every file just below the size of each pattern's largest, and then run again."""
 
@@ -21,7 +30,7 @@ def assert_same_files_after_failures(project: Path, argv: list, patterns: list[s
         return [{path: path.read_bytes() for path in project.glob(glob)} for glob in patterns]
 
     undisturbed = finish()
-    shutil.rmtree(project / "results")
+    remove_results_but_keys(project / "results")
     for size in sorted(max(map(len, files.values())) for files in undisturbed):
         with limited_file_size(size - 1):
             result = quorum(project, *argv, PYTHONDONTWRITEBYTECODE="1")
