@@ -30,6 +30,7 @@ from quorum.images.lesions import is_lesion_by_name
 from quorum.images.orientation import plane_name, slice_axis
 from quorum.names.classes import class_order, find_disease, positive_last
 from quorum.names.findings import split_findings
+from quorum.pages.formatting import format_count
 
 # quorum.yaml gets these from the description, and all other settings as the user gave them.
 _DESCRIBED_KEYS = {*PATTERN_KEYS, "channels", "lesions"}
@@ -152,7 +153,8 @@ def label_warnings(description: FolderDescription) -> list[Fact]:
         text += "" if description.is_private else f", such as {joined(leaked)}"
         warnings.append(Fact("warning", text, "to leave these out, remove `joins_copies: false`"))
     if label_conflicts := description.label_conflicts:
-        text = f"{len(label_conflicts)} groups of duplicates have conflicting labels"
+        counted_groups = format_count(len(label_conflicts), "group")
+        text = f"duplicates have conflicting labels in {counted_groups}"
         examples = [
             " = ".join(
                 label if description.is_private else f"{name} ({label})"
@@ -163,7 +165,7 @@ def label_warnings(description: FolderDescription) -> list[Fact]:
         text += f", such as {joined(dict.fromkeys(examples))}"
         warnings.append(Fact("warning", text, f"{use}; correct the labels"))
     if groups := description.mask_conflicts:
-        text = f"{len(groups)} groups of duplicates have masks that contradict each other"
+        text = f"duplicates have conflicting masks in {format_count(len(groups), 'group')}"
         text += "" if description.is_private else f", such as {' = '.join(groups[0])}"
         warnings.append(
             Fact("warning", text, f"{use}; give each image one mask with all of its objects")
