@@ -105,7 +105,7 @@ def test_a_tiny_bundle_gives_the_table_in_which_a_missing_set_is_not_run(project
 
     rows = read_table(project / table, "paper_measurements")
     measured = {row.measurement: Measurement(row.value) for row in rows.itertuples()}
-    assert measured["transfuse/CVC-ColonDB/dice"].value > 0.6
+    assert measured["transfuse/CVC-ColonDB/mask_dice"].value > 0.8
     reproduction = Reproduction("zhang2021_cpu", find_paper("zhang2021_cpu"), measured)
     statuses = {verdict.figure.name: verdict.status for verdict in reproduction.verdicts()}
     assert statuses["ColonDB: mean Dice"] == "compared"
