@@ -91,7 +91,7 @@ class _Screenshot:
 
 
 _SCREENSHOTS = {
-    "report": _Screenshot(_NODULES, "write_report/index.html", 795),
+    "report": _Screenshot(_NODULES, "write_report/index.html", 765),
     "own_report": _Screenshot(_RETINAS, "write_report/index.html", 1510),
     "methods": _Screenshot(_RETINAS, "write_cards/methods.html", 495),
     "classifier": _Screenshot(_ULTRASOUNDS, "write_report/index.html", 600),
