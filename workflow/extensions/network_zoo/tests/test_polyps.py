@@ -96,7 +96,7 @@ def test_only_the_full_protocol_can_reproduce_transfuses_figures(name, status):
 @pytest.mark.slow
 def test_a_tiny_bundle_gives_the_table_in_which_a_missing_set_is_not_run(project, bundle):
     change(study_file(project, "polyps_cpu"), {"source": {"side_px": 64}})
-    short = {"crop_vox": [1, 64, 64], "batch_size": 4, "max_steps": 30, "validate_every_steps": 30}
+    short = {"crop_vox": [1, 64, 64], "batch_size": 4, "max_steps": 80, "validate_every_steps": 80}
     for name in ("polyps_transfuse_cpu", "polyps_default"):
         change(experiment_file(project, name), short)
     copies = f"download_files={{copies: {{zhang2021_cpu: {bundle}}}}}"
@@ -105,6 +105,7 @@ def test_a_tiny_bundle_gives_the_table_in_which_a_missing_set_is_not_run(project
 
     rows = read_table(project / table, "paper_measurements")
     measured = {row.measurement: Measurement(row.value) for row in rows.itertuples()}
+    assert measured["transfuse/CVC-ColonDB/dice"].value > 0.6
     assert measured["transfuse/CVC-ColonDB/mask_dice"].value > 0.8
     reproduction = Reproduction("zhang2021_cpu", find_paper("zhang2021_cpu"), measured)
     statuses = {verdict.figure.name: verdict.status for verdict in reproduction.verdicts()}
