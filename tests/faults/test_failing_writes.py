@@ -1,10 +1,12 @@
 """A run whose writes fail at several points ends as an undisturbed one does."""
 
+import io
 import shutil
 from pathlib import Path
 
 import numpy as np
 import pytest
+import torch
 from failing_disk import limited_file_size
 from PIL import Image
 from workflow_copy import failed_logs, quorum
@@ -12,13 +14,14 @@ from workflow_copy import failed_logs, quorum
 pytestmark = pytest.mark.release
 
 
-def remove_results_but_keys(results: Path):
-    """A model lists its patients by keyed hashes, and a new key would be random."""
-    keys = {path: path.read_bytes() for path in results.rglob("*.key")}
-    shutil.rmtree(results)
-    for path, key in keys.items():
-        path.parent.mkdir(parents=True)
-        path.write_bytes(key)
+def content_of(path: Path) -> bytes:
+    """Return a file's bytes. A model's patients are only counted, since their key is random."""
+    if path.name != "model.pt":
+        return path.read_bytes()
+    model = torch.load(path)
+    buffer = io.BytesIO()
+    torch.save(model | {"patients": len(model["patients"])}, buffer)
+    return buffer.getvalue()
 
 
 def assert_same_files_after_failures(project: Path, argv: list, patterns: list[str]):
@@ -27,11 +30,12 @@ def assert_same_files_after_failures(project: Path, argv: list, patterns: list[s
     def finish() -> list[dict[Path, bytes]]:
         result = quorum(project, *argv)
         assert result.returncode == 0, result.stdout + failed_logs(project)
-        return [{path: path.read_bytes() for path in project.glob(glob)} for glob in patterns]
+        return [{path: content_of(path) for path in project.glob(glob)} for glob in patterns]
 
     undisturbed = finish()
-    remove_results_but_keys(project / "results")
-    for size in sorted(max(map(len, files.values())) for files in undisturbed):
+    sizes = sorted(max(path.stat().st_size for path in files) for files in undisturbed)
+    shutil.rmtree(project / "results")
+    for size in sizes:
         with limited_file_size(size - 1):
             result = quorum(project, *argv, PYTHONDONTWRITEBYTECODE="1")
         assert result.returncode, size
