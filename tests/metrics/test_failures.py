@@ -1,13 +1,18 @@
 """Failures and leads: their numbers, their wording, and where a summary takes them from."""
 
 import numpy as np
+import pandas as pd
 import pytest
+from panels import ELSEWHERE, Panel, votes_table
 from scipy import stats
 from score_factory import make_scores
 
+from quorum.agreement.fifth_reader.endpoints import read_cases
+from quorum.agreement.fifth_reader.safeguards import FailedCases
 from quorum.agreement.summarizing import separate_absent_structures, summarize_cases
 from quorum.metrics.failures import Failures, PairedLead
 from quorum.pages.failures import describe_failures, describe_lead, describe_poor_masks
+from quorum.results.evaluation.subgroups import sample_results
 
 
 def plain(text):
@@ -73,3 +78,28 @@ def test_a_summary_counts_patients_and_not_their_cases():
     counted = [row for row in rows if "num_failed_patients" in row]
     assert {row["measure"] for row in counted} == {"dice"}
     assert {(row["num_failed_patients"], row["num_patients"]) for row in counted} == {(2, 10)}
+
+
+@pytest.mark.parametrize(
+    ("missed_by_seed", "num_failed"),
+    [([(0, 1), (2, 3), (4, 5)], 2), ([(), (1, 2, 3), ()], 3), ([(), (), ()], 0)],
+)
+def test_scores_and_verdicts_count_the_failures_of_the_worst_seed(missed_by_seed, num_failed):
+    panel = Panel()
+    readers, hit, miss = panel.readers(2), panel.blob(), panel.dots(ELSEWHERE)
+    scores, votes = [], []
+    for seed, missed in enumerate(missed_by_seed):
+        # Each of two folds has three of the six patients.
+        run = pd.concat([make_scores(seed=seed, fold=fold, nodules=6) for fold in (0, 1)])
+        is_missed = np.isin(pd.factorize(run["patient_id"])[0], missed)
+        scores.append(run.assign(is_hit=~is_missed))
+        cases = [(readers, miss if patient in missed else hit) for patient in range(6)]
+        votes.append(votes_table(cases, seed=seed, fold=[0, 0, 0, 1, 1, 1]))
+
+    rows = summarize_cases(separate_absent_structures(pd.concat(scores, ignore_index=True)))
+    rows = [row for row in rows if row["measure"] == "dice"]
+    rows.append(FailedCases.count(read_cases(pd.concat(votes))).as_row())
+    expected = (num_failed, Failures(num_failed, 6).upper_limit)
+    assert {(row["num_failed_patients"], row["failure_bound"]) for row in rows} == {expected}
+    listed = sample_results(pd.concat(scores)).query("is_failure")
+    assert listed["patient_id"].nunique() == len(set().union(*missed_by_seed))

@@ -29,7 +29,7 @@ series_uid: {dtype: string, unit: null, nullable: false, meaning: SeriesInstance
 images_uid: {dtype: string, unit: null, nullable: false, meaning: "SeriesInstanceUID of the image files; under 2.25 for a phantom, otherwise equal to series_uid"}
 num_patients: {dtype: integer, unit: null, nullable: false, meaning: patients with a value}
 num_samples: {dtype: integer, unit: null, nullable: false, meaning: samples with a value}
-num_failed_patients: {dtype: integer, unit: null, nullable: true, may_be_absent: true, meaning: "for the model's Dice: patients with a failure, which is a mask with an IoU below 0.1"}
+num_failed_patients: {dtype: integer, unit: null, nullable: true, may_be_absent: true, meaning: "for the model's Dice: patients with a failure, which is a mask with an IoU below 0.1; of several seeds, the worst counts"}
 failure_bound: {dtype: number, unit: null, nullable: true, may_be_absent: true, meaning: "exact one-sided 95 % upper limit of the share of such patients"}
 num_patients_won: {dtype: integer, unit: null, nullable: true, may_be_absent: true, meaning: "for a paired difference: patients in whom the one with the better mean is better"}
 cancelling_failure_rate: {dtype: number, unit: null, nullable: true, may_be_absent: true, meaning: "share of further failures of that one at which both means would be equal"}

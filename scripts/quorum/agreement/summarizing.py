@@ -257,15 +257,13 @@ def _count_cases(scores: pd.DataFrame, side: Side) -> int:
 def _count_failures(scores: pd.DataFrame) -> Failures:
     """Count the patients with a mask that fails, in a model's rows `against` one kind of reference.
 
-    A mask fails if it is no hit with most of its references, in at least half of the runs.
+    A mask fails if it is no hit with most of its references.
     """
-    scored = scores.dropna(subset="dice")
-    masks = _among([*_CASE, "structure"], scored)
-    by_run = (
-        scored["is_hit"]
-        .astype(float)
-        .groupby([scored[name] for name in (*_among(["fold", "seed"], scored), *masks)], sort=False)
+    scored = scores.dropna(subset="dice").rename(columns={"case": "sample_id"})
+    # A comparison of masks has a single run.
+    scored = scored.assign(fold=scored.get("fold", 0), seed=scored.get("seed", 0))
+    masks = scored.assign(is_hit=scored["is_hit"].astype(float)).groupby(
+        ["fold", "seed", "sample_id", "patient_id", "structure"], as_index=False
     )
-    has_failed = (by_run.mean() < 0.5).groupby(masks, sort=False).mean() >= 0.5
-    by_patient = has_failed.groupby("patient_id", sort=False).any()
-    return Failures(int(by_patient.sum()), len(by_patient))
+    hits = masks[["is_hit"]].mean()
+    return Failures.count(hits.assign(has_failed=hits["is_hit"] < 0.5))

@@ -7,10 +7,11 @@ interval of the mean can know that, so the rate of failures gets its own limit.
 from dataclasses import dataclass
 
 import numpy as np
+import pandas as pd
 from numpy.typing import ArrayLike
 
 from quorum.core.tables import Row
-from quorum.metrics.bootstrap import SIGNIFICANCE_LEVEL, sum_by_patient
+from quorum.metrics.bootstrap import SIGNIFICANCE_LEVEL, split_repeats, sum_by_patient
 
 # Sums that differ only by their rounding errors are ties.
 _DECIMALS = 9
@@ -22,6 +23,21 @@ class Failures:
 
     num_failed: int
     num_patients: int
+
+    @staticmethod
+    def count(masks: pd.DataFrame, by: str = "patient_id") -> Failures:
+        """Count the patients with a failed mask, for scores and verdicts alike.
+
+        A user applies one model, so each run is counted on its own, and the worst is returned.
+        A seed's folds have different patients, and are one run. So is an ensemble.
+
+        Args:
+            masks: A row per mask, with `has_failed`, `sample_id`, `patient_id`, `fold` and `seed`.
+            by: The column whose values are counted.
+        """
+        runs = (run.groupby(by)["has_failed"].any() for run in split_repeats(masks))
+        counts = (Failures(int(has_failed.sum()), len(has_failed)) for has_failed in runs)
+        return max(counts, key=lambda failures: failures.num_failed, default=Failures(0, 0))
 
     @property
     def upper_limit(self) -> float:

@@ -9,7 +9,7 @@ columns:
   - patient_id
   - structure
   - {name: place, dtype: integer, unit: null, nullable: false, meaning: "position, from 1 within experiment and part: failures by IoU, then the others by the difference, worst first"}
-  - {name: is_failure, dtype: boolean, unit: null, nullable: false, meaning: "IoU with the consensus below 0.1 or an empty mask, in at least half of the runs that scored it; never if there was nothing to find"}
+  - {name: is_failure, dtype: boolean, unit: null, nullable: false, meaning: "IoU with the consensus below 0.1 or an empty mask, in any of the runs that scored it; never if there was nothing to find"}
   - {name: is_empty, dtype: boolean, unit: null, nullable: false, meaning: at least one run predicted an empty mask}
   - {name: is_truncated, dtype: boolean, unit: null, nullable: false, meaning: a reader's mask extends beyond the cube; left out of the test}
   - {name: is_in_test, dtype: boolean, unit: null, nullable: false, meaning: counted in fifth_reader.csv}

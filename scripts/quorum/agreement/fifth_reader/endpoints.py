@@ -85,6 +85,8 @@ class CaseVotes:
     patient: str
     structure: str
     votes: Votes
+    fold: int = 0
+    seed: int = 0
 
     def select(self, readers: Sequence[str], models: Sequence[str] = ()) -> CaseVotes:
         """Return it with only these masks, as `Votes.select` does."""
@@ -201,7 +203,14 @@ class EndpointResult:
 def read_cases(votes: pd.DataFrame, name_column: str = "sample_id") -> list[CaseVotes]:
     """Return the cases in a table with the columns of `Votes.as_row`."""
     return [
-        CaseVotes(row[name_column], row["patient_id"], row["structure"], Votes.from_row(row))
+        CaseVotes(
+            row[name_column],
+            row["patient_id"],
+            row["structure"],
+            Votes.from_row(row),
+            fold=row.get("fold", 0),
+            seed=row.get("seed", 0),
+        )
         for row in python_rows(votes)
     ]
 

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 import numpy as np
+import pandas as pd
 from scipy import special
 
 from quorum.agreement.fifth_reader.endpoints import (
@@ -131,18 +132,23 @@ class FailedCases:
 
     @staticmethod
     def count(cases: Sequence[CaseVotes]) -> FailedCases:
-        """Count them. A case with several runs has failed if any of them has."""
+        """Count them, in the worst of any runs."""
         scored = [case for case in cases if case.votes.models and case.votes.sizes.any()]
-        failed = [case for case in scored if _is_apart(case.votes)[-1, :-1].mean() > 0.5]
+        masks = pd.DataFrame(
+            [(case.name, case.patient, case.fold, case.seed) for case in scored],
+            columns=["sample_id", "patient_id", "fold", "seed"],
+        )
+        masks["has_failed"] = [_is_apart(case.votes)[-1, :-1].mean() > 0.5 for case in scored]
+        by_case, by_patient = Failures.count(masks, by="sample_id"), Failures.count(masks)
         of_readers = [
             (_is_apart(case.votes).sum(axis=1) > (len(case.votes.readers) - 1) / 2).mean()
             for case in readers_only(cases)
         ]
         return FailedCases(
-            num_cases=len({case.name for case in scored}),
-            num_failed_cases=len({case.name for case in failed}),
-            num_patients=len({case.patient for case in scored}),
-            num_failed_patients=len({case.patient for case in failed}),
+            num_cases=by_case.num_patients,
+            num_failed_cases=by_case.num_failed,
+            num_patients=by_patient.num_patients,
+            num_failed_patients=by_patient.num_failed,
             readers_share=float(np.mean(of_readers or [0.0])),
         )
 

@@ -30,8 +30,8 @@ _LEVEL = ["group", "level_order", "level"]
 def sample_results(scores: pd.DataFrame) -> pd.DataFrame:
     """Return one experiment's table `sample_results`, without the experiment's name and part.
 
-    Failures come first: samples that the model missed in at least half of its runs. The others
-    follow, starting with the one where the model's Dice is furthest below the readers'.
+    Failures come first: samples that the model missed in any of its runs. The others follow,
+    starting with the one where the model's Dice is furthest below the readers'.
     """
     by_structure = [_structure_results(rows) for _, rows in scores.groupby("structure", sort=False)]
     results = pd.concat(by_structure)
@@ -133,7 +133,7 @@ def _structure_results(scores: pd.DataFrame) -> pd.DataFrame:
         num_runs=("seed", "size"),
         consensus_dice=("dice", "mean"),
         consensus_iou=("iou", "mean"),
-        is_failure=("is_hit", lambda hits: hits.mean() <= 0.5),
+        is_failure=("is_hit", lambda hits: not hits.all()),
         structure=("structure", "first"),
         is_truncated=("is_truncated", "first"),
         diameter_mm=("diameter_mm", "first"),
