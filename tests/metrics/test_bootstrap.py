@@ -4,12 +4,15 @@ import tracemalloc
 from functools import partial
 
 import numpy as np
+import pandas as pd
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from quorum.metrics.bootstrap import INTERVAL, MIN_PATIENTS, Bootstrap
 from quorum.metrics.classification import weighted_auc
+from quorum.metrics.groups import difference_of_means
+from quorum.pages.tables import Heading, Table
 
 VALUE_AND_PATIENT = st.tuples(st.floats(-1, 1), st.integers(0, 15))
 
@@ -129,3 +132,15 @@ def test_resampling_an_auroc_holds_neither_all_pairs_nor_all_weights():
     _, peak_bytes = tracemalloc.get_traced_memory()
     tracemalloc.stop()
     assert peak_bytes < 200e6
+
+
+def test_equal_differences_give_no_p_of_zero():
+    control = pd.Series(np.linspace(0.1, 0.7, 12))
+    for differences in ([0.25] * 12, (control + 0.1) - control):
+        assert Bootstrap().mean_difference(differences, range(12)).p_value == 2 / 2001
+    assert np.isnan(difference_of_means(control + 0.1, control).p_value)
+
+    p_value = Bootstrap().mean_difference(100 + control, range(12)).p_value
+    assert p_value > 0
+    table = Table.of_values("", "", [{"p_value": p_value}], [Heading("p_value", "p")])
+    assert table.cells(table.rows[0])[0].text == "<\N{NO-BREAK SPACE}0.001"

@@ -54,3 +54,8 @@ def test_folds_that_agree_by_chance_dont_narrow_the_interval_over_patients():
         difference_of_methods(0.05, patients, TrainingVariance([], NONE)),
         stats.ttest_1samp(differences, 0),
     )
+
+
+def test_equal_differences_get_the_p_of_the_sign_test():
+    difference = difference_of_methods(0.1, Variance(0, 9), TrainingVariance([NONE, NONE], NONE))
+    assert difference.p_value == pytest.approx(stats.binomtest(10, 10).pvalue)

@@ -30,6 +30,8 @@ INTERVAL = (2.5, 97.5)
 """The percentiles at the ends of a 95 % confidence interval."""
 
 SIGNIFICANCE_LEVEL = 0.05
+SMALLEST_P = 1e-12
+"""No test is accurate below this."""
 
 # ASSUME: below 10 patients there is no interval, because the bootstrap would understate the spread
 # (Davison and Hinkley 1997, section 2.5: a bootstrap only knows the values it was given).
@@ -345,12 +347,12 @@ def two_sided_p(differences: FloatArray) -> float:
     if num_on_rarer_side:
         # Twice the share, with 1 added to both counts so that it is never 0.
         return float(min(1, (1 + num_on_rarer_side) * smallest_p))
-    spread = resampled.std()
-    if not spread:
-        return 0.0
-    z_score = abs(resampled.mean()) / spread
+    # Equal differences have no spread to fit, but for rounding errors.
+    if np.allclose(resampled, resampled[0], atol=0):
+        return smallest_p
+    z_score = abs(resampled.mean()) / resampled.std()
     normal_p = math.erfc(z_score / math.sqrt(2))
-    return float(min(smallest_p, normal_p))
+    return float(np.clip(normal_p, SMALLEST_P, smallest_p))
 
 
 def significant_signs(differences: Sequence[Difference]) -> list[int | None]:

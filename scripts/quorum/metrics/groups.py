@@ -14,6 +14,7 @@ from quorum.metrics.bootstrap import INTERVAL, Difference
 
 # ASSUME: two patients say too little about a group's spread (choice).
 MIN_GROUP_PATIENTS = 3
+_ROUNDING = 1e-9
 
 
 def difference_of_means(group: pd.Series, control: pd.Series) -> Difference:
@@ -31,7 +32,8 @@ def difference_of_means(group: pd.Series, control: pd.Series) -> Difference:
     num_paired = len(group.index.intersection(control.index))
     covariance = _correlation(group, control) * group.std() * control.std()
     variance = first + second - 2 * covariance * num_paired / (len(group) * len(control))
-    if variance <= 0:
+    # Equal paired differences have no variance, but for rounding errors.
+    if variance <= _ROUNDING * (first + second):
         return Difference(value, math.nan, math.nan, math.nan)
 
     welch = (first + second) ** 2 / (first**2 / (len(group) - 1) + second**2 / (len(control) - 1))

@@ -9,9 +9,7 @@ import pandas as pd
 from numpy.typing import ArrayLike
 
 from quorum.core.arrays import FloatArray
-from quorum.metrics.bootstrap import SIGNIFICANCE_LEVEL, Difference, sum_by_patient
-
-_SMALLEST_P = 1e-12
+from quorum.metrics.bootstrap import SIGNIFICANCE_LEVEL, SMALLEST_P, Difference, sum_by_patient
 
 
 class Variance(NamedTuple):
@@ -116,13 +114,16 @@ def difference_of_methods(
 
         return max(math.hypot(of(patients), *map(of, seeds)), of(folds) if folds else 0)
 
+    margin = half_width(SIGNIFICANCE_LEVEL)
     if np.isclose(value, 0):
         p_value = 1.0
-    elif abs(value) >= half_width(_SMALLEST_P):
-        p_value = _SMALLEST_P
+    elif np.isclose(margin, 0):
+        # Equal differences allow no t test. This is the sign test's p.
+        p_value = max(2.0**-patients.degrees_of_freedom, SMALLEST_P)
+    elif abs(value) >= half_width(SMALLEST_P):
+        p_value = SMALLEST_P
     else:
-        p_value = brentq(lambda level: half_width(level) - abs(value), _SMALLEST_P, 1)
-    margin = half_width(SIGNIFICANCE_LEVEL)
+        p_value = brentq(lambda level: half_width(level) - abs(value), SMALLEST_P, 1)
     return Difference(value, value - margin, value + margin, p_value)
 
 

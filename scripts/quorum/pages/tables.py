@@ -24,6 +24,8 @@ _MIN_ROWS_TO_SORT = 5
 _MIN_ROWS_TO_SEARCH = 9
 _WIDE_HEADING_LETTERS = 23
 _WIDE_TABLE_COLUMNS = 5
+_P_VALUES = ("p_value", "p_adjusted", "p_non_inferior")
+_SMALLEST_SHOWN_P = 0.001
 # The CSS classes of a text that is wrapped, by its least number of letters.
 _WRAPPED_CLASSES = {161: "longer longest", 81: "longer", 27: "long"}
 
@@ -208,6 +210,8 @@ class Table:
             return MISSING
         if not column.is_number:
             return self.label_of(column.key, value)
+        if column.key in _P_VALUES and value < _SMALLEST_SHOWN_P:
+            return f"<{NO_BREAK_SPACE}{_SMALLEST_SHOWN_P}"
         low, high = [row.get(key) for key in column.interval] or (None, None)
         digits = _digits(row, column)
         text = format_interval(value, low, high, digits)
