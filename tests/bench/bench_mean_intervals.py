@@ -12,6 +12,7 @@ import numpy as np
 import pandas as pd
 import tyro
 from rare_failures import BOOTSTRAP, Cohort, coverage, intervals, t_intervals
+from scipy import stats
 
 from quorum.agreement.fifth_reader.endpoints import PLANNED_BOOTSTRAP
 from quorum.metrics.failures import Failures
@@ -27,6 +28,7 @@ EFFECT = 0.03
 """The true gain, and the fifth-reader test's margin."""
 FAILURE_RATE = 0.05
 FAILURE_LOSS = 0.9
+SKEWED_LOSSES = {"skewed": stats.expon(), "very skewed": stats.lognorm(1)}
 NUM_FOLDS = 5
 NUM_SEEDS = 3
 PLANNED = replace(PLANNED_BOOTSTRAP, resamples=BOOTSTRAP.resamples)
@@ -43,6 +45,7 @@ def main(num_studies: int = 4000) -> None:
             *two_models(noise),
             *two_methods(noise, generator),
             *fifth_reader(noise),
+            *skewed_fifth_reader(size, num_studies),
             *rare_failures(noise, generator),
         ]
         columns[size] = {(test, share): cell for test, share, cell in cells}
@@ -113,6 +116,14 @@ def fifth_reader(noise: np.ndarray) -> Iterator[tuple[str, str, str]]:
     yield "Fifth reader", "false passes at the margin", _cell(*(low > 0))
     yield "Fifth reader", "a reader's equal passes", _cell(*(low > -EFFECT))
     yield "Fifth reader", "0.10 below is inferior", _cell(*(high - 0.1 < -EFFECT))
+
+
+def skewed_fifth_reader(size: int, num_studies: int) -> Iterator[tuple[str, str, str]]:
+    """The model's true disadvantage is the margin, and much of it comes from a few patients."""
+    for label, losses in SKEWED_LOSSES.items():
+        noise = losses.mean() - losses.rvs((size, num_studies), random_state=0)
+        passes = (low > 0 for low, _ in (intervals(noise, bootstrap=PLANNED), t_intervals(noise)))
+        yield "Fifth reader", f"false passes, {label}", _cell(*passes)
 
 
 def rare_failures(
