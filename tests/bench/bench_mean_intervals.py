@@ -45,7 +45,6 @@ def main(num_studies: int = 4000) -> None:
             *two_models(noise),
             *two_methods(noise, generator),
             *fifth_reader(noise),
-            *skewed_fifth_reader(size, num_studies),
             *rare_failures(noise, generator),
         ]
         columns[size] = {(test, share): cell for test, share, cell in cells}
@@ -114,6 +113,7 @@ def fifth_reader(noise: np.ndarray) -> Iterator[tuple[str, str, str]]:
     both = np.array([intervals(noise, bootstrap=PLANNED), t_intervals(noise)])
     low, high = both.swapaxes(0, 1)
     yield "Fifth reader", "false passes at the margin", _cell(*(low > 0))
+    yield from skewed_fifth_reader(*noise.shape)
     yield "Fifth reader", "a reader's equal passes", _cell(*(low > -EFFECT))
     yield "Fifth reader", "0.10 below is inferior", _cell(*(high - 0.1 < -EFFECT))
 
@@ -123,7 +123,7 @@ def skewed_fifth_reader(size: int, num_studies: int) -> Iterator[tuple[str, str,
     for label, losses in SKEWED_LOSSES.items():
         noise = losses.mean() - losses.rvs((size, num_studies), random_state=0)
         passes = (low > 0 for low, _ in (intervals(noise, bootstrap=PLANNED), t_intervals(noise)))
-        yield "Fifth reader", f"false passes, {label}", _cell(*passes)
+        yield "Fifth reader", f"the same, for {label} scores", _cell(*passes)
 
 
 def rare_failures(
