@@ -45,14 +45,14 @@ min_seeds: 3
 min_patients: 20
 # A pass must also withstand the sensitivity analyses: without each reader, without complete failures,
 # and in thirds by size and each subgroup that isn't listed below.
-# These are exploratory: no verdict, no correction; groups by the readers' median rating or by
-# measurement. A value on a boundary belongs to the upper group.
+# These are exploratory: no verdict, no correction. A value on a boundary belongs to the upper group.
+# Without edges, the readers' median ratings have the named groups of all other tables.
 groups:
   diameter_mm: [6, 8, 15, 30]
-  texture: [2, 3, 4, 5]
-  subtlety: [2, 3, 4, 5]
-  spiculation: [2, 3, 4, 5]
-  malignancy: [3, 3.5]
+  texture: null
+  subtlety: null
+  spiculation: null
+  malignancy: null
   slice_thickness_mm: [1.5, 2.5]
 # Comparison of experiments: all tests against the reference are corrected together.
 experiments_alpha: 0.05

@@ -8,6 +8,7 @@ Example:
 """
 
 import datetime
+from itertools import product
 from pathlib import Path
 
 from quorum.core.command_line import run_step
@@ -15,6 +16,7 @@ from quorum.core.command_line import run_step
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import current_provenance, step
+from quorum.migrations.analysis_plans import FORMER_RATING_EDGES
 from quorum.results.evaluation.analysis_plan import AnalysisPlan, FrozenPlan, read_test_set_accesses
 
 
@@ -41,17 +43,22 @@ def freeze_plan(
     """
     plan = AnalysisPlan.read(analysis_plan)
     accesses = read_test_set_accesses(access_log)
+    used_digests = set(accesses["plan_sha256"])
     references = {plan.network, *accesses["experiment"]}
     plan = plan.replace(network=network or plan.network)
-    for reference in references - {plan.network}:
-        earlier = plan.replace(network=reference)
-        if set(accesses["plan_sha256"]) == {earlier.sha256}:
+    former_groups = plan.groups.replace(**FORMER_RATING_EDGES)
+    for reference, groups in product(references | {plan.network}, (plan.groups, former_groups)):
+        earlier = plan.replace(network=reference, groups=groups)
+        if used_digests != {earlier.sha256}:
+            continue
+        if reference != plan.network:
             LOG.warning(
                 "warning: %s stays the reference model (the one that the other models are tested "
                 "against), because it had that role when the test set was first used",
                 reference,
             )
-            plan = earlier
+        plan = earlier
+        break
     under_other_plans = accesses[accesses["plan_sha256"] != plan.sha256]
     if len(under_other_plans):
         first = under_other_plans.iloc[0]

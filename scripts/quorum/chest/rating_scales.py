@@ -3,7 +3,7 @@
 Source: Armato et al. 2011 (doi 10.1118/1.3528204) and the LIDC-IDRI XML schema.
 """
 
-import math
+import bisect
 from typing import Annotated, NamedTuple
 
 from pydantic import Field
@@ -42,10 +42,35 @@ SCALE_ENDS = {
 MIDDLE = 3
 """The malignancy rating "indeterminate"."""
 
-# ASSUME: texture runs from 1 (ground glass) over 3 (part solid) to 5 (solid); the limits are
-# half-way between the levels 2, 3 and 4 (choice)
-TEXTURES = ((2.5, "ground glass"), (3.5, "part-solid"), (math.inf, "solid"))
-"""The upper limit of the mean texture rating, and the name, of each kind of nodule."""
+
+class RatingGroups(NamedTuple):
+    """The groups into which the readers' median or mean of a rating divides the nodules.
+
+    Attributes:
+        names: From the lowest ratings on.
+        edges: The limits between them. A value on one belongs to the upper group.
+    """
+
+    names: tuple[str, ...]
+    edges: tuple[float, ...]
+
+
+# ASSUME: a texture of 1 or 2 is ground glass, 3 part-solid, and 4 or 5 solid (the LNDb challenge's
+# classes of the same scale, lndb.grand-challenge.org). A median or mean counts as the nearest
+# level, and a half as the higher one (choice; LNDb cuts means at 7/3 and 11/3).
+# ASSUME: subtlety and spiculation are grouped likewise, with the names of the levels in pylidc
+# (Hancock & Magnan 2016). Malignancy is below, at or above the middle, as in its default label.
+RATING_GROUPS = {
+    "texture": RatingGroups(("ground glass", "part-solid", "solid"), (2.5, 3.5)),
+    "subtlety": RatingGroups(
+        ("extremely or moderately subtle", "fairly subtle", "moderately obvious", "obvious"),
+        (2.5, 3.5, 4.5),
+    ),
+    "spiculation": RatingGroups(("none or nearly none", "medium", "marked"), (2.5, 3.5)),
+    "malignancy": RatingGroups(("unlikely", "indeterminate", "suspicious"), (MIDDLE, 3.5)),
+}
+"""The only definition of these groups, for all tables, the training and the CT reader."""
+TEXTURES = RATING_GROUPS["texture"]
 
 
 class RatedNodule(NamedTuple):
@@ -60,4 +85,4 @@ class RatedNodule(NamedTuple):
 
 def texture_name(rating: float) -> str:
     """Return "ground glass", "part-solid" or "solid" for a mean rating of texture."""
-    return next(name for limit, name in TEXTURES if rating < limit)
+    return TEXTURES.names[bisect.bisect_right(TEXTURES.edges, rating)]

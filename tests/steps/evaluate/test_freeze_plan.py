@@ -12,6 +12,7 @@ from score_factory import ANALYSIS_PLAN, changed_plan, freeze
 from quorum.core.errors import InputError
 from quorum.core.tables import write_table
 from quorum.jobs.study import Study
+from quorum.migrations.analysis_plans import FORMER_RATING_EDGES
 from quorum.results.evaluation.analysis_plan import (
     AnalysisPlan,
     content_digest,
@@ -57,6 +58,17 @@ def test_after_an_access_only_the_same_plan_is_frozen_again(tmp_path):
     with pytest.raises(InputError, match="used 1 times under another analysis plan"):
         freeze(tmp_path, changed_plan(tmp_path, margin_dice=0.05))
     assert read_frozen_plan(tmp_path / "plan.json").plan.margin_dice == 0.03
+
+
+def test_a_test_set_that_was_used_with_the_former_groups_of_ratings_keeps_its_plan(tmp_path):
+    groups = yaml.safe_load(ANALYSIS_PLAN.read_text())["groups"] | FORMER_RATING_EDGES
+    groups = {name: list(edges) for name, edges in groups.items()}
+    former = read_frozen_plan(freeze(tmp_path, changed_plan(tmp_path, groups=groups)))
+    assert former.plan_sha256.startswith("650481ce63f8"), "that of release 3.3"
+    assert read_frozen_plan(freeze(tmp_path)).plan.groups.texture is None, "it is still unused"
+    former.save(tmp_path / "plan.json")
+    use_test_set(tmp_path)
+    assert read_frozen_plan(freeze(tmp_path)).plan_sha256 == former.plan_sha256
 
 
 def test_every_access_is_logged_and_only_new_predictions_get_a_new_number(tmp_path):

@@ -149,8 +149,8 @@ def test_dice_by_group_is_the_mean_over_nodules_of_the_mean_over_seeds(inputs, t
     # Over both seeds, n1 to n4 of `NODULES` have a Dice of 0.7, 0.8, 0.9 and 0.6; n5 has none.
     assert rows.loc[("all", "all"), "value"] == pytest.approx((0.7 + 0.8 + 0.9 + 0.6) / 4)
     assert rows.loc[("all", "all"), ["num_samples", "num_patients"]].tolist() == [4, 2]
-    assert rows.loc[("diameter_mm", "6 to < 8"), "value"] == pytest.approx((0.8 + 0.9) / 2)
-    assert rows.loc[("diameter_mm", "< 6"), "value"] == pytest.approx(0.7)
+    assert rows.loc[("diameter_mm", "6 to 8"), "value"] == pytest.approx((0.8 + 0.9) / 2)
+    assert rows.loc[("diameter_mm", "below 6"), "value"] == pytest.approx(0.7)
     assert rows.loc[("sex", "female"), "value"] == pytest.approx((0.7 + 0.8 + 0.9) / 3)
     assert rows.loc[("part", "fold1"), "value"] == pytest.approx(0.6)
     empty = rows.loc[("part", "test")]
@@ -209,9 +209,9 @@ def test_dicom_age_strings_are_converted_to_years(text, years):
 
 def test_a_number_on_an_edge_belongs_to_the_group_above():
     assert bin_numbers(pd.Series([5.9, 6, 8, None]), (6, 8)).tolist() == [
-        "< 6",
-        "6 to < 8",
-        ">= 8",
+        "below 6",
+        "6 to 8",
+        "8 or more",
         UNKNOWN,
     ]
 

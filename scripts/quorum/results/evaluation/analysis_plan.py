@@ -57,14 +57,14 @@ class GroupEdges(Settings):
 
     diameter_mm: _Edges
     """By the nodule's diameter [mm]."""
-    texture: _Edges
-    """By the readers' median rating of texture."""
-    subtlety: _Edges
-    """By their median rating of subtlety."""
-    spiculation: _Edges
-    """By their median rating of spiculation."""
-    malignancy: _Edges
-    """By their median rating of malignancy."""
+    texture: _Edges | None = None
+    """By the readers' median rating of texture; by default as in `RATING_GROUPS`."""
+    subtlety: _Edges | None = None
+    """Likewise, of subtlety."""
+    spiculation: _Edges | None = None
+    """Likewise, of spiculation."""
+    malignancy: _Edges | None = None
+    """Likewise, of malignancy."""
     slice_thickness_mm: _Edges
     """By the scan's slice thickness [mm]."""
 

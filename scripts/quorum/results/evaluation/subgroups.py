@@ -16,6 +16,7 @@ from quorum.agreement.summarizing import (
     pair_with_readers,
     run_means,
 )
+from quorum.chest.rating_scales import RATING_GROUPS, RatingGroups
 from quorum.core.tables import Row
 from quorum.metrics.bootstrap import Bootstrap
 from quorum.results.evaluation.analysis_plan import GroupEdges
@@ -47,6 +48,7 @@ def sample_groups(samples: pd.DataFrame, planned: GroupEdges) -> pd.DataFrame:
 
     Each column is a group, and is divided into levels:
 
+    - LIDC-IDRI's ratings: into their `RATING_GROUPS`, unless the plan has edges for them.
     - Numbers, if the plan names any of the covariates: at the plan's edges. Columns that it
       doesn't name are skipped.
     - Numbers, if it names none: into thirds.
@@ -71,7 +73,12 @@ def sample_groups(samples: pd.DataFrame, planned: GroupEdges) -> pd.DataFrame:
     for group, column in covariates.items():
         if is_number(column) and planned_edges and group not in planned_edges:
             continue
-        levels = divide(column, planned_edges.get(group))
+        edges = planned_edges.get(group)
+        is_rating = str(column.name).endswith(_MEDIAN_SUFFIX) and group in RATING_GROUPS
+        if is_rating and edges is None:
+            levels = _rating_levels(column, RATING_GROUPS[group])
+        else:
+            levels = divide(column, edges)
         if levels is not None:
             tables.append(levels.assign(sample_id=samples["sample_id"], group=group))
     if not tables:
@@ -109,6 +116,13 @@ def group_rows(
         results = _group_results(samples[is_member], bootstrap, planned)
         rows.append(results | dict(zip(_LEVEL, level, strict=True)))
     return rows
+
+
+def _rating_levels(medians: pd.Series, groups: RatingGroups) -> pd.DataFrame | None:
+    levels = divide(medians.astype(float), groups.edges)
+    if levels is None:
+        return None
+    return levels.assign(level=np.take(groups.names, levels["level_order"]))
 
 
 def _paired_dice(central: pd.DataFrame) -> pd.DataFrame:

@@ -2,12 +2,12 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from itertools import pairwise
 from typing import Literal
 
 import numpy as np
 import pandas as pd
 
+from quorum.agreement.subgroups import level_label
 from quorum.agreement.summarizing import model_against
 from quorum.core.errors import InputError
 from quorum.core.tables import Row
@@ -141,11 +141,10 @@ def performance_rows(
     return rows
 
 
-def bin_numbers(values: pd.Series, edges: Sequence[float]) -> pd.Series:
-    """Return the name of each number's group, such as `6 to < 8`; `not known` if it is missing."""
-    inner_names = [f"{lower} to < {upper}" for lower, upper in pairwise(edges)]
-    names = [f"< {edges[0]}", *inner_names, f">= {edges[-1]}"]
-    groups = pd.cut(values.astype(float), [-np.inf, *edges, np.inf], right=False, labels=names)
+def bin_numbers(values: pd.Series, edges: Sequence[float], names: Sequence[str] = ()) -> pd.Series:
+    """Return the name of each number's group, by default like `6 to 8`; `not known` if missing."""
+    names = names or [level_label(edges, order) for order in range(len(edges) + 1)]
+    groups = pd.cut(values.astype(float), [-np.inf, *edges, np.inf], right=False, labels=[*names])
     return groups.cat.add_categories(UNKNOWN).fillna(UNKNOWN)
 
 

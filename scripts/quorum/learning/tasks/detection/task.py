@@ -54,7 +54,7 @@ _SUBSOLID_WEIGHT = 3
 # proportion to its nodule's diameter (chosen after LIDC-IDRI-0002's ground glass was missed).
 _WEIGHTED_DIAMETERS_MM = (8, 24)
 # A nodule whose mean rating of texture is lower isn't solid.
-SUBSOLID_BELOW = TEXTURES[-2][0]
+SUBSOLID_BELOW = TEXTURES.edges[-1]
 # ASSUME: this many scans are enough to choose between weights.
 _NUM_VALIDATION_SCANS = 12
 # ASSUME: background has less heat than this, which is about that at a nodule's surface.

@@ -58,7 +58,7 @@ from quorum.learning.training.task import (
 )
 
 # A nodule whose mean rating of texture is lower is ground glass.
-_GROUND_GLASS_BELOW = TEXTURES[0][0]
+_GROUND_GLASS_BELOW = TEXTURES.edges[0]
 # A nodule fills about 2 % of its crop. Starting there saves steps (Lin 2017, arXiv 1708.02002).
 _PRIOR_LOGIT = -4.0
 # A shorter trial might never leave that start, and would end without any mask to show.

@@ -99,7 +99,7 @@ def for_possible_textures(
     texture: str | None, recommend: Callable[[str], Recommendation]
 ) -> Recommendation:
     """Return the recommendation for a texture; if it is unknown, those for all, joined by `or`."""
-    textures = [texture] if texture else [name for _, name in TEXTURES]
+    textures = [texture] if texture else TEXTURES.names
     rules_by_answer: dict[str, str] = {}
     for recommendation in map(recommend, textures):
         rules_by_answer.setdefault(recommendation.answer, recommendation.rule)
