@@ -6,10 +6,8 @@ Example:
         --all-nodules results/group_annotations/nodules.csv \
         --agreement results/measure_agreement/agreement.csv \
         --annotations results/read_annotations/annotations.csv \
-        --contours results/read_annotations/contours.parquet \
         --series results/list_series/series.csv \
-        --out-summary out/summary.csv \
-        --out-extremes out/extremes.csv
+        --out-summary out/summary.csv
 """
 
 from pathlib import Path
@@ -20,11 +18,7 @@ from quorum.core.logs import LOG
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, write_table
 from quorum.metrics.bootstrap import Bootstrap
-from quorum.results.evaluation.reader_agreement import (
-    add_reader_values,
-    agreement_table,
-    extreme_contours,
-)
+from quorum.results.evaluation.reader_agreement import add_reader_values, agreement_table
 
 
 @step
@@ -34,10 +28,8 @@ def summarize_agreement(
     all_nodules: Path,
     agreement: Path,
     annotations: Path,
-    contours: Path,
     series: Path,
     out_summary: Path,
-    out_extremes: Path,
     num_resamples: int = 500,
 ) -> None:
     """Summarise how well readers agree on masks, detection, ratings and size.
@@ -56,10 +48,8 @@ def summarize_agreement(
         all_nodules: Table `nodules` of all that any reader marked, for the agreement on detection.
         agreement: Table `agreement` of measure_agreement.
         annotations: Table `annotations`.
-        contours: Table `contours`.
         series: Table `series`.
         out_summary: Table `reader_agreement` to write.
-        out_extremes: Table `extremes` to write: the contours of the best and worst agreement.
         num_resamples: Resamples of whole patients behind each interval.
     """
     cohort = read_table(nodules, "nodules")
@@ -70,10 +60,8 @@ def summarize_agreement(
         read_table(all_nodules, "nodules"),
         Bootstrap(num_resamples),
     )
-    extremes = extreme_contours(cohort, overlaps, read_table(contours, "contours"), series_table)
     LOG.info("\n%s", summary[summary["stratum"] == "all"].to_string())
     write_table(summary, out_summary, "reader_agreement")
-    write_table(extremes, out_extremes, "extremes")
 
 
 if __name__ == "__main__":

@@ -596,6 +596,16 @@ suspects:
     is_held_out: held out
     score: [score, 1]
 
+disagreements:
+  caption: Marks with a Dice below {dice} with the majority of the others
+  columns:
+    patient_id: '{patient}'
+    sample_id: '{sample}'
+    reader:
+    dice: [Dice, 2]
+    kind: kind of disagreement
+    detail: evidence
+
 mask-widths:
   caption: How wide each reader or site draws
   columns:

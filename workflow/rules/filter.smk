@@ -144,7 +144,6 @@ rule summarize_agreement:
         all_nodules=rules.group_annotations.output.nodules,
         agreement=rules.measure_agreement.output.agreement,
         annotations=rules.read_annotations.output.annotations,
-        contours=rules.read_annotations.output.contours,
         series=rules.list_series.output.series,
     output:
         summary=report(
@@ -152,7 +151,6 @@ rule summarize_agreement:
             caption="../report/captions/agreement.rst",
             category="Readers",
         ),
-        extremes="<results>/summarize_agreement/extremes.csv",
     log:
         "<logs>/summarize_agreement/summarize_agreement.log",
     benchmark:

@@ -46,6 +46,7 @@ rule describe_splits:
 # The report shows a section for each kind of table that it is given.
 REPORT_TABLES += [path for path in rules.check_samples.output if path.endswith(".csv")]
 REPORT_TABLES += COHORT_TABLES.values()
+REPORT_TABLES.append(rules.check_masks.output.disagreements)
 
 if CONFIG.make_samples.shape_vox is None:
     REPORT_TABLES += DATA.all_shards("<results>/make_samples/{shard}.pairs.csv")

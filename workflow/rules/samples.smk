@@ -121,6 +121,33 @@ rule check_samples:
         " > {log:q} 2>&1"
 
 
+rule check_masks:
+    """Find the masks that look wrong without a model, and say how readers' marks differ."""
+    input:
+        shards=SHARD_FILES,
+        splits=branch(CONFIG.uses_folds, "<results>/split_patients/splits.csv"),
+    output:
+        faults="<results>/check_masks/faults.csv",
+        disagreements="<results>/check_masks/disagreements.csv",
+    log:
+        "<logs>/check_masks/check_masks.log",
+    benchmark:
+        "<benchmarks>/check_masks/check_masks.tsv"
+    # So it starts before the training, which needn't wait for it.
+    priority: 15
+    conda:
+        "../../envs/quorum.yaml"
+    resources:
+        mem_mb=RESOURCES.for_files(1200, bytes_per_vox=10),
+        runtime=SITE.runtime(20, RESOURCES.minutes(ms_per_image=20, ns_per_file_vox=100)),
+    params:
+        scripts=SCRIPTS,
+        files=file_flags,
+        code=step_code("check_masks"),
+    shell:
+        "python {params.scripts:q}/samples/check_masks.py {params.files} > {log:q} 2>&1"
+
+
 rule accept_samples:
     """Stop the run if a data check failed, and keep the issues."""
     input:

@@ -40,6 +40,8 @@ class Issues:
     """Those whose masks are scribbles, or on every few slices."""
     unusual_cases: frozenset[str] = frozenset()
     """Those that a person should look at."""
+    mask_faults: Mapping[str, str] = field(default_factory=dict)
+    """What looks wrong in the masks of some of these."""
     shortcuts: ShortcutBaseline | None = None
     """How well the labels can be predicted without anatomy."""
 

@@ -1,6 +1,7 @@
 """The command `quorum inspect`."""
 
 import io
+from collections.abc import Mapping
 from contextlib import nullcontext
 from pathlib import Path
 
@@ -21,6 +22,7 @@ from quorum.pages.shared_folder import page_lines
 
 # Each thread holds a whole scan in memory.
 _MAX_DEFAULT_THREADS = 8
+_MAX_NAMED_FAULTS = 3
 
 
 @step
@@ -37,8 +39,8 @@ def inspect_folder(
     """Show how a folder of images and masks is understood, before anything is trained on it.
 
     The page has the description, each structure's counts and sizes, and images under their masks
-    or boxes, the unusual cases first. For DICOM files, only you may read the page and its files,
-    since they name the patients.
+    or boxes. Masks that look wrong come first, and then other unusual cases. For DICOM files, only
+    you may read the page and its files, since they name the patients.
 
     Args:
         folder: The images and masks: a folder, a zip or tar archive, or a table that lists them.
@@ -69,5 +71,13 @@ def inspect_folder(
             write_text(temporary / "log.txt", log.getvalue())
     say(*map(str, data_set.explanation.facts))
     say(f"unusual cases: {len(data_set.issues.unusual_cases)}")
+    say(*_fault_lines(data_set.issues.mask_faults))
     say(*page_lines(out_folder))
     data_set.require_cases()
+
+
+def _fault_lines(faults: Mapping[str, str]) -> list[str]:
+    if not faults:
+        return []
+    lines = [f"  {case}: {phrase}" for case, phrase in faults.items()]
+    return [f"labels to check: {len(faults)}, first on the page", *lines[:_MAX_NAMED_FAULTS]]

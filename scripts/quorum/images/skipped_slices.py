@@ -33,6 +33,9 @@ _MIN_LEVEL_GROWTH = 0.85
 KEY_SLICE_WIDTH = 5
 POSSIBLE_KEY_SLICE_WIDTH = 2
 _MIN_SLICES = 5
+# ASSUME: a structure is cut, and doesn't taper, if a side of the gap has half the area of that
+# part's largest slice (tuned on the benchmark's training cases, with planted gaps).
+_MIN_CUT_AREA_SHARE = 0.5
 
 
 class LoneSlices(NamedTuple):
@@ -53,6 +56,23 @@ class LoneSlices(NamedTuple):
         is_other = np.ones(shape, bool)
         np.moveaxis(is_other, self.axis, 0)[self.indices] = False
         return Mask.of(is_other)
+
+
+class Interruption(NamedTuple):
+    """Empty slices in the middle of a structure.
+
+    Attributes:
+        axis: The axis that they are stacked along.
+        missing: In each of them, what the slices on both sides have in common.
+    """
+
+    axis: int
+    missing: Mask
+
+    @property
+    def thickness_vox(self) -> int:
+        """The number of slices."""
+        return int(self.missing.inside.shape[self.axis])
 
 
 def skipped_in_structures(structures: Sequence[Mask]) -> Mask | None:
@@ -77,6 +97,26 @@ def skipped_slices(mask: Mask) -> Mask | None:
         return skipped
     gaps = [gap for axis in range(3) for gap in _gaps_in_parts(mask, axis)]
     return Mask.merge(mask.shape, gaps).without(mask) if gaps else None
+
+
+def find_interruptions(mask: Mask, spacing_mm: Sequence[float]) -> Iterator[Interruption]:
+    """Yield where a structure, or one of its lesions, ends with a cut and soon goes on.
+
+    This finds more than `skipped_slices`, whose slices no model learns from: these are only shown
+    to the user.
+    """
+    for axis in range(3):
+        drawn = np.moveaxis(mask.inside, axis, 0)
+        if len(drawn) < 3 or min(mask.shape) == 1:
+            continue
+        pixel_mm = math.sqrt(math.prod(spacing_mm) / spacing_mm[axis])
+        for sides, outline in _separate_parts(drawn):
+            for gap in _find_gaps(drawn[:, *sides] & outline):
+                if gap.interrupts(spacing_mm[axis] / pixel_mm):
+                    box = list(sides)
+                    box.insert(axis, slice(gap.start, gap.stop))
+                    missing = np.repeat(gap.before[-1:] & gap.after[:1], gap.num_slices, axis=0)
+                    yield Interruption(axis, mask.part(box, np.moveaxis(missing, 0, axis)))
 
 
 def key_slices(
@@ -141,6 +181,18 @@ class _Gap(NamedTuple):
         is_large = min(first.num_voxels, second.num_voxels) >= _MIN_FACE_VOX
         is_narrow = self.num_slices <= self.width_vox
         return is_large and is_narrow and first.containment(second) >= _MIN_CONTAINMENT
+
+    def interrupts(self, slice_px: float) -> bool:
+        """Return whether it cuts through a structure. A slice is as thick as `slice_px` pixels."""
+        first, second = self.faces
+        if min(first.num_voxels, second.num_voxels) < _MIN_FACE_VOX:
+            return False
+        is_cut = any(
+            face.num_voxels >= _MIN_CUT_AREA_SHARE * np.count_nonzero(run, axis=(1, 2)).max()
+            for face, run in ((first, self.before), (second, self.after))
+        )
+        is_narrow = self.num_slices * slice_px <= self.width_vox
+        return is_cut and is_narrow and first.containment(second) >= _MIN_CONTAINMENT
 
     @property
     def is_forgotten(self) -> bool:
@@ -207,11 +259,7 @@ def _gaps_in_parts(mask: Mask, axis: int) -> Iterator[Mask]:
     if len(drawn) < 3 or min(drawn.shape) == 1:
         return
     solid = _without_lines(drawn)
-    parts, _ = scipy.ndimage.label(solid.any(axis=0))
-    for number, sides in enumerate(scipy.ndimage.find_objects(parts), start=1):
-        outline = parts[sides] == number
-        if np.count_nonzero(outline) < _MIN_FACE_VOX:
-            continue
+    for sides, outline in _separate_parts(solid):
         gaps = _find_gaps(solid[:, *sides] & outline)
         for skipped in _skipped_ranges(gaps, drawn[:, *sides], outline):
             # The structure may bulge between its labelled slices.
@@ -219,6 +267,15 @@ def _gaps_in_parts(mask: Mask, axis: int) -> Iterator[Mask]:
             box = [slice(side.start - margin, side.stop + 1 + margin) for side in sides]
             box.insert(axis, skipped)
             yield _filled_in_image(mask, box)
+
+
+def _separate_parts(slices: BoolArray) -> Iterator[tuple[tuple[slice, ...], BoolArray]]:
+    """Yield the box and the outline of each part that is separate, seen across the slices."""
+    parts, _ = scipy.ndimage.label(slices.any(axis=0))
+    for number, sides in enumerate(scipy.ndimage.find_objects(parts), start=1):
+        outline = parts[sides] == number
+        if np.count_nonzero(outline) >= _MIN_FACE_VOX:
+            yield sides, outline
 
 
 def _filled_in_image(mask: Mask, box: Sequence[slice]) -> Mask:

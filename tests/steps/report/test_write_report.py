@@ -275,20 +275,17 @@ def test_a_classifier_is_shown_beside_the_diameter_alone(phantom, tmp_path):
     assert "not a diagnosis" in text
 
 
-def test_the_readers_page_shows_agreement_and_extreme_cases(phantom, tmp_path):
+def test_the_readers_page_shows_the_agreement_on_ratings(phantom, tmp_path):
     measures = ("iou", "dice", "alpha_malignancy")
-    contour = {"rank": 1, "rows": [1, 1, 5], "columns": [1, 9, 5], "patient_id": "P<1>"}
     tables = {
         "reader_agreement": [
             {"measure": m, "stratum": s, "level": "all", "value": 0.5}
             for m in measures
             for s in ("all", "diameter_mm")
         ],
-        "extremes": [{**contour, "kind": kind, "reader": 1} for kind in ("most", "least")],
     }
     page = with_tables(phantom.inputs, tmp_path, tables)["readers"]
     assert "Krippendorff’s α of malignancy" in page
-    assert "P&lt;1&gt;" in page, "the patient of the extreme cases, escaped"
 
 
 # The pages as files.

@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from itertools import chain, combinations
+from itertools import chain
 from typing import NamedTuple, TypeAlias
 
 import numpy as np
@@ -19,6 +19,7 @@ from quorum.core.logs import progress
 from quorum.folders.described import FolderDescription
 from quorum.images.intensities import MIN_GREY_LEVELS
 from quorum.images.legend import RELATIVE, ObjectKind
+from quorum.images.mask_faults import CaseFacts, DrawnCase, MaskFault, find_faults, measure_case
 
 UNUSABLE_FILE = "an unusable file"
 """The start of a remark whose details may name the file."""
@@ -28,7 +29,6 @@ UNUSABLE_FILE = "an unusable file"
 _MAX_RARE_SHARE = 0.25
 _MIN_OUTLIER_RATIO = 3
 _FENCE_IQRS = 3
-_MIN_READERS_DICE = 0.3
 
 _Remarks: TypeAlias = Iterator[tuple[str, str]]
 """Cases' names, each with what is unusual about it."""
@@ -40,13 +40,11 @@ class MaskStatistics(NamedTuple):
     Attributes:
         size: The readers' mean volume [mm³] or area [mm²]; without a spacing, in pixels. For
             objects, it is the median of their sizes.
-        lowest_dice: That of the two readers who differ most; 1 for a single reader.
         object_sizes: The volume or area of each reader's instances, or the longest side of their
             boxes [mm].
     """
 
     size: float
-    lowest_dice: float = 1.0
     object_sizes: Sequence[float] = ()
 
 
@@ -54,31 +52,45 @@ StatisticsByStructure: TypeAlias = Mapping[str, Mapping[str, MaskStatistics]]
 """By structure and case. A case in which nobody drew the structure is missing."""
 
 
-def measure_masks(
-    description: FolderDescription, threads: int
-) -> tuple[FolderDescription, StatisticsByStructure]:
-    """Read all masks. The returned description also excludes the cases where that fails."""
+class MeasuredMasks(NamedTuple):
+    """What all masks of a folder show.
 
-    def measure(case: FolderCase) -> tuple[FolderCase, dict[str, MaskStatistics]]:
+    Attributes:
+        description: It also excludes the cases whose masks can't be read.
+        statistics_of: Their sizes.
+        faults: The masks that look wrong.
+    """
+
+    description: FolderDescription
+    statistics_of: StatisticsByStructure
+    faults: list[MaskFault]
+
+
+def measure_masks(description: FolderDescription, threads: int) -> MeasuredMasks:
+    """Read all masks."""
+
+    def measure(case: FolderCase) -> tuple[FolderCase, dict[str, MaskStatistics], CaseFacts | None]:
         try:
             masks = read_masks(case, description.root)
         except Dropped as dropped:
-            return replace(case, dropped=DropReason(dropped.reason, dropped.detail)), {}
+            return replace(case, dropped=DropReason(dropped.reason, dropped.detail)), {}, None
         sizes = {
             name: _mask_statistics(masks, name, case.legend.object_kind)
             for name, by_reader in masks.by_structure.items()
             if by_reader
         }
-        return replace(case, unusable=masks.unusable), sizes
+        return replace(case, unusable=masks.unusable), sizes, _facts(case, masks)
 
     statistics_of: dict[str, dict[str, MaskStatistics]] = {
         structure.name: {} for structure in description.structures
     }
     usable: list[FolderCase] = []
     excluded = list(description.excluded)
+    all_facts = []
     with ThreadPoolExecutor(threads) as pool:
         outcomes = progress(pool.map(measure, description.cases), "masks", len(description.cases))
-        for case, sizes in outcomes:
+        for case, sizes, facts in outcomes:
+            all_facts += [facts] if facts else []
             (excluded if case.dropped else usable).append(case)
             for structure, mask_statistics in sizes.items():
                 statistics_of[structure][case.name] = mask_statistics
@@ -88,21 +100,37 @@ def measure_masks(
         structure: sum(len(mask.object_sizes) for mask in by_case.values())
         for structure, by_case in statistics_of.items()
     }
-    return replace(measured, object_counts=counts), statistics_of
+    counted = replace(measured, object_counts=counts)
+    return MeasuredMasks(counted, statistics_of, find_faults(all_facts))
 
 
 def find_outliers(
-    description: FolderDescription, statistics_of: StatisticsByStructure
+    description: FolderDescription, statistics_of: StatisticsByStructure, faults: Mapping[str, str]
 ) -> dict[str, list[str]]:
-    """Return what is unusual about each outlier, by its name. Those with the most come first."""
-    names = [case.name for case in description.cases]
+    """Return what is unusual about each outlier, by its name.
+
+    The cases with `faults` come first, and then those with the most remarks.
+    """
     of_masks = [
-        _unusual_masks(structure, by_case, names) for structure, by_case in statistics_of.items()
+        _unusual_masks(structure, by_case, description.cases)
+        for structure, by_case in statistics_of.items()
     ]
     remarks = defaultdict(list)
-    for name, remark in chain(_unusual_images(description), *of_masks):
+    for name, remark in chain(faults.items(), _unusual_images(description), *of_masks):
         remarks[name].append(remark)
-    return dict(sorted(remarks.items(), key=lambda item: -len(item[1])))
+    return dict(sorted(remarks.items(), key=lambda item: (item[0] not in faults, -len(item[1]))))
+
+
+def _facts(case: FolderCase, masks: CaseMasks) -> CaseFacts:
+    drawn = masks.as_drawn()
+    spacing_mm = drawn.geometry.spacing_mm
+    category = case.category or ""
+    return measure_case(
+        DrawnCase(
+            case.name, category, drawn.by_structure, spacing_mm, drawn.ignored, masks.is_sparse
+        ),
+        case.legend,
+    )
 
 
 def _mask_statistics(masks: CaseMasks, structure: str, kind: ObjectKind | None) -> MaskStatistics:
@@ -118,10 +146,8 @@ def _mask_statistics(masks: CaseMasks, structure: str, kind: ObjectKind | None) 
         ]
         return MaskStatistics(statistics.median(sizes or [0]), object_sizes=sizes)
     by_reader = masks.by_structure[structure]
-    pairs = combinations(by_reader.values(), 2)
-    dice = [mask.dice(other) for mask, other in pairs if mask.num_voxels or other.num_voxels]
     size = statistics.fmean(mask.num_voxels for mask in by_reader.values()) * voxel_size
-    return MaskStatistics(size, min(dice, default=1.0))
+    return MaskStatistics(size)
 
 
 def _unusual_images(description: FolderDescription) -> _Remarks:
@@ -162,20 +188,24 @@ def _unusual_at_any_scale(channels: Mapping[str, ChannelValues]) -> _Remarks:
 
 
 def _unusual_masks(
-    structure: str, by_case: Mapping[str, MaskStatistics], names: list[str]
+    structure: str, by_case: Mapping[str, MaskStatistics], cases: Sequence[FolderCase]
 ) -> _Remarks:
-    groups = {
-        f"{structure} is unlabelled": [name for name in names if name not in by_case],
-        f"no {structure}": [name for name, mask in by_case.items() if not mask.size],
-        f"one of the few with {structure}": [name for name, mask in by_case.items() if mask.size],
-    }
-    yield from _rare(groups, len(names))
+    unlabelled = [case.name for case in cases if case.name not in by_case]
+    yield from _rare({f"{structure} is unlabelled": unlabelled}, len(cases))
+    # An empty mask is usual in a class such as `normal`, however few cases that has.
+    names_by_class = defaultdict(list)
+    for case in cases:
+        names_by_class[case.category].append(case.name)
+    for names in names_by_class.values():
+        sizes = {name: by_case[name].size for name in names if name in by_case}
+        groups = {
+            f"no {structure}": [name for name, size in sizes.items() if not size],
+            f"one of the few with {structure}": [name for name, size in sizes.items() if size],
+        }
+        yield from _rare(groups, len(names))
     yield from _outliers(
         f"size of {structure}", {name: mask.size for name, mask in by_case.items()}
     )
-    for name, mask in by_case.items():
-        if mask.lowest_dice < _MIN_READERS_DICE:
-            yield name, f"two readers of {structure} have a Dice of {mask.lowest_dice:.2f}"
 
 
 def _rare(names_by_remark: Mapping[str, Sequence[str]], num_cases: int) -> _Remarks:

@@ -11,6 +11,7 @@ from quorum.folders.file_table import TABLE_NAME, to_csv
 from quorum.folders.preview.outliers import find_outliers, measure_masks
 from quorum.folders.preview.page import render_pages
 from quorum.folders.summary import final_rows, list_facts, to_yaml
+from quorum.images.mask_faults import describe_faults
 
 
 @dataclass(frozen=True)
@@ -29,8 +30,9 @@ class ForInspection:
             description = describe_folder(
                 given.location, given.settings, needs_images=None, threads=given.threads
             )
-            description, statistics_of = measure_masks(description, given.threads)
-            outliers = find_outliers(description, statistics_of)
+            description, statistics_of, faults = measure_masks(description, given.threads)
+            phrases = describe_faults(faults, names_readers=len(description.readers) > 1)
+            outliers = find_outliers(description, statistics_of, phrases)
             documents = {
                 **render_pages(description, statistics_of, outliers, self.max_cases),
                 SETTINGS_FILE: to_yaml(description),
@@ -39,7 +41,7 @@ class ForInspection:
         stated = description.stated()
         return replace(
             stated,
-            issues=Issues(unusual_cases=frozenset(outliers)),
+            issues=Issues(unusual_cases=frozenset(outliers), mask_faults=phrases),
             explanation=StatementBasis(
                 tuple(list_facts(description, is_shared=False)), (), documents
             ),

@@ -2,51 +2,32 @@
 
 import functools
 import itertools
-from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
 import numpy as np
 import pandas as pd
 
 from quorum.agreement.measures import COMMON_MEASURES
-from quorum.chest.rating_scales import SCALES
+from quorum.chest.rating_scales import RATING_GROUPS, SCALES
 from quorum.core.table_schemas import column_names
 from quorum.core.tables import Row
 from quorum.data.datasets.lidc.ratings import NUM_READERS
 from quorum.data.datasets.lidc.reader_nodules import ReaderStatus, join_annotations
-from quorum.images.contours import SliceContour, contours_by_annotation
 from quorum.metrics import reliability
 from quorum.metrics.bootstrap import Bootstrap, CohortEstimate
 from quorum.metrics.intervals import proportion
+from quorum.results.evaluation.table_one import CHARACTERISTICS, bin_numbers
 
 _NOMINAL_RATINGS = ("internal_structure", "calcification")
 _INVERTED_RATINGS = ("spiculation", "lobulation")
 _SIZES = ("diameter_mm", "volume_mm3")
-# How many nodules with the best agreement are shown, and how many with the worst.
-_NUM_EXTREMES = 6
 _DECIMALS = 6
 _OVERALL = "all"
 _INVERTED_NOTE = "scale reportedly inverted in about 100 early cases"
 _EXISTENCE_NOTE = (
     "over pairs of readers of whom at least one marked it; no true negatives, so no kappa"
 )
-# The upper limit of each level, inclusive.
-_STRATA = {
-    "diameter_mm": {
-        "up to 6 mm": 6.0,
-        "6 to 10 mm": 10.0,
-        "10 to 20 mm": 20.0,
-        "over 20 mm": np.inf,
-    },
-    "subtlety_median": {
-        "subtle (1, 2)": 2.5,
-        "moderate (3)": 3.5,
-        "fairly obvious (4)": 4.5,
-        "obvious (5)": np.inf,
-    },
-    "texture_median": {"ground glass (1, 2)": 2.5, "part solid (3, 4)": 4.5, "solid (5)": np.inf},
-    "slice_spacing_mm": {"up to 1.25 mm": 1.25, "1.25 to 2 mm": 2.0, "over 2 mm": np.inf},
-}
+_STRATA = ("diameter_mm", "subtlety_median", "texture_median", "slice_spacing_mm")
 
 
 def add_reader_values(
@@ -91,41 +72,6 @@ def agreement_table(
     return table.round(dict.fromkeys(("value", "low", "high"), _DECIMALS))
 
 
-def extreme_contours(
-    nodules: pd.DataFrame, agreement: pd.DataFrame, contours: pd.DataFrame, series: pd.DataFrame
-) -> list[Row]:
-    """Return the rows of `extremes`: contours of the nodules with the best and worst agreement.
-
-    Nodules are ranked by the mean IoU over pairs of readers; those with a single reader are left
-    out. The arguments are the tables of their names.
-    """
-    overlaps = _mean_overlaps(agreement)[["iou", "dice"]].dropna()
-    ascending = overlaps.sort_values("iou", kind="stable").index
-    extremes = {"most": ascending[::-1][:_NUM_EXTREMES], "least": ascending[:_NUM_EXTREMES]}
-    nodules = nodules.set_index("sample_id")
-    shown_ids = nodules.loc[[*extremes["most"], *extremes["least"]], "annotation_ids"].explode()
-    contours_of = contours_by_annotation(contours, set(shown_ids))
-    pixel_spacing_mm = dict(zip(series["series_uid"], series["pixel_spacing_mm"], strict=True))
-
-    rows = []
-    for kind, sample_ids in extremes.items():
-        for rank, sample_id in enumerate(sample_ids, start=1):
-            nodule = nodules.loc[sample_id]
-            description = {
-                "kind": kind,
-                "rank": rank,
-                "sample_id": sample_id,
-                "patient_id": nodule["patient_id"],
-                "mean_iou": overlaps.loc[sample_id, "iou"],
-                "mean_dice": overlaps.loc[sample_id, "dice"],
-                "diameter_mm": float(nodule["diameter_mm"]),
-                "pixel_spacing_mm": float(pixel_spacing_mm[nodule["series_uid"]]),
-            }
-            readers = [contours_of[annotation_id] for annotation_id in nodule["annotation_ids"]]
-            rows += [row | description for row in _slice_rows(readers, nodule["center_z_mm"])]
-    return rows
-
-
 def _mean_overlaps(agreement: pd.DataFrame) -> pd.DataFrame:
     """Return each nodule's `COMMON_MEASURES`, averaged over pairs of readers, by `sample_id`."""
     pairs = agreement[agreement["kind"] == "pair"]
@@ -135,12 +81,15 @@ def _mean_overlaps(agreement: pd.DataFrame) -> pd.DataFrame:
 def _strata(cohort: pd.DataFrame) -> Iterator[tuple[str, str, pd.DataFrame]]:
     """Yield the cohort's subgroups as (column, level, nodules), starting with the whole cohort.
 
-    A level is a range of a column's values in `_STRATA`. Levels without nodules are skipped.
+    The levels are those of the models' tables. Levels without nodules are skipped.
     """
     yield _OVERALL, _OVERALL, cohort
-    for column, limits in _STRATA.items():
-        edges = [-np.inf, *limits.values()]
-        levels = pd.cut(cohort[column].astype(float), edges, labels=list(limits))
+    edges = {each.name: each.edges for each in CHARACTERISTICS}
+    for column in _STRATA:
+        if groups := RATING_GROUPS.get(column.removesuffix("_median")):
+            levels = bin_numbers(cohort[column], groups.edges, groups.names)
+        else:
+            levels = bin_numbers(cohort[column], edges[column])
         for level, nodules in cohort.groupby(levels, observed=True):
             yield column, level, nodules
 
@@ -214,29 +163,3 @@ def _detection_rows(nodules: pd.DataFrame, bootstrap: Bootstrap) -> Iterator[Row
 def _row(measure: str, estimate: CohortEstimate, note: str | None = None) -> Row:
     """Return a row of the table `reader_agreement`, without its stratum."""
     return estimate.as_row() | {"measure": measure, "note": note}
-
-
-def _slice_rows(readers: Sequence[Sequence[SliceContour]], center_z_mm: float) -> list[Row]:
-    """Return rows of `extremes` for the contours in the slice that most readers drew in.
-
-    Of several such slices, it takes the one nearest to `center_z_mm`, and of two such, the lower.
-    """
-    num_readers_by_z: Counter[float] = Counter()
-    for contours in readers:
-        num_readers_by_z.update({contour.z_mm for contour in contours})
-    shown_z_mm = max(
-        sorted(num_readers_by_z),
-        key=lambda z_mm: (num_readers_by_z[z_mm], -abs(z_mm - center_z_mm)),
-    )
-    return [
-        {
-            "z_mm": float(shown_z_mm),
-            "reader": reader,
-            "is_inclusion": contour.is_inclusion,
-            "rows": contour.rows.tolist(),
-            "columns": contour.columns.tolist(),
-        }
-        for reader, contours in enumerate(readers, start=1)
-        for contour in contours
-        if contour.z_mm == shown_z_mm
-    ]

@@ -6,7 +6,7 @@ from typing import Self
 
 import numpy as np
 
-from quorum.core.arrays import BoolArray, FloatArray
+from quorum.core.arrays import FloatArray
 from quorum.results.label_checks.appearance import FEATURES, UsualAppearance
 from quorum.results.label_checks.mask_check import MaskCheck
 from quorum.results.label_checks.other_cases import find_owners
@@ -30,8 +30,6 @@ _DOUBT_SD = 2
 _MIN_CONFIDENCE_SPREAD = 0.02
 # An appearance stands out from this many standard deviations on.
 _APPEARANCE_SD = 8
-# A structure's absence stands out if this share of the cases has it.
-_MIN_PREVALENCE = 0.95
 # A repair explains a misfit if it leaves at most this share of it.
 _MAX_REMAINING_SHARE = 0.25
 _MAX_REMAINING_DEFICIT = 0.1
@@ -53,7 +51,7 @@ def judge_masks(
         return []
     fits = {is_held_out: UsualFit.of(checks, is_held_out) for is_held_out in (False, True)}
     appearance = UsualAppearance.of(np.array([check.appearance for check in checks]), num_axes)
-    judge = _Judge(names, appearance, _is_expected(checks))
+    judge = _Judge(names, appearance)
     owners = find_owners([check.sketch for check in checks], [check.index for check in checks])
     suspicions = []
     for position, check in enumerate(checks):
@@ -130,14 +128,10 @@ class UsualFit:
 class _Judge:
     names: Sequence[str]
     appearance: UsualAppearance
-    is_expected: BoolArray
 
     def judge(self, check: MaskCheck, fit: UsualFit) -> Suspicion:
         suspicion = max(
-            self._by_model(check, fit),
-            self._by_appearance(check),
-            self._by_absence(check),
-            key=lambda each: each.score,
+            self._by_model(check, fit), self._by_appearance(check), key=lambda each: each.score
         )
         repair = max(check.repairs, key=lambda each: fit.gain(check, each), default=None)
         if repair and fit.gain(check, repair):
@@ -164,27 +158,9 @@ class _Judge:
         detail = f"has an unusual {FEATURES[feature]}"
         return self._suspicion(check, number, scores[number, feature], detail)
 
-    def _by_absence(self, check: MaskCheck) -> Suspicion:
-        is_missed = self.is_expected & _is_absent(check)
-        detail = "is empty, unlike in nearly all other cases"
-        return self._suspicion(check, int(is_missed.argmax()), float(is_missed.any()), detail)
-
     def _suspicion(self, check: MaskCheck, number: int, score: float, detail: str) -> Suspicion:
         suspicion = Suspicion(check.index, float(score), check.is_held_out, reader=check.reader)
         if not score:
             return suspicion
         name, dice = self.names[number], float(check.dices[number])
         return replace(suspicion, structure=name, fit=dice, detail=f"{name} {detail}")
-
-
-def _is_absent(check: MaskCheck) -> BoolArray:
-    is_absent: BoolArray = (check.drawn_vox == 0) & np.isfinite(check.dices) & (not check.is_sparse)
-    return is_absent
-
-
-def _is_expected(checks: Sequence[MaskCheck]) -> BoolArray:
-    """Return which structures nearly all cases have."""
-    num_present = np.sum([check.drawn_vox > 0 for check in checks], axis=0)
-    num_absent = np.sum([_is_absent(check) for check in checks], axis=0)
-    is_expected: BoolArray = num_present >= _MIN_PREVALENCE * (num_present + num_absent)
-    return is_expected & (num_present >= MIN_CASES)

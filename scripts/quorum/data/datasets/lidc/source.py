@@ -49,7 +49,6 @@ class LidcNodulesConfig(SourceConfig):
         "scanners": "summarize_series/series.csv",
         "decisions": "group_annotations/decisions.csv",
         "readers": "summarize_agreement/summary.csv",
-        "extremes": "summarize_agreement/extremes.csv",
         "labels": "label_malignancy/label_counts.csv",
         "diagnoses": "label_malignancy/diagnoses.csv",
     }

@@ -1,0 +1,84 @@
+"""check_masks and `quorum inspect` find the same faults; cubes' marks reach the report."""
+
+import re
+
+import numpy as np
+import pytest
+from labelled_folders import save
+from sample_steps import make_single_shard, shard_outputs
+from shard_factory import ball, make_shard
+
+from quorum.cli.inspect_folder import inspect_folder
+from quorum.config.evaluation import ReportConfig
+from quorum.core.tables import read_table, write_table
+from quorum.study_config import StudyConfig
+from scripts.report.write_report import write_report
+from scripts.samples.check_masks import check_masks
+
+SHAPE = (24, 28, 28)
+SKIPPED = "3 slices are empty in the middle of the mask"
+
+
+def save_folder(root):
+    """Write balls of two readers. Bob has skipped three slices in c1 and in c2."""
+    for number in range(6):
+        mask = ball(SHAPE, (12, 14, 12 + number % 3), 8)
+        noise = np.random.default_rng(number).integers(-1000, -900, SHAPE, np.int16)
+        save(root / f"images/c{number}.nii.gz", noise + np.int16(900) * mask)
+        save(root / f"masks/ann/c{number}.nii.gz", mask)
+        mask[11:14] *= number not in (1, 2)
+        save(root / f"masks/bob/c{number}.nii.gz", mask)
+    patterns = "images: images/{case}.nii.gz\nmasks: masks/{reader}/{case}.nii.gz\n"
+    (root / "quorum.yaml").write_text(patterns)
+
+
+def run_check_masks(folder, shard, part_of, **inputs):
+    rows = [{"patient_id": name, "part": part, "num_samples": 1} for name, part in part_of.items()]
+    write_table(rows, folder / "splits.csv", "splits")
+    out = folder / "check_masks"
+    check_masks(
+        shards=[shard],
+        splits=folder / "splits.csv",
+        out_faults=out / "faults.csv",
+        out_disagreements=out / "disagreements.csv",
+        **inputs,
+    )
+    marks = read_table(out / "disagreements.csv", "disagreements")
+    return read_table(out / "faults.csv", "mask_faults"), marks
+
+
+def test_inspect_names_the_faults_and_shows_them_first(tmp_path, capsys):
+    save_folder(tmp_path / "data")
+    inspect_folder(folder=tmp_path / "data", out_folder=tmp_path / "out", threads=1)
+    assert f"  c1: {SKIPPED} (bob)\n  c2: " in capsys.readouterr().out
+    page = (tmp_path / "out/index.html").read_text()
+    assert page.index(SKIPPED) < page.index("<b>c0</b>")
+
+
+@pytest.mark.parametrize("spacing_mm", [(1, 1, 1), (4, 2, 2)])
+def test_a_study_finds_them_at_any_resolution_but_not_in_its_test_set(tmp_path, spacing_mm):
+    save_folder(tmp_path / "data")
+    make_single_shard(tmp_path, spacing_mm, kind="folder", root=tmp_path / "data")
+    shard = shard_outputs(tmp_path)["out_shard"]
+    faults, marks = run_check_masks(tmp_path, shard, {"c1": "fold0", "c2": "test"})
+    assert faults[["case", "reader", "detail"]].to_numpy().tolist() == [["c1", "bob", SKIPPED]]
+    assert marks.empty
+
+
+def test_the_report_shows_each_readers_contour_of_the_cubes_outside_the_test_set(tmp_path):
+    shard = make_shard(tmp_path / "shard00.h5", 4, shape=(24, 32, 32))
+    _, marks = run_check_masks(tmp_path, shard, {"TEST-0000": "fold0", "TEST-0001": "test"})
+    assert marks["patient_id"].tolist() == ["TEST-0000"] * 8
+    assert marks["dice"].is_monotonic_increasing
+
+    write_report(
+        study=StudyConfig(),
+        tables=[tmp_path / "check_masks"],
+        shards=[shard],
+        out_report=tmp_path / "report",
+        config=ReportConfig(),
+    )
+    page = (tmp_path / "report/readers.html").read_text()
+    assert "Disagreement isn’t an error" in page
+    assert len(re.findall("data:image/png", page)) == 2
+    assert sorted(re.findall(r'<path class="reader(\d)"', page)) == sorted("1234" * 2)
