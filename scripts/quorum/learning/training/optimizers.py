@@ -1,5 +1,6 @@
 """Optimizers, and the schedule of their learning rate."""
 
+import copy
 import math
 from collections import defaultdict
 from typing import Any
@@ -54,9 +55,17 @@ def build_optimizer(config: OptimizerConfig, groups: list[dict[str, Any]]) -> Op
         "fused": is_fused or None,
     }
     if config.name == "sgd":
-        return SGD(groups, momentum=config.momentum, nesterov=config.momentum > 0, **options)
+        return MomentumSGD(
+            groups, momentum=config.momentum, nesterov=config.momentum > 0, **options
+        )
     optimizer_type = Muon if config.name == "muon" else AdamW
     return optimizer_type(groups, betas=config.betas, **options)
+
+
+def add_weights(optimizer: Optimizer, weights: list[Tensor]) -> None:
+    """Give an optimizer further weights, which don't decay, with a rate of their own."""
+    rate = copy.deepcopy(optimizer.param_groups[0]["lr"])
+    optimizer.add_param_group({"params": weights, "lr": rate, "weight_decay": 0.0})
 
 
 def set_learning_rate(optimizer: Optimizer, rate: float) -> None:
@@ -97,6 +106,23 @@ def learning_rate(settings: TrainingConfig, step: int) -> float:
     if settings.schedule.name == "inverse_time":
         return peak / (1 + settings.schedule.decay * (step - warmup_steps))
     return peak
+
+
+class MomentumSGD(SGD):
+    """SGD whose momenta start at zero, which gives the same steps as torch's plain SGD.
+
+    The fused SGD only makes momenta if all weights lack them, so it fails when frozen layers join.
+    It also leaves them uninitialised if fp16's scaler has it skip its first step.
+    """
+
+    def step(self) -> None:  # type: ignore[override]
+        """Update the weights that have a gradient."""
+        for group in self.param_groups:
+            for weight in group["params"]:
+                is_new = weight.grad is not None and not self.state[weight]
+                if is_new and group["momentum"]:
+                    self.state[weight]["momentum_buffer"] = torch.zeros_like(weight)
+        super().step()
 
 
 class Muon(AdamW):

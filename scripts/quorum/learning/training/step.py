@@ -17,7 +17,7 @@ from quorum.config.training import TrainingConfig
 from quorum.core.errors import InputError
 from quorum.learning.training.batches import BatchKey, Stream
 from quorum.learning.training.fine_tuning import load_start
-from quorum.learning.training.optimizers import lay_out_state
+from quorum.learning.training.optimizers import add_weights, lay_out_state
 from quorum.learning.training.precision import Speed, choose_speed
 from quorum.learning.training.processes import ProcessGroup, Replica
 from quorum.learning.training.state import TrainerState
@@ -179,4 +179,4 @@ class Learner:
                 "freeze the loss's parameters with requires_grad_(False) in its code",
             )
         # Decay would bias what they estimate, such as a term's variance.
-        self.optimizers[0].add_param_group({"params": weights, "weight_decay": 0.0})
+        add_weights(self.optimizers[0], weights)
