@@ -2,7 +2,7 @@
 
 import os
 
-THREAD_VARIABLES = {
+LIBRARY_VARIABLES = {
     # By default, a thread that waits for the others keeps its core busy. If another program needs
     # that core, training takes three times as long.
     "OMP_WAIT_POLICY": "PASSIVE",
@@ -10,8 +10,14 @@ THREAD_VARIABLES = {
     "OPENBLAS_THREAD_TIMEOUT": "4",
     # By default, ITK starts a thread for each of the machine's cores.
     "ITK_NUMBER_OF_THREADS_ENV_LIST": "OMP_NUM_THREADS",
+    # Some shared file systems refuse HDF5's locks, or wait for them forever. We don't need them:
+    # a file is written under a temporary name, and renamed once it is complete.
+    "HDF5_USE_FILE_LOCKING": "FALSE",
 }
-"""With these environment variables, libraries follow OMP_NUM_THREADS, and idle threads sleep."""
+"""With these environment variables, libraries follow OMP_NUM_THREADS, and suit a shared machine.
+
+They hold for jobs and commands, but not for a user's program.
+"""
 
 # A job's cores under SLURM, Grid Engine, PBS and LSF. Not every cluster also sets the CPU affinity.
 _SCHEDULER_VARIABLES = (
@@ -47,7 +53,7 @@ def limit_threads() -> None:
     Variables that are already set are kept. Never call this from the Python API, since it would
     change the environment of the user's program.
     """
-    variables = THREAD_VARIABLES | {"OMP_NUM_THREADS": str(num_allotted_cpus())}
+    variables = LIBRARY_VARIABLES | {"OMP_NUM_THREADS": str(num_allotted_cpus())}
     for name, value in variables.items():
         os.environ.setdefault(name, value)
 

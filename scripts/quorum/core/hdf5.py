@@ -32,11 +32,12 @@ def open_hdf5(path: str | Path, stored_format: StoredFormat, *, made_by: str) ->
     with reading(
         path,
         expected,
-        "delete that file, and run the same command again, so that Quorum writes it anew",
+        "if it can't be locked, set the environment variable HDF5_USE_FILE_LOCKING=FALSE. "
+        "Otherwise, delete it, and run the same command again, so that Quorum writes it anew",
         OSError,
     ):
-        # Complete files never change, so they need no lock; some network file systems refuse one.
-        file = h5py.File(path, "r", locking=False, rdcc_nbytes=_CHUNK_CACHE_BYTES)
+        # With another `locking`, a user's `h5py.File` couldn't open the file meanwhile.
+        file = h5py.File(path, "r", rdcc_nbytes=_CHUNK_CACHE_BYTES)
     try:
         if (schema := file.attrs.get("schema")) != stored_format.name:
             raise InputError(

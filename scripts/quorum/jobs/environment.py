@@ -11,17 +11,14 @@ from pathlib import Path
 from packaging.requirements import Requirement
 
 from quorum.core.advice import STARTED_BY, install_extra
-from quorum.core.cpus import THREAD_VARIABLES
+from quorum.core.cpus import LIBRARY_VARIABLES
 from quorum.core.errors import InputError
 from quorum.core.extensions import find_extensions
 from quorum.core.paths import PACKAGE, PROJECT
 
 JOB_VARIABLES = {
     STARTED_BY: "snakemake",
-    **THREAD_VARIABLES,
-    # Some shared file systems refuse HDF5's locks, or wait for them forever. We don't need them:
-    # a shard is written under a temporary name, and renamed once it is complete.
-    "HDF5_USE_FILE_LOCKING": "FALSE",
+    **LIBRARY_VARIABLES,
     # By default, glibc hands each large array back to the system, which clears it for the next.
     "MALLOC_MMAP_THRESHOLD_": str(32 << 20),
     "MALLOC_TRIM_THRESHOLD_": str(256 << 20),

@@ -3,6 +3,7 @@
 import subprocess
 import sys
 
+import h5py
 import numpy as np
 import pytest
 import SimpleITK as sitk
@@ -201,3 +202,13 @@ def test_wrong_arguments_are_refused(results, arguments, message):
 def test_importing_quorum_does_not_import_torch(root):
     code = "import sys, quorum; sys.exit('torch' in sys.modules)"
     subprocess.run([sys.executable, "-c", code], cwd=root / "scripts", check=True)
+
+
+def test_h5py_opens_a_shard_that_a_data_set_has_open(results):
+    item = (dataset := SampleDataset(results, part="test"))[0]
+    names = []
+    for path in (results / "make_samples").glob("*.h5"):
+        with h5py.File(path) as shard:
+            names += shard["sample_id"].asstr()[()].tolist()
+    assert item["sample_id"] in names
+    assert dataset[0]["sample_id"] == item["sample_id"]

@@ -344,8 +344,7 @@ def content_digest(path: Path) -> str:
     if not h5py.is_hdf5(path):
         return sha256_file(path)
     digest = hashlib.sha256()
-    # No locking, as in `open_hdf5`, which may have the same file open.
-    with h5py.File(path, "r", locking=False) as file:
+    with h5py.File(path, "r") as file:
         for name in sorted(file):
             # The masks of whole images are groups, with a dataset for each sample.
             rows = file[name].values() if isinstance(file[name], h5py.Group) else file[name]

@@ -91,7 +91,7 @@ def open_features(path: Path) -> Iterator[FeatureFile]:
             "compute them again, by running Snakemake with --forcerun extract_features",
             (OSError, KeyError),
         ),
-        h5py.File(path, "r", locking=False) as file,
+        h5py.File(path, "r") as file,
     ):
         yield FeatureFile(file)
 
