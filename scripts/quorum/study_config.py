@@ -31,6 +31,7 @@ from quorum.config.evaluation import (
 )
 from quorum.config.experiment import Experiment, ExperimentFile, Seeds
 from quorum.config.nnunet import NnUNetConfig
+from quorum.config.overrides import overruled
 from quorum.config.papers import PaperFilesConfig, PaperSelection
 from quorum.config.recipe_of import inherit_recipe
 from quorum.config.samples import SamplesConfig, ShardsConfig
@@ -145,6 +146,11 @@ class StudyConfig(Settings):
     """
     seeds: Seeds = (0,)
     """The seeds; one run each."""
+    pinned: tuple[Annotated[str, Field(pattern=r"^(seeds$|train_model\b)")], ...] = ()
+    """Settings whose value here wins over the experiments' files, such as `train_model.max_steps`.
+
+    Those of `--config` are added, so that the report's `config.yaml` repeats the run.
+    """
     final_models: Annotated[tuple[str, ...], AfterValidator(unique)] = ()
     """Experiments to train once more on all patients, for new images. Scores come from the folds.
 
@@ -217,7 +223,9 @@ class StudyConfig(Settings):
         return experiment
 
     def seeds_of(self, experiment: str) -> tuple[int, ...]:
-        """Return an experiment's own seeds, or else the study's."""
+        """Return an experiment's own seeds, unless it has none, or the study's are pinned."""
+        if "seeds" in self.pinned:
+            return self.seeds
         return ExperimentFile.find(experiment).seeds or self.seeds
 
     def _read_experiment(self, name: str, inheriting: tuple[str, ...] = ()) -> Experiment:
@@ -233,9 +241,18 @@ class StudyConfig(Settings):
                 "remove the line recipe_of from the YAML file of one of these experiments",
             )
         file = ExperimentFile.find(name)
-        changes = file.changes_of(name)
+        base = None
         if file.recipe_of:
             base = self._read_experiment(file.recipe_of, (*inheriting, name))
+        experiment = self._apply_file(file, name, base)
+        if not self.pinned:
+            return experiment
+        file = overruled(file, self.pinned, self.train_model, experiment.settings)
+        return self._apply_file(file, name, base)
+
+    def _apply_file(self, file: ExperimentFile, name: str, base: Experiment | None) -> Experiment:
+        changes = file.changes_of(name)
+        if base:
             return inherit_recipe(base, name, changes, f"{file.name}.yaml")
         settings = self.train_model.with_changes(changes, f"{file.name}.yaml")
         is_classifier = isinstance(settings.task, ImageLevelTaskConfig)

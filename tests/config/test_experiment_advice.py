@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+from quorum.jobs.precedence import with_command_line
 from quorum.results.report.inputs import ReportInputs
 from quorum.study_config import StudyConfig
 
@@ -19,8 +20,10 @@ def _project(tmp_path, monkeypatch):
 
 
 def experiment(**train_model):
-    study = StudyConfig.parse({"train_model": {"budget": 1} | train_model}, "a test")
-    return ReportInputs(study=study).configured("mine")
+    given = {"train_model": train_model}
+    content = with_command_line({"train_model": {"budget": 1} | train_model}, [], given)
+    study = StudyConfig.parse(content | {"experiments": ["mine"]}, "a test")
+    return ReportInputs(study=study).configured(study.experiment_names()[0])
 
 
 def settings_after(advice):
@@ -28,7 +31,7 @@ def settings_after(advice):
         return experiment(**yaml.safe_load(flag[1])).settings
     path = Path(advice.rpartition(" in ")[2])
     pasted = yaml.safe_load("\n".join(re.findall("`(.*?)`", advice)))
-    path.write_text(yaml.safe_dump(yaml.safe_load(path.read_text()) | pasted))
+    path.write_text(yaml.safe_dump(pasted))
     return experiment().settings
 
 
@@ -46,7 +49,7 @@ def test_the_training_gets_longer(own, key, value):
     assert getattr(settings_after(experiment().how_to_train_longer()), key) == value
 
 
-@pytest.mark.parametrize("own", ["{}", "batch_size: 8"])
+@pytest.mark.parametrize("own", ["{}", "batch_size: 8", "sweep: {batch_size: [8]}"])
 def test_the_batch_gets_smaller(own):
     FILE.write_text(own)
     settings = settings_after(experiment().how_to_set(batch_size=2, accumulate_batches=4))

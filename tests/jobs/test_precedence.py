@@ -9,7 +9,7 @@ from PIL import Image
 from workflow_copy import change, planned_jobs, quorum, snakemake
 
 from quorum.config.cohort import SplitConfig
-from quorum.core.yaml_files import load_yaml
+from quorum.core.yaml_files import flatten, load_yaml
 from quorum.data.splits.assignments import Assignments
 from quorum.jobs import precedence
 from quorum.jobs.call import SnakemakeCall
@@ -158,32 +158,88 @@ def test_every_spelling_of_the_flags_counts(tmp_path):
     assert (config.consensus, config.experiments) == ("staple", ("ball",))
 
 
-@pytest.mark.parametrize(
-    ("experiment", "command_line", "values"),
-    [
-        ("max_steps: 20000", {"train_model": {"max_steps": "10"}}, ["to 10,", "20000"]),
-        ("max_steps: 10", {"train_model": {"max_steps": "10"}}, []),
-        ("batch_size: 2", {"train_model": {"max_steps": "10"}}, []),
-        ("sweep: {max_steps: [10, 30]}", {"train_model": {"max_steps": 10}}, ["to 10,", "30"]),
-        ("seeds: [1, 2]", {"seeds": [5]}, ["[5]", "[1, 2]"]),
-        ("max_steps: 30", {"train_model": {"budget": 6}}, ["budget to 6", "at 30"]),
-        (
-            "network: {name: segresnet}",
-            {"train_model": {"network": {"name": "dynunet"}}},
-            ["dynunet", "segresnet"],
-        ),
-    ],
-)
-def test_a_conflict_is_named_with_both_values(
-    experiment, command_line, values, tmp_path, monkeypatch
-):
+def study_of_file(experiment: str, command_line, tmp_path, monkeypatch) -> Study:
+    """Return a study with one experiment's file, and values as text, as Snakemake passes them."""
     monkeypatch.chdir(tmp_path)
     Path("config/experiments").mkdir(parents=True)
     Path("config/experiments/mine.yaml").write_text(experiment)
-    study = Study.from_config({"experiments": ["ball", "mine"], **command_line})
-    warnings = command_line_warnings(study, command_line)
-    assert len(warnings) == bool(values)
-    assert all(value in warnings[0] for value in values)
+    content = {"experiments": ["ball", "mine"], **command_line}
+    return Study.from_config(precedence.with_command_line(content, [], command_line))
+
+
+@pytest.mark.parametrize(
+    ("experiment", "given", "expected"),
+    [
+        (
+            "{max_steps: 900, batch_size: 3}",
+            {"max_steps": "10"},
+            {"max_steps": 10, "batch_size": 3},
+        ),
+        ("{recipe_of: unet, budget: 2}", {"max_steps": "10"}, {"max_steps": 10, "budget": 2}),
+        ("{recipe_of: unet, max_steps: 900}", {"max_steps": "10"}, {"max_steps": 10}),
+        (
+            "optimizer: {learning_rate: 0.5, weight_decay: 0.25}",
+            {"optimizer": {"learning_rate": "0.125"}},
+            {"optimizer.learning_rate": 0.125, "optimizer.weight_decay": 0.25},
+        ),
+        (
+            "network: {name: segresnet, init_filters: 4}",
+            {"network": {"name": "dynunet"}},
+            {"network.name": "dynunet"},
+        ),
+        (
+            "network: {name: strided_unet}",
+            {"network": {"name": "strided_unet", "num_res_units": "3"}},
+            {"network.name": "strided_unet", "network.num_res_units": 3},
+        ),
+        (
+            "losses: {dice: 1, focal: 1}",
+            {"losses": {"dice": "2"}},
+            {"losses.dice.weight": 2, "losses.focal.weight": None},
+        ),
+        (
+            "{max_steps: 900, sweep: {batch_size: [3]}}",
+            {"max_steps": "10"},
+            {"max_steps": 10, "batch_size": 3},
+        ),
+    ],
+)
+def test_the_command_line_wins_over_an_experiments_file(
+    experiment, given, expected, tmp_path, monkeypatch
+):
+    study = study_of_file(experiment, {"train_model": given}, tmp_path, monkeypatch)
+    ball, mine = study.experiments()
+    values = flatten(mine.settings.to_dict())
+    assert {key: values.get(key) for key in expected} == expected
+    assert not set(expected) & set(mine.settings.auto)
+    assert ball.settings.method == "ball"
+    assert not command_line_warnings(study, {"train_model": given})
+    repeated = Study.from_config(study.shareable_config()).experiment(mine.name)
+    values = flatten(repeated.settings.to_dict())
+    assert {key: values.get(key) for key in expected} == expected, "the report's config.yaml"
+
+
+@pytest.mark.parametrize(("command_line", "seeds"), [({}, (1, 2)), ({"seeds": ["5"]}, (5,))])
+def test_only_the_command_line_replaces_an_experiments_seeds(
+    command_line, seeds, tmp_path, monkeypatch
+):
+    study = study_of_file("seeds: [1, 2]", command_line, tmp_path, monkeypatch)
+    assert study.config.seeds_of("mine") == seeds
+
+
+@pytest.mark.parametrize(
+    ("experiment", "given", "values"),
+    [
+        ("sweep: {max_steps: [10, 30]}", {"max_steps": "10"}, ["to 10,", "keeps 30"]),
+        ("sweep: {network.name: [segresnet]}", {"network": {"name": "dynunet"}}, ["segresnet"]),
+        ("max_steps: 30", {"budget": "6"}, ["budget to 6", "at 30"]),
+        ("network: {name: segresnet}", {"network": {"channels": ["4", "8"]}}, ["no such setting"]),
+    ],
+)
+def test_a_value_without_effect_is_named(experiment, given, values, tmp_path, monkeypatch):
+    study = study_of_file(experiment, {"train_model": given}, tmp_path, monkeypatch)
+    (warning,) = command_line_warnings(study, {"train_model": given})
+    assert all(value in warning for value in values)
 
 
 def test_a_filter_of_nodules_does_not_pass_silently_for_a_folder(folder):
@@ -194,13 +250,14 @@ def test_a_filter_of_nodules_does_not_pass_silently_for_a_folder(folder):
 @pytest.mark.slow
 def test_snakemake_and_quorum_follow_the_same_rules(project, folder):
     change(project / "config/config.yaml", {"experiments": ["mine"]})
-    (project / "config/experiments/mine.yaml").write_text("max_steps: 20000")
-    flags = ["-n", "--config", "train_model={max_steps: 10}"]
+    (project / "config/experiments/mine.yaml").write_text("seeds: [1, 2]\nsweep: {max_steps: [20]}")
+    flags = ["-n", "--config", "train_model={max_steps: 10}", "seeds=[7]"]
     for result in (snakemake(project, *flags), quorum(project, "train", *flags)):
-        assert "train_model:mine" in planned_jobs(result)
-        assert result.stdout.count("to 10, but the experiment mine keeps its own value, 20000") == 1
+        assert "mine~max_steps=20/fold0_seed7" in result.stdout
+        assert "fold0_seed1" not in result.stdout
+        assert result.stdout.count("to 10, but the experiment mine~max_steps=20 keeps 20") == 1
     other = snakemake(project, "-n", "--configfile", "config/studies/lidc.yaml")
-    assert "train_model:mine" not in planned_jobs(other)
+    assert not any("mine" in job for job in planned_jobs(other))
     forced = quorum(project, "train", "-n", "--configfile", "config/config.yaml", "--data", folder)
     assert forced.returncode
     assert "without naming config/config.yaml" in forced.stdout

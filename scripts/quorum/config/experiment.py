@@ -23,7 +23,7 @@ from quorum.core.extensions import extension_files
 from quorum.core.formats import EXPERIMENT_FORMAT
 from quorum.core.paths import CONFIG, portable_path
 from quorum.core.settings import Settings, unique
-from quorum.core.yaml_files import Block, differing_keys, load_yaml, merge
+from quorum.core.yaml_files import Block, differing_keys, flatten, load_yaml, merge
 from quorum.images.legend import Channel
 from quorum.images.settings import MIN_LESION, MinLesionSize
 from quorum.migrations.experiments import migrate_experiment
@@ -120,15 +120,14 @@ class Experiment(Settings):
         return [key for key in keys if not (self.plan.covers(key) and other.plan.covers(key))]
 
     def how_to_set(self, **values: float | Windows) -> str:
-        """Return advice on changing settings. `--config` can't override those in its own file."""
+        """Return advice on changing settings. `--config` can't override those of a sweep."""
         lines = [f"{key}: {_as_yaml(value)}" for key, value in values.items()]
-        if self.changes.keys().isdisjoint(values):
+        if not self.is_sweep_point or self.changes.keys().isdisjoint(values):
             flags = advice.flags(f"--config 'train_model={{{', '.join(lines)}}}'")
             return f"add {flags}{advice.note_on_config()}"
         name = self.name.partition(SWEEP_SEPARATOR)[0]
         path = portable_path(experiment_paths().get(name, Path(f"{name}.yaml")))
-        unswept = ", instead of any values in its sweep" if self.is_sweep_point else ""
-        return f"set `{'` and `'.join(lines)}` in {path}{unswept}"
+        return f"set `{'` and `'.join(lines)}` in {path}, instead of any values in its sweep"
 
     def how_to_train_longer(self) -> str:
         """Return advice for an experiment that isn't planned yet. Fixed steps ignore a budget."""
@@ -215,6 +214,11 @@ class ExperimentFile(Settings):
     def experiment_names(self) -> list[str]:
         """Return the names of the sweep's points; without a sweep, the file's own name."""
         return list(expand_sweep(self.name, self.sweep))
+
+    def sweeps(self, key: str) -> bool:
+        """Return whether the sweep sets a setting such as `optimizer.name`, or a part of it."""
+        points = expand_sweep(self.name, self.sweep).values()
+        return any(f"{name}.".startswith(f"{key}.") for point in points for name in flatten(point))
 
     def changes_of(self, experiment: str) -> Block:
         """Return the settings that an experiment of this file changes.

@@ -26,8 +26,8 @@ from quorum.jobs.precedence import (
     DEFAULT_STUDY,
     check_named_files,
     study_name,
+    with_command_line,
     with_default_study,
-    without_foreign_results,
 )
 from quorum.jobs.profiles import DEFAULT_PROFILE, Profile
 from quorum.jobs.snakemake_internals import is_lock_error
@@ -177,7 +177,7 @@ class SnakemakeCall:
         if not files:
             content = with_default_study(content, DEFAULT_STUDY)
         check_named_files(files, content, DEFAULT_STUDY)
-        content = without_foreign_results(content, files, command_line)
+        content = with_command_line(content, files, command_line)
         with contextlib.chdir(self.folder):
             return Study.from_config(content, name=study_name(files))
 

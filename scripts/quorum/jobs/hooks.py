@@ -46,8 +46,8 @@ from quorum.jobs.precedence import (
     command_line_warnings,
     default_study_warnings,
     study_name,
+    with_command_line,
     with_default_study,
-    without_foreign_results,
 )
 from quorum.jobs.profiles import ClusterSite
 from quorum.jobs.repeats import folders_kept_after_edits, outdated_shard_warnings
@@ -109,7 +109,7 @@ def load_study(workflow: WorkflowExecutorInterface, config: Block) -> Study:
             config.update(with_default_study(config, default_study))
         files = command_line_files(workflow)
         check_named_files(files, config, default_study)
-        content = without_foreign_results(config, files, command_line_settings(workflow))
+        content = with_command_line(config, files, command_line_settings(workflow))
         study = Study.from_config(content, name=study_name(files))
         if is_module(workflow):
             study = in_module_folders(workflow, study)

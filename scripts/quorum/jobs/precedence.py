@@ -1,7 +1,7 @@
 """Where a run's settings come from, and warnings about those that have no effect.
 
 From the lowest precedence to the highest: the declared defaults, a data set's own defaults, the
-study's files, `--config`, an experiment's file, and its sweep.
+study's files, an experiment's file, `--config`, and the experiment's sweep.
 """
 
 import json
@@ -9,9 +9,10 @@ from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
 
+from quorum.config.overrides import PINNABLE, find_conflicts
 from quorum.core.errors import InputError
 from quorum.core.paths import CONFIG
-from quorum.core.yaml_files import Block, merge
+from quorum.core.yaml_files import Block, flatten, merge
 from quorum.data.samples.source import DATASETS
 from quorum.jobs.config_files import read_config_file, start_from_setting
 from quorum.jobs.study import Study
@@ -50,16 +51,18 @@ def study_name(files: list[Path]) -> str:
     return "_".join(dict.fromkeys(plain_name(path.stem) for path in files))
 
 
-def without_foreign_results(content: Block, files: list[Path], command_line: Block) -> Block:
-    """Return a folder's settings without the results folder of another data set's study.
+def with_command_line(content: Block, files: list[Path], command_line: Block) -> Block:
+    """Return the settings with what follows from the command line, beyond its values.
 
-    So `--data my_folder --study hippocampus` leaves results/studies/hippocampus alone.
+    These win over the experiments' files. And a folder doesn't get the results folder of another
+    data set's study, so `--data my_folder --study hippocampus` leaves the latter's alone.
 
     Args:
         content: The merged `files` and `command_line`.
         files: Those of `--study` and `--configfile`.
         command_line: The values of `--config`.
     """
+    content = _with_pinned(content, command_line)
     if not files or _source_kind(content) != "folder":
         return content
     pathvars: Block = {}
@@ -109,10 +112,8 @@ def command_line_warnings(study: Study, command_line: Block) -> list[str]:
         for conflict in _conflicts(study, name, command_line):
             experiments_by_conflict[conflict].append(name)
     warnings = [
-        f"warning: --config sets {given}, but the experiment {_some_of(names)} keeps {kept}. To "
-        "change that, edit the experiment's own YAML file, which takes precedence over the "
-        "command line"
-        for (given, kept), names in experiments_by_conflict.items()
+        f"warning: --config sets {given}, but the experiment {_some_of(names)} {outcome}"
+        for (given, outcome), names in experiments_by_conflict.items()
     ]
     methods = {study.experiment(name).settings.method for name in experiments}
     if "train_model" in command_line and "network" not in methods:
@@ -137,6 +138,15 @@ def has_other_source(content: Block) -> bool:
     return kind is not None and not DATASETS.get(kind).is_lidc_nodules
 
 
+def _with_pinned(content: Block, command_line: Block) -> Block:
+    keys = [key for key in flatten(command_line) if key.partition(".")[0] in PINNABLE]
+    listed = content.get("pinned", [])
+    # The validation says what is wrong with any other value.
+    if not keys or not isinstance(listed, list):
+        return content
+    return content | {"pinned": [*listed, *(key for key in keys if key not in listed)]}
+
+
 def _source_kind(content: Block) -> str | None:
     match content:
         case {"source": {"kind": str(kind)}}:
@@ -145,34 +155,21 @@ def _source_kind(content: Block) -> str | None:
 
 
 def _conflicts(study: Study, name: str, command_line: Block) -> Iterator[tuple[str, str]]:
-    """Yield each setting of the command line that an experiment overrides, and what it keeps."""
-    settings = study.experiment(name).settings
-    if settings.method != "network":
-        return
-    # Snakemake passes all values as text, so the validated ones are compared.
-    asked = merge(study.config.train_model.to_dict(), study.config.train_model.as_written())
-    used = merge(settings.to_dict(), settings.as_written())
+    """Yield each setting of the command line that an experiment doesn't follow, and why not."""
+    experiment = study.experiment(name)
+    settings = experiment.settings
     given = command_line.get("train_model", {})
-    yield from _differences("train_model", given, asked, used)
+    reason = ", because a sweep keeps its values" if experiment.is_sweep_point else ""
+    for key, asked, used in find_conflicts(study.config.pinned, study.config.train_model, settings):
+        outcome = "has no such setting" if used is None else f"keeps {json.dumps(used)}{reason}"
+        yield f"train_model.{key} to {json.dumps(asked)}", outcome
 
-    seeds = study.config.seeds_of(name)
-    if "seeds" in command_line and seeds != study.config.seeds:
-        yield f"seeds to {list(study.config.seeds)}", f"its own {list(seeds)}"
     has_fixed_steps = "max_steps" not in settings.auto and "max_steps" not in given
-    if "budget" in given and settings.budget and has_fixed_steps:
+    if "budget" in given and settings.method == "network" and settings.budget and has_fixed_steps:
         yield (
-            f"train_model.budget to {json.dumps(asked['budget'])}",
-            f"max_steps at {settings.max_steps}; only `max_steps: auto` follows the budget",
+            f"train_model.budget to {json.dumps(study.config.train_model.budget)}",
+            f"keeps max_steps at {settings.max_steps}; only `max_steps: auto` follows the budget",
         )
-
-
-def _differences(key: str, given: object, asked: object, used: object) -> Iterator[tuple[str, str]]:
-    """Yield where two nested values differ, following only the keys that were `given`."""
-    if isinstance(given, dict) and isinstance(asked, dict) and isinstance(used, dict):
-        for name, value in given.items():
-            yield from _differences(f"{key}.{name}", value, asked.get(name), used.get(name))
-    elif asked != used:
-        yield f"{key} to {json.dumps(asked)}", f"its own value, {json.dumps(used)}"
 
 
 def _some_of(names: list[str]) -> str:
