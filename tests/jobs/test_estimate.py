@@ -10,6 +10,7 @@ from simulated_gpu import simulated_gpu
 
 from quorum.cli.workflow import plan
 from quorum.core.errors import InputError
+from quorum.core.paths import PROJECT
 from quorum.core.tables import read_table
 from quorum.data.download.disk_space import CUBE_MB
 from quorum.data.samples.listing import write_listing
@@ -47,8 +48,22 @@ def test_a_real_plan_counts_the_downloads(capsys, monkeypatch):
     plan(study="pretrained_detector", snakemake_flags=["--quiet"])
     lines = printed_lines(capsys)
     assert "study results/studies/pretrained_detector" in lines
-    assert "download_images 2 jobs 1.0 GB of memory each, time limit 4 h" in lines
+    assert "rule jobs cores memory time limit" in lines
+    assert "download_images 2 1 1.0 GB 4 h" in lines
     assert any(line.startswith("download 1.8 GB") for line in lines)
+
+
+@pytest.mark.slow
+def test_a_plan_for_slurm_shows_what_each_rule_requests(capsys, monkeypatch):
+    monkeypatch.setattr(timing, "time_experiment", lambda experiment, device, threads: 1.0)
+    flags = ["--workflow-profile", str(PROJECT / "workflow/profiles/slurm")]
+    flags += ["--set-resources", "train_model:gpu=2", "train_model:cpus_per_task=12"]
+    plan(study="lidc", snakemake_flags=[*flags, "--config", "seeds=[0, 1]", "run_folds=[0]"])
+    rows = {name: cells for name, *cells in map(str.split, printed_lines(capsys))}
+    assert rows["rule"][:4] == ["jobs", "partition", "GPUs", "cores"]
+    assert rows["train_model"][:4] == ["2", "gpu", "2", "12"]
+    assert rows["make_samples"][1:3] == ["cpu", "0"]
+    assert rows["download_images"][1:3] == ["(here)", "0"]
 
 
 @pytest.mark.integration
@@ -58,11 +73,14 @@ def test_a_failed_dry_run_exits_with_only_its_error_line():
 
 
 @pytest.mark.integration
-def test_the_plan_names_a_setting_that_an_experiment_overrides(capsys):
-    plan(snakemake_flags=["--config", "experiments=[rating]", "train_model={max_steps: 17}"])
+def test_the_plan_names_a_setting_that_a_sweep_overrides(capsys, monkeypatch):
+    monkeypatch.setattr(timing, "time_experiment", lambda experiment, device, threads: 1.0)
+    point = "unet_rates~learning_rate=0.003"
+    given = "train_model={optimizer: {learning_rate: 0.17}}"
+    plan(snakemake_flags=["--config", f"experiments=[{point}]", given])
     (warning,) = [line for line in printed_lines(capsys) if line.startswith("warning: ")]
-    assert "17" in warning
-    assert "600" in warning
+    assert "to 0.17" in warning
+    assert "keeps 0.003" in warning
 
 
 def test_too_few_folds_are_refused_before_any_job():

@@ -83,7 +83,7 @@ def plan(
 
     call = SnakemakeCall.build(snakemake_flags, study=study, data=data)
     for estimate in estimate_run(call):
-        say(*estimate.lines())
+        say(*estimate.lines(is_submitted=call.executor != "local"))
 
 
 def status(*, folder: Path = Path()) -> None:

@@ -25,6 +25,7 @@ from quorum.images.sample_grid import shape_on_grid
 from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.dry_run import DryRunError, plan_run
 from quorum.jobs.events import JobStarted
+from quorum.jobs.request_table import amounts, request_lines
 from quorum.jobs.status import format_duration
 from quorum.jobs.study import Study
 from quorum.learning.networks.blocks.settings import DINOV2_PATCH_PX
@@ -89,24 +90,18 @@ class ResourceEstimate:
     sizes: Sizes
     notes: list[str]
 
-    def lines(self) -> list[str]:
-        """Return the estimate as text. A size that lacks a part says so."""
-        num_jobs = Counter(job.rule for job in self.jobs)
-        width = max(map(len, num_jobs), default=0)
-        lines = [f"study      {self.study.config.results}"]
-        for rule, count in num_jobs.items():
-            requests = _describe_requests([job for job in self.jobs if job.rule == rule])
-            lines.append(
-                f"  {rule:<{width}}{count:>6} {'job ' if count == 1 else 'jobs'}{requests}"
-            )
-
-        unsized = ", ".join(rule for rule in _UNSIZED_RULES if rule in num_jobs)
+    def lines(self, *, is_submitted: bool = False) -> list[str]:
+        """Return the estimate as text; see `request_lines`. A size that lacks a part says so."""
+        rules = {job.rule for job in self.jobs}
+        memory_gb = max(amounts(self.jobs, "mem_mb"), default=0) / 1e3
+        unsized = ", ".join(rule for rule in _UNSIZED_RULES if rule in rules)
         unknown = f", plus an unknown amount for {unsized}" if unsized else ""
         return [
-            *(line.rstrip() for line in lines),
+            f"study      {self.study.config.results}",
+            *request_lines(self.jobs, is_submitted=is_submitted),
             f"jobs       {len(self.jobs)}",
             f"shards     {self.study.config.plan_shards.num_shards}",
-            f"memory     {_largest_request(self.jobs, 'mem_mb') / 1e3:.1f} GB for the largest job",
+            f"memory     {memory_gb:.1f} GB for the largest job",
             f"download   {self.sizes.download_gb:.1f} GB{unknown}",
             f"peak disk  {self.sizes.peak_disk_gb:.1f} GB{unknown}",
             *self.notes,
@@ -223,20 +218,6 @@ def _jobs_with_prefix(jobs: list[JobStarted], prefix: str) -> list[JobStarted]:
         for job in jobs
         if job.rule.startswith(prefix)
     ]
-
-
-def _describe_requests(jobs: list[JobStarted]) -> str:
-    memory_gb = _largest_request(jobs, "mem_mb") / 1e3
-    text = f"{memory_gb:8.1f} GB of memory each" if memory_gb else ""
-    if minutes := _largest_request(jobs, "runtime"):
-        text += f", time limit {format_duration(60 * minutes)}"
-    return text
-
-
-def _largest_request(jobs: list[JobStarted], resource: str) -> int:
-    """Return the most of a resource that one of the jobs requests; 0 if none of them says."""
-    requests = [job.resources.get(resource) for job in jobs]
-    return max((amount for amount in requests if isinstance(amount, int)), default=0)
 
 
 def _folder_results_mb(config: StudyConfig, size: DataSetSize, num_jobs: Counter[str]) -> float:

@@ -274,6 +274,14 @@ def requested_gpus(resources: Mapping[str, int | float | str | None]) -> int:
     return max(int(resources.get("gpu") or 0), by_gres)
 
 
+def requested_cores(job: JobStarted) -> int:
+    """Return the cores of a job's task, as Snakemake's executor requests them."""
+    numbers = {name: value for name, value in job.resources.items() if isinstance(value, int)}
+    for_gpus = numbers.get("cpus_per_gpu", 0) * requested_gpus(job.resources)
+    requests = (numbers.get("cpus_per_task", 0), for_gpus, job.threads)
+    return next(cores for cores in (*requests, 1) if cores > 0)
+
+
 def gpus_per_node(resources: Mapping[str, int | float | str | None]) -> int:
     """Return how many GPUs per node a job requests, by `gpu` or `gres`.
 
