@@ -26,6 +26,7 @@ plan_shards:
 split_patients:
   test_fraction: 0.0
 
+# The original has no test-time flips.
 predict_samples:
   flips: false
 

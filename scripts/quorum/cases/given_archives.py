@@ -1,4 +1,9 @@
-"""An archive that a user gives instead of a folder or a file."""
+"""An archive that a user gives instead of a folder or a file.
+
+It is unpacked before the door, since only the command knows how long it needs the files. A study's
+jobs run on different machines, so it keeps its copy in `results/unpacked`. The other commands get a
+temporary one.
+"""
 
 from pathlib import Path
 

@@ -1,4 +1,9 @@
-"""A first look at a folder, from which a study is planned before any job has read its files."""
+"""A first look at a folder, from which a study is planned before any job has read its files.
+
+It runs only the door's first stages, from `door.receive` to the roles of the files, and reads
+headers or masks only where names don't suffice. `door.state` opens every image and mask, which no
+dry run could afford. A cluster's jobs reuse the answers.
+"""
 
 import functools
 from collections.abc import Callable

@@ -1,4 +1,8 @@
-"""Which names mean the same: those of classes and sites, and those of patients and readers."""
+"""Which names mean the same: those of classes and sites, and those of patients and readers.
+
+Mask files, outlines and boxes find their images by `person_key` too. An exact spelling wins, and
+two spellings stay two cases if each has an image, or a mask of the same reader and structure.
+"""
 
 import re
 import unicodedata
