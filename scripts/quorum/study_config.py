@@ -244,26 +244,28 @@ class StudyConfig(Settings):
         base = None
         if file.recipe_of:
             base = self._read_experiment(file.recipe_of, (*inheriting, name))
-        experiment = self._apply_file(file, name, base)
-        if not self.pinned:
+        experiment = self._apply_file(file, name, base, f"{file.name}.yaml")
+        changed = overruled(file, self.pinned, self.train_model, experiment.settings)
+        if changed == file:
             return experiment
-        file = overruled(file, self.pinned, self.train_model, experiment.settings)
-        return self._apply_file(file, name, base)
+        return self._apply_file(changed, name, base, f"{file.name}.yaml with --config")
 
-    def _apply_file(self, file: ExperimentFile, name: str, base: Experiment | None) -> Experiment:
+    def _apply_file(
+        self, file: ExperimentFile, name: str, base: Experiment | None, origin: str
+    ) -> Experiment:
         changes = file.changes_of(name)
         if base:
-            return inherit_recipe(base, name, changes, f"{file.name}.yaml")
-        settings = self.train_model.with_changes(changes, f"{file.name}.yaml")
+            return inherit_recipe(base, name, changes, origin)
+        settings = self.train_model.with_changes(changes, origin)
         is_classifier = isinstance(settings.task, ImageLevelTaskConfig)
         has_default_flips = "flip_axes" not in settings.as_written()
         if self.source.kind == "folder" and is_classifier and has_default_flips:
             # A user's class may depend on the side.
-            settings = settings.with_changes({"flip_axes": []}, f"{file.name}.yaml")
+            settings = settings.with_changes({"flip_axes": []}, origin)
         is_stated = "target" in {*changes, *self.train_model.as_written()}
         if settings.target == "soft" and not is_stated and self.consensus != MAJORITY:
             # A network's recipe has chosen it, for the majority.
-            settings = settings.with_changes({"target": "consensus"}, f"{file.name}.yaml")
+            settings = settings.with_changes({"target": "consensus"}, origin)
         return Experiment(name=name, consensus=self.consensus, settings=settings, changes=changes)
 
     @field_validator("consensus")

@@ -29,9 +29,9 @@ def experiment(**train_model):
 def settings_after(advice):
     if flag := re.search("--config 'train_model=(.*)'", advice):
         return experiment(**yaml.safe_load(flag[1])).settings
-    path = Path(advice.rpartition(" in ")[2])
+    assert str(FILE) in advice
     pasted = yaml.safe_load("\n".join(re.findall("`(.*?)`", advice)))
-    path.write_text(yaml.safe_dump(pasted))
+    FILE.write_text(yaml.safe_dump(pasted))
     return experiment().settings
 
 

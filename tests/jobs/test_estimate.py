@@ -50,7 +50,7 @@ def test_a_real_plan_counts_the_downloads(capsys, monkeypatch):
     assert "study results/studies/pretrained_detector" in lines
     assert "rule jobs cores memory time limit" in lines
     assert "download_images 2 1 1.0 GB 4 h" in lines
-    assert any(line.startswith("download 1.8 GB") for line in lines)
+    assert any(line.startswith("download at most 1.8 GB") for line in lines)
 
 
 @pytest.mark.slow
@@ -186,5 +186,6 @@ def test_a_papers_study_is_estimated_from_its_own_settings(capsys, monkeypatch):
     monkeypatch.setattr(estimate, "plan_run", lambda call: PlannedJobs([planned]))
     plan(snakemake_flags=["--config", "papers=[recipe2021]"])
     lines = printed_lines(capsys)
-    assert lines[:2] == ["study results/studies/recipe2021", "download_images 32 jobs"]
+    assert lines[0] == "study results/studies/recipe2021"
+    assert lines[2] == "download_images 32 1"
     assert [line for line in lines if line.startswith("jobs ")] == ["jobs 32", "jobs 2"]

@@ -183,7 +183,7 @@ def study_of_file(experiment: str, command_line, tmp_path, monkeypatch) -> Study
             {"optimizer.learning_rate": 0.125, "optimizer.weight_decay": 0.25},
         ),
         (
-            "network: {name: segresnet, init_filters: 4}",
+            "network: {name: segresnet, channels: 16}",
             {"network": {"name": "dynunet"}},
             {"network.name": "dynunet"},
         ),
@@ -233,7 +233,7 @@ def test_only_the_command_line_replaces_an_experiments_seeds(
         ("sweep: {max_steps: [10, 30]}", {"max_steps": "10"}, ["to 10,", "keeps 30"]),
         ("sweep: {network.name: [segresnet]}", {"network": {"name": "dynunet"}}, ["segresnet"]),
         ("max_steps: 30", {"budget": "6"}, ["budget to 6", "at 30"]),
-        ("network: {name: segresnet}", {"network": {"channels": ["4", "8"]}}, ["no such setting"]),
+        ("network: {name: segresnet}", {"network": {"has_coarse_head": "true"}}, ["no such"]),
     ],
 )
 def test_a_value_without_effect_is_named(experiment, given, values, tmp_path, monkeypatch):

@@ -35,9 +35,9 @@ def find_conflicts(
         study: The study's block `train_model`, which has their values.
         own: The experiment's settings. A baseline, which trains no network, has no conflict.
     """
-    if own.method != "network":
+    given = nest_dotted_keys(dict.fromkeys(pinned)).get("train_model")
+    if not given or own.method != "network":
         return []
-    given = nest_dotted_keys(dict.fromkeys(pinned)).get("train_model") or {}
     return list(_conflicts_in((), given, _values(study), _values(own)))
 
 

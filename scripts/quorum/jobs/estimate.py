@@ -96,13 +96,15 @@ class ResourceEstimate:
         memory_gb = max(amounts(self.jobs, "mem_mb"), default=0) / 1e3
         unsized = ", ".join(rule for rule in _UNSIZED_RULES if rule in rules)
         unknown = f", plus an unknown amount for {unsized}" if unsized else ""
+        # A job that finds its shard in the store downloads nothing.
+        at_most = "at most " if self.sizes.download_gb else ""
         return [
             f"study      {self.study.config.results}",
             *request_lines(self.jobs, is_submitted=is_submitted),
             f"jobs       {len(self.jobs)}",
             f"shards     {self.study.config.plan_shards.num_shards}",
             f"memory     {memory_gb:.1f} GB for the largest job",
-            f"download   {self.sizes.download_gb:.1f} GB{unknown}",
+            f"download   {at_most}{self.sizes.download_gb:.1f} GB{unknown}",
             f"peak disk  {self.sizes.peak_disk_gb:.1f} GB{unknown}",
             *self.notes,
         ]
