@@ -34,7 +34,14 @@ include: "workflow/rules/topics/deployment.smk"
 
 
 from quorum.core.extensions import extension_files
-from quorum.jobs.hooks import finish_run, load_study, prepare_jobs, start_run, study_warnings
+from quorum.jobs.hooks import (
+    finish_run,
+    load_study,
+    prepare_jobs,
+    request_gpus_per_node,
+    start_run,
+    study_warnings,
+)
 
 # The settings are in config/config.yaml, unless `--configfile` names another study. The directive
 # `configfile:` isn't used, because it would merge that file into every study.
@@ -80,6 +87,9 @@ for extension_rules in extension_files("rules.smk"):
 
 # The last stage follows the extensions, which add to it.
 include: "workflow/rules/report.smk"
+
+
+request_gpus_per_node(workflow)
 
 
 onstart:

@@ -24,6 +24,7 @@ from quorum.core.table_schemas import column_names
 from quorum.core.tables import Row, read_table, table_of, write_table
 from quorum.data.datasets.lidc.marks import z_by_series
 from quorum.data.samples.listing import positions_by_series, read_listing
+from quorum.data.samples.saved_shards import restore_without_images
 from quorum.images.dicom.headers import header_table
 from quorum.images.dicom.series_checks import check_dicom
 from quorum.images.issues import CheckResult, excluded
@@ -38,6 +39,7 @@ def check_images(
     files: Path,
     series: Path,
     slices: Path | None = None,
+    folder: Path | None = None,
     root: Path | None = None,
     out_issues: Path,
     out_slices: Path,
@@ -86,12 +88,17 @@ def check_images(
         files: Table `files`.
         series: Table `series` or `dataset_series`.
         slices: Table `slices`: the z of the annotated slices, which volumes are checked against.
+        folder: The shard's downloaded files. If download_images has found the shard in the store
+            instead, the tables are restored.
         root: Folder that the files' paths are relative to; by default the working directory.
         out_issues: Table `issues` to write, one row per series.
         out_slices: Table `series_slices` to write, for the series that are used.
         out_headers: Table `headers` to write, for exports after the images are deleted.
         config: Limits on the geometry.
     """
+    if restore_without_images(folder, list(filter(None, [out_issues, out_slices, out_headers]))):
+        return
+
     nodules_by_series = positions_by_series(read_listing(assignment))
     image_files = read_table(files, "files")
     image_files = image_files[image_files["kind"] != "mask"]

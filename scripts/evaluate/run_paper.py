@@ -16,9 +16,12 @@ from typing import Annotated
 
 from quorum.core.command_line import json_flag, run_step
 
-from quorum.core.files import remove
+from quorum.core.code_digest import code_digest
+from quorum.core.content_digests import content_digest
+from quorum.core.files import remove, sha256_text
 from quorum.core.logs import LOG
-from quorum.core.provenance import step
+from quorum.core.provenance import current_provenance, step
+from quorum.core.store import Store
 from quorum.core.tables import Row, write_table
 from quorum.results.papers.measuring import PaperInputs
 from quorum.results.papers.protocols import PROTOCOLS, PaperProtocol
@@ -36,6 +39,7 @@ def run_paper(
     files: Path | None = None,
     checkpoints: Path | None = None,
     study_results: Path | None = None,
+    saved_models: Path | None = None,
     out_measurements: Path,
 ) -> None:
     """Measure a paper's results again by its protocol, which never sees the published figures.
@@ -50,11 +54,21 @@ def run_paper(
         files: The folder of download_files, if the paper has files.
         checkpoints: A folder from which a killed training resumes. Finished ones are removed.
         study_results: The results folder of the study that the protocol names, if any.
+        saved_models: The store's folder of models. It keeps what a paper's network has scored.
         out_measurements: Table `paper_measurements` to write.
 
     Raises:
         InputError: If the protocol needs an input that isn't given.
     """
+    store = Store(saved_models) if saved_models and protocol.runs_network else None
+    name, outputs = out_measurements.stem, {"measurements.csv": out_measurements}
+    label = _label(protocol, files) if store else ""
+    for entry in store.find(name) if store and not store.is_forced(name) else ():
+        if entry.label == label and entry.is_intact():
+            entry.restore(outputs)
+            LOG.info("restored %s; to train anew, use --forcerun train_paper_network", entry.folder)
+            return
+
     inputs = PaperInputs(
         series=series,
         slices=slices,
@@ -66,14 +80,28 @@ def run_paper(
         study_results=study_results,
     )
     rows: list[Row] = []
-    for name, measurement in protocol.measure(inputs).items():
-        LOG.info("%s: %g", name, measurement.value)
-        rows.append({"measurement": name, **measurement._asdict()})
+    for quantity, measurement in protocol.measure(inputs).items():
+        LOG.info("%s: %g", quantity, measurement.value)
+        rows.append({"measurement": quantity, **measurement._asdict()})
     write_table(rows, out_measurements, "paper_measurements")
+    if store:
+        store.put(label, "", name, outputs)
+        store.set_forced(name, False)
     if checkpoints:
         # Remove only the trainings' own folders, which have a key.json: there may be other files.
         for key_file in checkpoints.glob("*/key.json"):
             remove(key_file.parent)
+
+
+def _label(protocol: PaperProtocol, files: Path | None) -> str:
+    """Return a name that stands for the settings, the inputs and the code of a paper's training."""
+    key = [
+        protocol.to_dict(),
+        current_provenance()["input_sha256"],
+        content_digest([files] if files else []),
+        code_digest(Path(__file__), type(protocol).__module__),
+    ]
+    return f"paper-{sha256_text(ascii(key))[:16]}"
 
 
 if __name__ == "__main__":

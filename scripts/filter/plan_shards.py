@@ -21,10 +21,10 @@ from quorum.config.samples import ShardsConfig
 from quorum.core.errors import InputError
 from quorum.core.files import sha256_text
 from quorum.core.logs import LOG, log_counts
-from quorum.core.provenance import step, without_provenance
+from quorum.core.provenance import step
 from quorum.core.pseudonyms import as_private_as
 from quorum.core.tables import Row, read_columns, write_table
-from quorum.data.samples.listing import has_samples, read_listing, write_listing
+from quorum.data.samples.listing import read_listing, write_listing
 from quorum.data.samples.sample import ListedSample
 
 
@@ -63,12 +63,9 @@ def plan_shards(
 
     has_real_ids = any(sample.is_private for sample in listed)
     privacy = as_private_as(samples, *out_shards) if has_real_ids else nullcontext()
-    # A shard whose samples are the same stays the same file, also after an upgrade of Quorum or
-    # of the libraries that write it. Other bytes would download its images again.
-    with without_provenance(), privacy:
+    with privacy:
         for path, shard in zip(out_shards, shards, strict=True):
-            if not has_samples(path, shard):
-                write_listing(shard, path)
+            write_listing(shard, path)
 
     bytes_by_series = {}
     if series:

@@ -24,6 +24,7 @@ from quorum.core.errors import Dropped, DropReason
 from quorum.core.files import atomic_file
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import record_plugin, step
+from quorum.core.store import Store
 from quorum.core.tables import Row, read_table, write_table
 from quorum.data.samples.context import ReadContext
 from quorum.data.samples.cubes import CubeMaker
@@ -33,10 +34,20 @@ from quorum.data.samples.listing import read_listing
 from quorum.data.samples.maker import SampleMaker
 from quorum.data.samples.pseudonyms import dropped_row
 from quorum.data.samples.sample import ListedSample, listed_id
+from quorum.data.samples.saved_shards import (
+    key_file,
+    local_key,
+    recorded_settings,
+    restore_shard,
+    restore_without_images,
+    save_shard,
+    shard_key,
+)
 from quorum.data.samples.shard_writer import ShardWriter
 from quorum.data.samples.source import SourceConfig
 from quorum.data.samples.whole_images import BoxMaker, InstanceMaker, PairMaker, WholeImageMaker
 from quorum.images.scans import ScanIndex
+from quorum.images.settings import ImageChecksConfig
 
 
 @step
@@ -47,6 +58,7 @@ def make_samples(
     slices: Path | None = None,
     issues: Path | None = None,
     folder: Path | None = None,
+    sources: Sequence[Path] = (),
     root: Path | None = None,
     out_shard: Path,
     out_samples: Path,
@@ -54,6 +66,7 @@ def make_samples(
     out_dropped: Path,
     out_pairs: Path | None = None,
     config: SamplesConfig,
+    saved_shards: Path | None = None,
 ) -> None:
     """Make one shard's samples: cubes around nodules, or whole images, with the readers' masks.
 
@@ -65,7 +78,8 @@ def make_samples(
         description: The JSON file of list_samples, with the data set and the voxel size.
         slices: Table `series_slices`, if the data set has DICOM series that were checked.
         issues: Table `issues` of that check.
-        folder: The shard's downloaded files.
+        folder: The shard's downloaded or simulated files.
+        sources: Other folders that the data set reads, and that its list has no digest of.
         root: The folder that the paths in `slices` are relative to.
         out_shard: HDF5 file to write; see docs/explanations/stored-formats.md#the-format-of-shards.
         out_samples: Table `samples` to write, one row per sample in the shard.
@@ -74,12 +88,28 @@ def make_samples(
         out_dropped: Table `dropped_samples` to write.
         out_pairs: Table `reader_pairs` to write: the readers of whole images, on their own grids.
         config: The size of cubes.
+        saved_shards: The store's folder of shards. One with the same samples, settings and code is
+            restored, unless the job is forced.
 
     Raises:
         InputError: If a sample doesn't fit the data set's description.
     """
     data_set = read_description(description)
     record_plugin(type(data_set.source).__module__)
+    outputs = [out_samples, out_structure_agreement, out_dropped, out_shard]
+    outputs += [out_pairs] if out_pairs else []
+    is_downloaded = data_set.source.series_rule == "download_images"
+    if store := saved_shards and Store(saved_shards):
+        key_file(out_shard).unlink(missing_ok=True)
+        if restore_without_images(folder, [*outputs, key_file(out_shard)]):
+            return
+        checks = recorded_settings(ImageChecksConfig, issues) if issues else ImageChecksConfig()
+        key = shard_key(assignment, data_set.source, data_set.spacing_mm, checks, config)
+        if not is_downloaded:
+            key = local_key(key, data_set, [folder, *sources] if folder else sources)
+        if restore_shard(store, key, out_shard, outputs):
+            return
+
     listed = read_listing(assignment)
     if any(sample.is_listed_later for sample in listed):
         data_set = data_set.model_copy(update={"source": data_set.source.replace(root=str(folder))})
@@ -106,6 +136,8 @@ def make_samples(
         write_table(dropped_rows, out_dropped, "dropped_samples")
         if out_pairs:
             write_table(maker.pair_rows, out_pairs, "reader_pairs")
+    if store:
+        save_shard(store, key, out_shard, is_downloaded=is_downloaded)
 
     reasons = [str(row["reason"]) for row in dropped_rows]
     log_counts("samples", came_in=len(listed), dropped=reasons, went_out=len(maker.sample_rows))

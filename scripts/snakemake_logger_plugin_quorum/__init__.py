@@ -64,8 +64,6 @@ class LogHandler(LogHandlerBase):  # type: ignore[misc]
                 self._write("job_ended", job_id=fields["job_id"], state="done")
             case LogEvent.JOB_ERROR:
                 self._write("job_ended", job_id=fields["jobid"], state="failed")
-            case LogEvent.PROGRESS:
-                self._write("progress", num_jobs=fields["total"])
 
     def close(self) -> None:
         """Write that the run has ended."""

@@ -33,6 +33,7 @@ from quorum.config.types import KeepModels
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
+from quorum.core.store import Store
 from quorum.core.user_code import find_changed
 from quorum.data.samples.shards import digest_study, open_shards
 from quorum.data.splits.leaks import read_run_splits
@@ -63,7 +64,7 @@ from quorum.learning.training.restoring import (
 )
 from quorum.learning.training.run_spec import RunSpec
 from quorum.learning.training.runs import prepare_run, write_run
-from quorum.learning.training.saved_models import ModelStore, RunFiles
+from quorum.learning.training.saved_models import RunFiles, SavedRuns
 from quorum.learning.training.strategy import strategy_of
 from quorum.learning.training.task import AnyTask
 from quorum.learning.training.transfer import with_start_file
@@ -139,9 +140,8 @@ def train_model(
         has_new_patients: Whether you know that the starting weights saw no held-out patient.
         checkpoints: Folder for the checkpoints, which are deleted once the run succeeds.
         resume: A folder of this run's checkpoints that is elsewhere.
-        saved_models: Folder that keeps a copy of each network and probe. If one has this run's
-            settings, data, starting weights and code, it is restored instead of training,
-            unless Snakemake was told to force the job.
+        saved_models: The store's folder of models. If one has this run's settings, data, starting
+            weights and code, it is restored instead of training, unless the job is forced.
         keep_models: Whether to restore this experiment's model if only Quorum's code differs;
             `auto` does so after an upgrade.
         expected_digests: Those of the code and its files when the workflow started. If one differs
@@ -185,15 +185,17 @@ def train_model(
             out_tensorboard.mkdir(parents=True, exist_ok=True)
 
         outputs = RunFiles(out_model, out_history, out_record, out_tensorboard)
-        store = None
-        if saved_models:
-            store = ModelStore(saved_models, planned.name, run_name(fold, seed))
         key = _model_key(planned, task, data, hardware)
-        probe = _probe_inputs(data, digest_in_3_1)
-        if store and _restore_equal_model(
-            store, key, probe, outputs, study_digest, keep_models=keep_models
-        ):
-            return
+        runs = saved_models and SavedRuns(Store(saved_models), planned.name, run_name(fold, seed))
+        if runs:
+            probe = _probe_inputs(data, digest_in_3_1)
+            saved = key and find_saved(runs, key, probe, keep_models=keep_models)
+            if is_first_process():
+                announce_replacement(runs, key, saved)
+                if key and saved:
+                    restore(saved, runs, key, outputs, study_digest)
+            if saved:
+                return
 
         if key is None:
             result: TrainingResult | None = _fit_baseline(task.run, data)
@@ -217,8 +219,8 @@ def train_model(
             digests=key.digests if key else None,
             study_digest=study_digest,
         )
-        if store:
-            _save_copy(store, key, outputs)
+        if runs:
+            _save(runs, key, outputs)
     if result.checkpoint_folder:
         remove_folder(result.checkpoint_folder)
 
@@ -253,31 +255,12 @@ def _probe_inputs(data: TrainingData, digest_in_3_1: str) -> ProbeInputs | None:
     return ProbeInputs(digest_in_3_1, features.mean(0, dtype=float).ravel())
 
 
-def _restore_equal_model(
-    store: ModelStore,
-    key: ModelKey | None,
-    probe: ProbeInputs | None,
-    outputs: RunFiles,
-    study_digest: str,
-    *,
-    keep_models: KeepModels,
-) -> bool:
-    """Copy a saved model with this key to the outputs, and return whether there is one."""
-    saved = find_saved(store, key, probe, keep_models=keep_models) if key else None
-    if is_first_process():
-        announce_replacement(store, key, saved)
-        if saved and key:
-            restore(saved, store, key, outputs)
-            outputs.renew_study_digest(study_digest)
-    return saved is not None
-
-
-def _save_copy(store: ModelStore, key: ModelKey | None, outputs: RunFiles) -> None:
+def _save(runs: SavedRuns, key: ModelKey | None, outputs: RunFiles) -> None:
     if key:
-        store.save(outputs)
+        runs.save(outputs.by_name(), outputs.record)
     else:
-        store.forget_latest()
-    store.end_forcing()
+        runs.forget_latest()
+    runs.store.set_forced(runs.job, False)
 
 
 def _train_network(

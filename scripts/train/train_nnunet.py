@@ -31,9 +31,10 @@ from quorum.config.nnunet import NNUNET_VARIANTS, NnUNetConfig
 from quorum.config.types import Consensus, KeepModels
 from quorum.core.code_digest import code_digest
 from quorum.core.errors import InputError, check_name
-from quorum.core.files import atomic_file
+from quorum.core.files import atomic_file, write_text
 from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import current_provenance, step
+from quorum.core.store import Store
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.leaks import read_run_splits
 from quorum.data.splits.split import fold_name, run_parts
@@ -51,10 +52,10 @@ from quorum.learning.baselines.nnunet_runner import (
     run_job,
 )
 from quorum.learning.baselines.nnunet_training import choose_samples, plan_training
-from quorum.learning.baselines.saved_nnunets import NnunetFiles, NnunetKey, find_nnunet, save_nnunet
+from quorum.learning.baselines.saved_nnunets import NnunetKey, find_nnunet, save_nnunet
 from quorum.learning.training.checkpoints import make_folder
 from quorum.learning.training.monitoring import hardware_usage
-from quorum.learning.training.saved_models import ModelStore
+from quorum.learning.training.saved_models import RECORD, SavedRuns, read_raw_record, record_text
 from quorum.results.export.results_folder import run_name
 from quorum.results.prediction.nnunet_predictions import CubePredictions, WholeImagePredictions
 from quorum.results.prediction.prediction_files import (
@@ -137,8 +138,8 @@ def train_nnunet(
         crop_vox: Size of the crop around a click, along z, y, x. Whole images need none.
         nnunet: The block `train_nnunet`, with the reduced budget.
         prediction: The block `predict_samples`: clicks and flips.
-        saved_models: Folder that keeps each run's model and outputs. If one was trained on the same
-            samples with the same settings and code, it is used instead of training.
+        saved_models: The store's folder of models. If one was trained on the same samples
+            with the same settings and code, it is used instead of training.
         keep_models: As for train_model.
         threads: The number of threads.
 
@@ -184,14 +185,12 @@ def train_nnunet(
     )
     code = code_digest(Path(__file__), "quorum.learning.baselines.nnunet_job")
     key = key.replace(code=code)
-    files = NnunetFiles(out_predictions, out_record)
-    store = saved = None
-    if saved_models:
-        store = ModelStore(saved_models, experiment, run_name(fold, _SEED))
-        saved = find_nnunet(store, key, samples.channels, keep_models=keep_models)
-    if saved and saved.key.prediction == key.prediction:
-        saved.files.copy_to(files)
-        LOG.info("restored %s; to train anew, use --forcerun train_nnunet", saved.folder)
+    runs = saved_models and SavedRuns(Store(saved_models), experiment, run_name(fold, _SEED))
+    saved = runs and find_nnunet(runs, key, samples.channels, keep_models=keep_models)
+    if runs and saved and saved.key.prediction == key.prediction:
+        saved.restore(out_predictions, out_record)
+        save_nnunet(runs, out_predictions, out_record, saved.key, saved.results).keep_for(code)
+        LOG.info("restored %s; to train anew, use --forcerun train_nnunet", saved.entry.folder)
         return
 
     # Write the data set in nnU-Net's format. With a saved model, nnU-Net will only predict.
@@ -246,12 +245,13 @@ def train_nnunet(
     }
     if saved:
         key = saved.key.replace(prediction=key.prediction)
-        earlier = saved.files.read_record()
+        earlier = read_raw_record(saved.entry.folder / RECORD)
         record |= {name: earlier[name] for name in earlier.keys() & _COSTS_OF_TRAINING}
-    files.write_record(record | {"key": key.to_dict()})
-    if store:
-        save_nnunet(store, files, key, results_folder(job_folder)).keep_for(code)
-        store.end_forcing()
+    write_text(out_record, record_text(record | {"key": key.to_dict()}))
+    if runs:
+        results = results_folder(job_folder)
+        save_nnunet(runs, out_predictions, out_record, key, results).keep_for(code)
+        runs.store.set_forced(runs.job, False)
     shutil.rmtree(job_folder)
     log_counts("samples", came_in=len(chosen.score), went_out=len(chosen.score))
 

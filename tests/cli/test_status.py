@@ -16,7 +16,6 @@ from quorum.jobs.events import (
     JobEnded,
     JobsCounted,
     JobStarted,
-    JobTotal,
     RunEnded,
     RunStarted,
 )
@@ -100,18 +99,6 @@ def test_without_a_terminal_a_long_job_is_shown_once_a_minute(folder, monkeypatc
 def test_a_job_that_is_nearly_done_gives_no_time_for_the_run(folder):
     (folder / "train.log").write_text("step 89 of 90, about 5 s left\n")
     assert read(folder).progress_line() == "1 of 6 steps done"
-
-
-def test_jobs_that_are_done_still_count_if_a_checkpoint_leaves_nothing_to_do(tmp_path):
-    append(
-        tmp_path,
-        JobsCounted(num_jobs={"plan_shards": 1, "make_samples": 2, "all": 1}),
-        JobStarted(time_s=0, job_id=1, rule="plan_shards"),
-        JobEnded(job_id=1, state="done"),
-        JobTotal(num_jobs=0),
-    )
-    assert read(tmp_path).num_jobs == 1
-    assert read(tmp_path).unstarted_jobs().total() == 0
 
 
 @pytest.mark.parametrize("is_retry", [False, True])

@@ -187,7 +187,7 @@ def test_the_guide_to_runs_works(finished_clone):
     # The tiny run was plain Snakemake's, which records no progress for `quorum status`.
     shutil.rmtree(finished_clone / "results/write_report")
     assert quorum(finished_clone, "train").returncode == 0
-    reuse_annotations(finished_clone.parent / "quorum-results")
+    reuse_annotations(finished_clone, "../quorum-results")
     run_page(DOCS / "guides/manage-runs.md", finished_clone)
 
 

@@ -38,9 +38,7 @@ def assert_steps_accept_their_flags(commands: list[Command]) -> None:
 
 def parse_command(command: Command) -> dict[str, object]:
     """Return the arguments with which a command would call its step."""
-    # Before a checkpoint has run, Snakemake leaves out what depends on it.
-    flags = [flag.replace("<TBD>", "1") for flag in command.flags]
-    return parse_flags(step_of(command.rule), flags, program=command.rule)
+    return parse_flags(step_of(command.rule), command.flags, program=command.rule)
 
 
 def example_of(rule: str) -> str:

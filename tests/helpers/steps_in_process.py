@@ -22,7 +22,6 @@ from forked_snakemake import fork_snakemake
 from quorum.jobs.environment import JOB_VARIABLES
 
 REPORT_RULES = ("check_labels", "explain_predictions", "write_report")
-_MAX_CHECKPOINTS = 2
 # Such as `python scripts/train/split_patients.py --seed 0 > split_patients.log 2>&1`.
 _COMMAND = re.compile(r"python (\S*scripts/\S+\.py) (.*?) (?:> \S+ 2>&1|2>&1 \| tee \S+)$", re.M)
 
@@ -47,24 +46,10 @@ def planned_commands(dry_run: subprocess.CompletedProcess) -> list[Command]:
 
 def call_steps(flags: list[str], skipped_rules: tuple[str, ...]) -> None:
     """Call the steps that `quorum train` would run in the working directory."""
-    flags = [*flags, "--dry-run", "--printshellcmds"]
-    triggers = []
     os.environ.update(JOB_VARIABLES | dict(os.environ))
-    for _ in range(_MAX_CHECKPOINTS + 1):
-        dry_run = _plan([*flags, *triggers])
-        checkpoints = re.findall(r"^(?:local)?checkpoint (\w+):", dry_run.stdout, re.M)
-        for command in planned_commands(dry_run):
-            # An input that waits for a checkpoint is <TBD>.
-            is_ready = not any("<TBD>" in flag for flag in command.flags)
-            if is_ready and command.rule not in skipped_rules:
-                _call(command)
-            if command.rule in checkpoints:
-                break
-        else:
-            return
-        # Snakemake has no record of the steps that were called, so only the files' times count.
-        triggers = ["--rerun-triggers", "mtime"]
-    sys.exit("error: a checkpoint is planned again and again")
+    for command in planned_commands(_plan([*flags, "--dry-run", "--printshellcmds"])):
+        if command.rule not in skipped_rules:
+            _call(command)
 
 
 def _plan(flags: list[str]) -> subprocess.CompletedProcess:

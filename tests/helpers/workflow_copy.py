@@ -17,6 +17,7 @@ from quorum.config.experiment import experiment_paths
 from quorum.core.code_digest import import_closure, save_code_summaries
 from quorum.core.yaml_files import Block, load_yaml, merge
 from quorum.jobs.call import study_paths
+from quorum.jobs.results_folder import records_mark
 
 ROOT = Path(__file__).resolve().parents[2]
 STEPS_IN_PROCESS = ROOT / "tests/helpers/steps_in_process.py"
@@ -114,15 +115,18 @@ def _link_or_copy(source: str, destination: str):
     shutil.copy2(source, destination)
 
 
-def reuse_annotations(results: Path):
+def reuse_annotations(project: Path, folder: str | Path = "results"):
     """Give a study the tiny run's tables of all of LIDC-IDRI's annotations, if that has run.
 
     They take a sixth of a short study's time. Only for studies that read and group as by default.
     """
     run = made_before("tiny_run")
+    results = project / folder
     if run is None or results.exists():
         return
     # Each copy is newer than its inputs, so Snakemake keeps it.
+    with contextlib.chdir(project):
+        records_mark(Path(folder))
     for rule in ("list_series", "read_annotations", "group_annotations"):
         for folder in (rule, f"benchmarks/{rule}"):
             shutil.copytree(run / "results" / folder, results / folder, copy_function=shutil.copy)
@@ -222,7 +226,7 @@ def planned_jobs(result: subprocess.CompletedProcess) -> set[str]:
     jobs = set()
     rule = None
     for line in result.stdout.splitlines():
-        if line.startswith(("rule ", "checkpoint ", "localrule ", "localcheckpoint ")):
+        if line.startswith(("rule ", "localrule ")):
             rule = line.split()[1].rstrip(":")
             jobs.add(rule)
         elif line.startswith("    wildcards: "):

@@ -9,7 +9,7 @@ from workflow_copy import failed_logs, snakemake
 
 from quorum.core.files import write_text
 from quorum.core.output_folders import atomic_folder
-from quorum.jobs.edited_files import EDITED, keep_edits
+from quorum.jobs.edited_files import EDITED, keep_edits, report_edits
 
 DRAFT = Path("write_cards", "methods.md")
 
@@ -29,9 +29,19 @@ def test_each_version_of_an_edited_draft_is_copied_once(tmp_path, capsys):
     for text, offset_s in [("newer", 1), ("newer", 1), ("moved back", -60)]:
         draft.write_text(text)
         os.utime(draft, (0, outputs[draft] + offset_s))
-        keep_edits(tmp_path, outputs)
+        report_edits(keep_edits(tmp_path, outputs), were_remade=False)
     assert copies(tmp_path) == ["moved back", "newer"]
     assert capsys.readouterr().err.count(str(DRAFT)) == 2
+
+
+def test_without_records_only_what_differs_from_the_new_output_is_kept(tmp_path):
+    draft, table = tmp_path / DRAFT, tmp_path / "list_runs/runs.csv"
+    write_text(draft, "edited")
+    write_text(table, "as written")
+    made = keep_edits(tmp_path, {draft: None, table: None})
+    write_text(draft, "[Authors: approval]")
+    report_edits(made, were_remade=True)
+    assert copies(tmp_path) == ["edited"]
 
 
 def test_of_a_folder_only_the_corrected_and_added_files_are_copied(tmp_path):

@@ -278,16 +278,16 @@ def test_a_model_needs_permission_if_a_file_of_its_network_has_changed(job, capl
 @pytest.mark.parametrize("name", ["my_parts/choice.py", "my_loss.py", "encoder.pt"])
 def test_an_edit_during_a_workflow_stops_its_later_trainings(name, job, monkeypatch):
     runs = start_workflow()
-    flag = runs.expected_digests_flag(UNET)
+    flag = runs.code_flag(UNET)
     digests = json.loads(shlex.split(flag)[1])
     job(expected_digests=digests)
     edit(name)
-    assert runs.expected_digests_flag(UNET) == flag
+    assert runs.code_flag(UNET) == flag
     with pytest.raises(InputError, match="changed while the workflow was running"):
         job(seed=1, expected_digests=digests)
     # A cluster's job reads the Snakefile again.
     monkeypatch.setattr("quorum.core.saved_listings.IN_JOB.is_set", lambda: True)
-    assert start_workflow().expected_digests_flag(UNET) == flag
+    assert start_workflow().code_flag(UNET) == flag
 
 
 @pytest.mark.parametrize(("name", "reason"), [("my_loss.py", "code"), ("encoder.pt", "init_args")])

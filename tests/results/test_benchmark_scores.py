@@ -26,7 +26,7 @@ from summarize import (
 
 from quorum.cli.workflow import clean
 from quorum.core.output_folders import file_digests
-from quorum.jobs.results_folder import is_claimed, known_results
+from quorum.core.paths import is_claimed, known_results
 from quorum.results.papers.paper import find_paper
 
 

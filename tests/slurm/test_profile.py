@@ -29,7 +29,7 @@ def read_rules() -> dict[str, str]:
     paths = [*ROOT.glob("workflow/rules/**/*.smk"), *ROOT.glob("workflow/extensions/*/rules.smk")]
     text = "\n".join(path.read_text() for path in paths)
     # After the text before the first rule, names and bodies alternate.
-    start_of_rule = r"^(?:rule|checkpoint|use rule \w+ as) (\w+)(?: with)?:"
+    start_of_rule = r"^(?:rule|use rule \w+ as) (\w+)(?: with)?:"
     blocks = re.split(start_of_rule, text, flags=re.M)[1:]
     return dict(zip(blocks[::2], blocks[1::2], strict=True))
 

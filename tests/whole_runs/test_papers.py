@@ -19,7 +19,7 @@ def test_the_classifiers_learn_and_the_figures_are_those_in_the_guide(project):
         project / "workflow/extensions/lidc_papers/config/papers/hancock2016.yaml",
         {"protocol": {"num_splits": NUM_SPLITS}},
     )
-    reuse_annotations(project / "results")
+    reuse_annotations(project)
     run = snakemake(project, "--cores", "2", "reproduce_papers")
     assert run.returncode == 0, run.stdout + failed_logs(project)
 

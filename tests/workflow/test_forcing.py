@@ -6,9 +6,9 @@ import sys
 
 import pytest
 from substitute_steps import rules_run, substitute_steps
-from workflow_copy import environment_of, failed_logs, planned_jobs, snakemake
+from workflow_copy import environment_of, failed_logs, planned_jobs, quorum, snakemake
 
-from quorum.learning.training.saved_models import SAVED_MODELS, ModelStore
+from quorum.core.store import SAVED_MODELS, Store
 
 pytestmark = pytest.mark.slow
 
@@ -31,11 +31,10 @@ def run(project, *flags) -> None:
 
 def forced_folds(project) -> list[int]:
     """Return the folds that would train although a saved model is equal, and forget them."""
-    root = project / "results" / SAVED_MODELS
-    stores = {fold: ModelStore(root, "unet", f"fold{fold}_seed0") for fold in (0, 1)}
-    folds = [fold for fold, store in stores.items() if store.is_forced]
-    for store in stores.values():
-        store.end_forcing()
+    store = Store(project / "results" / SAVED_MODELS)
+    folds = [fold for fold in (0, 1) if store.is_forced(f"unet/fold{fold}_seed0")]
+    for fold in folds:
+        store.set_forced(f"unet/fold{fold}_seed0", False)
     return folds
 
 
@@ -60,32 +59,35 @@ def test_after_an_interruption_only_the_trainings_that_had_begun_stay_forced(tra
     assert forced_folds(trained) == [1]
 
 
-def test_results_without_their_records_need_touching_once(trained):
-    shutil.rmtree(trained / ".snakemake")
-    # With a target, the other results would stay without records.
-    for flags in (["-n"], [MODELS[0], "--cores", "1", "--touch", "--forceall"]):
-        refused = snakemake(trained, *flags, *STUDY)
-        assert refused.returncode
-        assert "--touch --forceall" in refused.stdout
-
-    run(trained, "--touch", "--forceall")
-    run(trained, *MODELS)
-    assert rules_run(trained) == []
-    assert forced_folds(trained) == []
-    changed = snakemake(trained, *MODELS, "-n", *STUDY, "train_model={max_steps: 7}")
-    assert planned_jobs(changed) == {"plan_experiment:unet", "train_model:unet"}
-
-
-def test_touching_doesnt_freeze_an_experiment_that_wasnt_part_of_that_call(trained):
+def test_no_result_is_trusted_without_its_record(trained):
     other = "results/train_model/segresnet/fold0_seed0/model.pt"
     run(trained, other)
     shutil.rmtree(trained / ".snakemake")
-    run(trained, "--touch", "--forceall")
+    run(trained, *MODELS)
+    assert {"list_series", "plan_experiment", "train_model"} <= set(rules_run(trained))
+    assert forced_folds(trained) == []
 
-    plan = snakemake(trained, other, MODELS[0], "-n", *STUDY)
+    # That holds too for an experiment that wasn't part of that call.
+    plan = snakemake(trained, other, *MODELS, "-n", *STUDY)
     assert planned_jobs(plan) == {"plan_experiment:segresnet", "train_model:segresnet"}
-    run(trained, other)
-    assert planned_jobs(snakemake(trained, other, "-n", *STUDY)) == set()
+
+
+def test_records_of_another_folder_at_the_same_path_are_not_trusted(trained):
+    first = (trained / "results").rename(trained / "first")
+    run(trained, *MODELS)
+    shutil.rmtree(trained / "results")
+    first.rename(trained / "results")
+    assert "train_model:unet" in planned_jobs(snakemake(trained, *MODELS, "-n", *STUDY))
+
+
+def test_a_rule_to_stop_at_stands_for_its_variants_too(project):
+    def plan(*flags):
+        return planned_jobs(
+            quorum(project, "train", "-n", *flags, "--config", "experiments=[ball]")
+        )
+
+    assert "fit_baseline:ball" in plan("--until", "train_model")
+    assert "predict_baseline:ball" not in plan("--omit-from", "train_model")
 
 
 @pytest.mark.parametrize(("flags", "is_kept"), [((), False), (("--notemp",), True)])

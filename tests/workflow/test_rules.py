@@ -17,7 +17,7 @@ RULE_FILES = [*ROOT.glob("workflow/rules/**/*.smk"), *ROOT.glob("workflow/extens
 RULES = {
     name
     for path in RULE_FILES
-    for name in re.findall(r"^(?:rule|checkpoint) (\w+):", path.read_text(), re.MULTILINE)
+    for name in re.findall(r"^rule (\w+):", path.read_text(), re.MULTILINE)
 }
 # What the default run doesn't make, so that each rule is requested once.
 OTHER_TARGETS = [
@@ -112,17 +112,22 @@ def test_every_rule_has_a_script_and_the_scripts_folder_has_no_others():
 
 @pytest.mark.parametrize("path", RULE_FILES, ids=lambda path: f"{path.parent.name}/{path.name}")
 def test_a_rule_runs_and_digests_the_script_of_its_own_name(path):
-    for name, body in re.findall(
-        r"^(?:rule|checkpoint) (\w+):\n((?: .*\n)+)", path.read_text(), re.M
-    ):
+    for name, body in re.findall(r"^rule (\w+):\n((?: .*\n)+)", path.read_text(), re.M):
         (script,) = re.findall(r"\{params.scripts:q\}/(\S+)", body)
         assert SCRIPTS[name].match(f"scripts/{script}")
-        assert set(re.findall(r'(?:step_code|code_unless_streamed)\("(\w+)"', body)) <= {name}
+        assert set(re.findall(r'step_code\("(\w+)"', body)) <= {name}
+
+
+def test_every_job_is_repeated_if_snakemakes_records_are_lost():
+    """Each rule that needs no other rule has the input `RECORDS`."""
+    for name in ("config", "lidc", "lung_tumours", "medmnist_xray"):
+        for job in re.split(r"^(?:local)?rule ", shared_dry_run(name).stdout, flags=re.M)[1:]:
+            assert re.search(r"^    input: .*(results/|\.snakemake/results_)", job, re.M), job
 
 
 def test_the_stages_have_the_rules_of_the_three_main_studies_and_no_others():
     stages = "".join(path.read_text() for path in ROOT.glob("workflow/rules/*.smk"))
-    declared = re.findall(r"^(?:rule|checkpoint|use rule \w+ as) (\w+)", stages, re.MULTILINE)
+    declared = re.findall(r"^(?:rule|use rule \w+ as) (\w+)", stages, re.MULTILINE)
     jobs = [
         job for name in ("config", "nodules", "lidc") for job in planned_jobs(shared_dry_run(name))
     ]

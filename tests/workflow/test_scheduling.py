@@ -74,7 +74,7 @@ def test_every_bundled_profile_has_the_defaults_scheduler_and_triggers(root):
             assert load_yaml(path)[key] == default[key], path
 
 
-def test_an_edited_command_or_script_repeats_its_rule_but_no_download(project):
+def test_an_edited_command_or_script_repeats_its_rule(project):
     targets = [*shards(1), "results/split_patients/splits.csv"]
     flags = [*targets, "--cores", "2", *STREAMED, "plan_shards={num_shards: 1}"]
     succeed(snakemake(project, *flags), project)
@@ -82,8 +82,6 @@ def test_an_edited_command_or_script_repeats_its_rule_but_no_download(project):
 
     rules = project / "workflow" / "rules"
     edit(rules / "train.smk", '" --out-assignments ', '" --edited --out-assignments ')
-    for script in ("download/download_images", "download/check_images", "samples/make_samples"):
-        edit(project / f"scripts/{script}.py", "0.03", "0.02")
     succeed(snakemake(project, *flags), project)
     assert rules_run(project) == ["split_patients"]
 

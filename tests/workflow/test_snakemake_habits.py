@@ -109,10 +109,6 @@ def test_a_users_snakemake_plans_the_studies_and_says_what_jobs_lack(project, ow
     assert re.fullmatch("error: .*--sdm conda.*pip install.*", last_line)
     assert not (project / "results").exists()
 
-    trial = "from quorum.jobs.snakemake_internals import *; print(keeps_finished_jobs())"
-    python = own_snakemake.with_name("python")
-    assert call(project, python, "-c", trial, PYTHONPATH="scripts").stdout == "True\n"
-
 
 @pytest.mark.release
 def test_the_first_study_runs_in_the_environment_that_conda_builds(

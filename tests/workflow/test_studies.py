@@ -131,7 +131,7 @@ def test_samples_are_made_outside_the_clone_without_an_activated_environment(pro
     (tmp_path / "scratch").symlink_to(tmp_path / "disk")
     (tmp_path / "disk").mkdir()
     results = tmp_path / "scratch" / "results"
-    reuse_annotations(results)
+    reuse_annotations(project, results)
     settings = ("select_nodules={num_patients: 1}", "plan_shards={num_shards: 1}")
     flags = ("--cores", "2", "--config", f"pathvars={{results: {results}}}", *settings)
     result = snakemake(project, "samples", *flags, PATH=os.defpath)
@@ -153,7 +153,7 @@ def test_the_ensemble_of_a_studys_runs_is_scored_on_the_test_set_and_on_no_other
     }
     change(config, QUICK | changes)
     results = project / "results"
-    reuse_annotations(results)
+    reuse_annotations(project)
     call_steps(project, with_report=True)
 
     splits = read_table(results / "split_patients/splits.csv", "splits")

@@ -13,6 +13,7 @@ from script_files import script_files
 from workflow_copy import failed_logs, planned_jobs, tiny
 
 from quorum.core.output_folders import MANIFEST_NAME
+from quorum.core.store import SAVED_SHARDS, Store
 from quorum.jobs.console import outcome_lines
 from quorum.jobs.params import step_code
 from quorum.learning.training.model_files import load_model
@@ -34,9 +35,9 @@ AFTER_TRAINING = AFTER_PREDICTIONS | {"list_runs"}
 
 
 def results_of(folder: Path) -> list[Path]:
-    """Return the files of a results folder, except logs, benchmarks and copies of models."""
+    """Return the files of a results folder, except logs, benchmarks and the store."""
     results = folder / "results"
-    others = ("logs", "benchmarks", "saved_models")
+    others = ("logs", "benchmarks", "saved_models", "saved_shards")
     return [
         path
         for path in sorted(results.rglob("*"))
@@ -254,7 +255,7 @@ def test_a_changed_key_reruns_the_rules_of_its_block_and_what_follows(tiny_run, 
 
 
 @pytest.mark.slow
-def test_a_changed_cohort_reruns_only_the_shards_whose_nodules_changed(tiny_copy):
+def test_a_changed_cohort_remakes_only_the_shards_whose_nodules_changed(tiny_copy):
     results = tiny_copy / "results"
     patients_by_shard = {
         shard: pd.read_parquet(results / "plan_shards" / f"{shard}.parquet")["patient_id"]
@@ -268,14 +269,14 @@ def test_a_changed_cohort_reruns_only_the_shards_whose_nodules_changed(tiny_copy
     dropped = patients_by_shard[changed].iloc[0]
     assert dropped not in set(patients_by_shard[kept])
     patients = sorted(set(pd.concat(patients_by_shard.values())) - {dropped})
-    before = {shard: (results / "make_samples" / f"{shard}.h5").stat() for shard in SHARDS}
     targets = [f"results/make_samples/{shard}.h5" for shard in SHARDS]
     setting = f"select_nodules={{num_patients: null, patients: [{', '.join(patients)}]}}"
     result = tiny(tiny_copy, *targets, "--config", setting)
     assert result.returncode == 0, result.stdout[-4000:]
-    after = {shard: (results / "make_samples" / f"{shard}.h5").stat() for shard in SHARDS}
-    assert after[kept].st_mtime_ns == before[kept].st_mtime_ns
-    assert after[changed].st_mtime_ns > before[changed].st_mtime_ns
+    logs = {shard: (results / f"logs/make_samples/{shard}.log").read_text() for shard in SHARDS}
+    assert "restored" in logs[kept]
+    assert "restored" not in logs[changed]
+    assert len(Store(results / SAVED_SHARDS).own()) == len(SHARDS)
     again = tiny(tiny_copy, "-n", *targets, "--config", setting)
     assert planned_jobs(again) == set()
 

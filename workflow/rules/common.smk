@@ -4,7 +4,7 @@ from quorum.config.sweeps import EXPERIMENT_NAME
 from quorum.core.errors import one_line_errors
 from quorum.core.paths import PROJECT, THEME
 from quorum.jobs.gpus import count_gpus
-from quorum.jobs.hooks import load_site
+from quorum.jobs.hooks import load_site, records_input
 from quorum.jobs.inputs.data import DataInputs
 from quorum.jobs.inputs.label_checks import LabelCheckInputs
 from quorum.jobs.inputs.paths import config_file, one_of, optional_path
@@ -20,15 +20,15 @@ from quorum.jobs.params import (
     scripts_beside,
     share_among,
     step_code,
+    untracked,
     untracked_flags,
 )
-from quorum.jobs.snakemake_internals import untracked
 from quorum.learning.planning.costs import expected_voxels
 from quorum.results.report.folders import REPORT_TEMPLATES
 
 CONFIG = STUDY.config
 SITE = load_site(workflow)
-DATA = DataInputs(STUDY, checkpoints)
+DATA = DataInputs(STUDY)
 RUNS = RunInputs(STUDY)
 CHECK = LabelCheckInputs(STUDY)
 ROUNDS = RoundInputs(STUDY, RUNS)
@@ -42,6 +42,13 @@ SCRIPTS = scripts_beside(PROJECT / "Snakefile")
 
 # Snakemake fills in <results> in inputs and outputs by itself. In params, this does.
 resolve = CONFIG.pathvars.resolve
+
+# An input of each rule that needs no other rule. It repeats all jobs if .snakemake was deleted.
+RECORDS = records_input(workflow, STUDY)
+
+# Any job may be repeated: the expensive ones first ask the store (scripts/quorum/core/store.py).
+SAVED_SHARDS = resolve("<results>/saved_shards")
+SAVED_MODELS = resolve("<results>/saved_models")
 
 # ---- The data set ----
 
@@ -94,9 +101,6 @@ else:
 EXPERIMENTS = RUNS.experiments
 BASELINES = [name for name in EXPERIMENTS if RUNS.settings_of(name).method != "network"]
 FINAL_MODELS = STUDY.final_models()
-SAVING_FLAGS = untracked_flags(
-    saved_models=resolve("<results>/saved_models"), keep_models=CONFIG.keep_models
-)
 ACCESS_LOG = resolve("<results>/freeze_plan/test_set_accesses")
 
 # The inputs of write_report. An extension's rules add their own.

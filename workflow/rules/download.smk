@@ -2,13 +2,12 @@
 
 
 rule download_images:
-    """Download and verify one shard of series."""
+    """Download and verify one shard of series, unless the store has the shard that they become."""
     input:
-        DATA.wait_for_shard_lists,
         assignment="<results>/plan_shards/{shard}.parquet",
-        # A new index or estimate of disk space is no reason to download a shard again, nor is new code.
-        series=ancient(SERIES_INDEX),
-        shards=ancient("<results>/plan_shards/shards.csv"),
+        description=rules.list_samples.output.description,
+        series=SERIES_INDEX,
+        shards=rules.plan_shards.output.summary,
     output:
         files="<results>/download_images/{shard}.csv",
         manifest="<results>/download_images/{shard}.manifest.csv",
@@ -25,9 +24,7 @@ rule download_images:
         # A shard is 4 GB, so 240 minutes allow for 0.3 MB/s.
         mem_mb=per_attempt(1000),
         runtime=SITE.runtime(240),
-        # A shard's images stay on disk until its samples are made. Linking one shard's samples to the
-        # next shard's images by a file would download that shard again whenever they are
-        # remade, and `ancient` would hide missing files.
+        # A shard's images stay on disk until its samples are made.
         image_share=IMAGE_SHARE,
         # Limits concurrent downloads even when the images are kept.
         download_share=SHARD_SHARE,
@@ -36,17 +33,18 @@ rule download_images:
         files=file_flags,
         settings=as_flags(
             source="tcia" if SOURCE.kind == "tcia" else "idc",
-            partial=resolve("<results>/.partial"),
-        ),
-        server=untracked_flags(
             endpoint=SOURCE.endpoint,
+            partial=resolve("<results>/.partial"),
             concurrent_shards=STUDY.shards_on_disk,
             disk_budget_gb=SOURCE.disk_budget_gb,
             is_kept=SOURCE.keep_dicom,
+            saved_shards=SAVED_SHARDS,
+            checks=CONFIG.check_images,
+            samples=CONFIG.make_samples,
         ),
     shell:
-        "python {params.scripts:q}/download/download_images.py {params.files} {params.server}"
-        " {params.settings} 2>&1 | tee {log:q}"
+        "python {params.scripts:q}/download/download_images.py {params.files} {params.settings}"
+        " 2>&1 | tee {log:q}"
 
 
 rule download_cubes:
@@ -78,7 +76,6 @@ rule download_cubes:
 rule simulate_images:
     """Simulate one shard of phantom DICOM series from the real readers' contours."""
     input:
-        DATA.wait_for_shard_lists,
         assignment="<results>/plan_shards/{shard}.parquet",
         series=rules.list_series.output.series,
         slices=rules.list_series.output.slices,
@@ -110,14 +107,11 @@ rule simulate_images:
 rule check_images:
     """Check the geometry and completeness of one shard's series: accept, repair or exclude them."""
     input:
-        DATA.wait_for_shard_lists,
-        IMAGE_FOLDER,
+        folder=IMAGE_FOLDER,
         assignment="<results>/plan_shards/{shard}.parquet",
         files=f"{IMAGE_FOLDER}.csv" if IMAGE_FOLDER else "<results>/find_images/files.csv",
-        series=DATA.ancient_if_streamed(SERIES_INDEX),
-        slices=branch(
-            COLLECTION, otherwise=DATA.ancient_if_streamed("<results>/list_series/slices.parquet")
-        ),
+        series=SERIES_INDEX,
+        slices=branch(COLLECTION, otherwise="<results>/list_series/slices.parquet"),
     output:
         issues="<results>/check_images/{shard}.csv",
         slices="<results>/check_images/{shard}.parquet",
@@ -138,8 +132,8 @@ rule check_images:
     params:
         scripts=SCRIPTS,
         files=file_flags,
-        code=DATA.code_unless_streamed("check_images"),
-        settings=as_flags(**CONFIG.check_images.non_defaults(), root=ROOT),
+        code=step_code("check_images"),
+        settings=as_flags(CONFIG.check_images, root=ROOT),
     shell:
         "python {params.scripts:q}/download/check_images.py {params.files} {params.settings}"
         " > {log:q} 2>&1"

@@ -64,6 +64,7 @@ ruleorder: predict_baseline > predict_samples
 rule freeze_plan:
     """Store the analysis plan and its digest before anything is predicted on the test set."""
     input:
+        RECORDS,
         analysis_plan=config_file("config/analysis_plan.yaml"),
     output:
         plan="<results>/freeze_plan/plan.json",

@@ -4,6 +4,8 @@ from quorum.data.samples.expected_size import stored_mb
 
 rule list_series:
     """List the annotated CT series with size, licence and location in the public bucket."""
+    input:
+        RECORDS,
     output:
         series="<results>/list_series/series.csv",
         slices="<results>/list_series/slices.parquet",
@@ -202,6 +204,7 @@ READS_NO_IMAGES = COLLECTION or (CONFIG.make_samples.shape_vox and SOURCE.kind !
 rule list_samples:
     """List the samples of the data set, with all that is needed to make them."""
     input:
+        RECORDS,
         DATA.folders_of_other_studies,
         tables=[*LISTING_TABLES, *branch(COLLECTION, [SERIES_INDEX])],
     output:
@@ -242,21 +245,17 @@ rule list_samples:
         " {params.settings} > {log:q} 2>&1"
 
 
-SHARD_LISTS = DATA.all_shards("<results>/plan_shards/{shard}.parquet")
-# plan_shards keeps the lists that haven't changed. Snakemake can only update files on a local disk.
-if not workflow.storage_settings.default_storage_provider:
-    SHARD_LISTS = [update(path) for path in SHARD_LISTS]
 # The samples stay when their images are deleted, so a download's budget has to hold them too.
 SAMPLE_MB = stored_mb(SOURCE, SAMPLE_VOXELS) if SERIES_RULE else 0
 
 
-checkpoint plan_shards:
+rule plan_shards:
     """Assign samples to shards, by patient, and estimate disk space."""
     input:
         samples=rules.list_samples.output.samples,
         series=branch(SERIES_RULE, SERIES_INDEX),
     output:
-        shards=SHARD_LISTS,
+        shards=DATA.all_shards("<results>/plan_shards/{shard}.parquet"),
         summary="<results>/plan_shards/shards.csv",
     log:
         "<logs>/plan_shards/plan_shards.log",

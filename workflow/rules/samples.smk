@@ -4,12 +4,10 @@
 rule make_samples:
     """Resample one shard's images and masks, cut any cubes, and write them as HDF5."""
     input:
-        DATA.wait_for_shard_lists,
-        DATA.folders_of_other_studies,
-        branch(SOURCE.downloaded_files, f"<results>/{SOURCE.downloaded_files}"),
         folder=IMAGE_FOLDER,
+        sources=DATA.other_folders,
         assignment="<results>/plan_shards/{shard}.parquet",
-        description=DATA.ancient_if_streamed("<results>/list_samples/description.json"),
+        description=rules.list_samples.output.description,
         issues=branch(SERIES_RULE, rules.check_images.output.issues),
         slices=branch(SERIES_RULE, rules.check_images.output.slices),
     output:
@@ -34,10 +32,8 @@ rule make_samples:
     params:
         scripts=SCRIPTS,
         files=file_flags,
-        code=DATA.code_unless_streamed("make_samples", SOURCE_MODULE),
-        settings=as_flags(**CONFIG.make_samples.non_defaults(), root=ROOT),
-        # A streamed shard ignores a newer description, but must follow the planned voxel size.
-        num_voxels=round(SAMPLE_VOXELS) if SOURCE.is_streamed else None,
+        code=step_code("make_samples", SOURCE_MODULE),
+        settings=as_flags(CONFIG.make_samples, root=ROOT, saved_shards=SAVED_SHARDS),
     shell:
         "python {params.scripts:q}/samples/make_samples.py {params.files} {params.settings}"
         " > {log:q} 2>&1"

@@ -40,7 +40,7 @@ rule split_patients:
 rule plan_experiment:
     """Write an experiment's full settings: the train_model block with the experiment's changes."""
     input:
-        RUNS.unrecorded_mark,
+        RECORDS,
         fingerprint=RUNS.fingerprint,
         recipe=RUNS.plan_of_recipe,
         shards=branch(RUNS.has_transforms, SHARD_FILES),
@@ -66,7 +66,7 @@ rule plan_experiment:
 
 
 rule train_model:
-    """Train one run, or restore it from saved_models, with its history and provenance."""
+    """Train one run, or restore it from the store, with its history and provenance."""
     input:
         rules.accept_samples.output.accepted,
         experiment=rules.plan_experiment.output.experiment,
@@ -103,23 +103,18 @@ rule train_model:
     params:
         scripts=SCRIPTS,
         files=file_flags,
-        code=step_code("train_model"),
-        weights=RUNS.local_weights_digest,
-        plugins=RUNS.plugins_code,
-        expected_digests=untracked(RUNS.expected_digests_flag),
-        absence=untracked(RUNS.absence_flag),
-        patients=untracked_flags(has_new_patients=CONFIG.has_new_patients),
+        code=RUNS.code_flag,
         python=python,
         hardware=hardware_flags,
         checkpoints=resolve("<results>/.checkpoints/{experiment}/fold{fold}_seed{seed}"),
-        saving=SAVING_FLAGS,
-        settings=as_flags(num_folds=CONFIG.split_patients.num_folds),
+        store=SAVED_MODELS,
+        settings=RUNS.training_flags,
     # Only Python gets the SIGTERM: it writes a checkpoint, and tee keeps logging until it exits.
     shell:
         "trap '' TERM; {params.python} {params.scripts:q}/train/train_model.py {params.files}"
-        " --checkpoints {params.checkpoints:q} {params.saving} {params.expected_digests}"
+        " --checkpoints {params.checkpoints:q} --saved-models {params.store:q} {params.code}"
         " --fold {wildcards.fold} --seed {wildcards.seed} {params.hardware}"
-        " {params.absence} {params.patients} {params.settings} 2>&1 | tee {log:q}"
+        " {params.settings} 2>&1 | tee {log:q}"
 
 
 # Baselines need no GPU. With rules of their own, they don't get what a profile sets for networks.

@@ -1,9 +1,7 @@
 """The subcommands that start and watch the workflow: train, plan, status and clean."""
 
-import contextlib
 import socket
 import sys
-import time
 from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path
@@ -15,17 +13,17 @@ from quorum.core import advice
 from quorum.core.errors import InputError
 from quorum.core.files import remove
 from quorum.core.logs import LOG
+from quorum.core.paths import known_results
+from quorum.core.store import SAVED_MODELS, SAVED_SHARDS, Store
 from quorum.core.terminal import say
 from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.display import failed_job_lines
 from quorum.jobs.events import RUNS_FOLDER
 from quorum.jobs.launch import run_workflow
 from quorum.jobs.locks import active_runs, require_idle
-from quorum.jobs.results_folder import known_results
 from quorum.jobs.slurm import QueuedJob, read_queue
 from quorum.jobs.status import RunStatus
-from quorum.learning.training.records import load_record
-from quorum.learning.training.saved_models import SAVED_MODELS, SavedModel, list_earlier
+from quorum.jobs.stored_results import earlier_entries, store_lines
 
 _LEFTOVER_PATTERNS = (".checkpoints", ".partial", ".verified", ".*.[0-9]*.tmp*")
 _METADATA_SUFFIX = "-metadata.json"
@@ -89,8 +87,8 @@ def plan(
 def status(*, folder: Path = Path()) -> None:
     """Show the running, waiting and failed jobs of the active runs, and the time left.
 
-    If none is active, it shows the last one. It also lists the earlier models that runs have
-    replaced. It works from any machine that sees the folder.
+    If none is active, it shows the last one. It also shows each study's stored models and shards,
+    and the models that runs have replaced. It works from any machine that sees the folder.
 
     Args:
         folder: The run's working directory.
@@ -98,35 +96,36 @@ def status(*, folder: Path = Path()) -> None:
     Raises:
         InputError: If no run was started there.
     """
-    earlier = [line for results in known_results(folder) for line in _earlier_model_lines(results)]
+    stored = [line for results in known_results(folder) for line in store_lines(results)]
     try:
         progress = _progress_lines(folder)
     except InputError as error:
-        if not earlier:
+        if not stored:
             raise
         progress = [error.what]
-    say(*earlier, *progress)
+    say(*stored, *progress)
 
 
-def clean(*, results: Path = Path("results"), earlier_models: bool = False) -> None:
+def clean(
+    *, results: Path = Path("results"), earlier_models: bool = False, earlier_shards: bool = False
+) -> None:
     """Remove checkpoints, partial downloads and temporary files. Outputs and models stay.
 
     Args:
         results: The results folder.
         earlier_models: Also delete the earlier models that `quorum status` lists, of all studies in
             that folder, except each run's newest model. This can't be undone.
+        earlier_shards: Likewise for the downloaded shards of earlier settings.
 
     Raises:
         InputError: If a run or one of its jobs is active in the working directory.
     """
     require_idle(Path())
-    for root in sorted(results.rglob(SAVED_MODELS)) if earlier_models else ():
-        for model in list_earlier(root):
-            if model.is_latest:
-                LOG.info("keeping %s, the newest model of its run", model.folder)
-                continue
-            LOG.info("removing %s", model.folder)
-            model.delete()
+    for name, is_asked in {SAVED_MODELS: earlier_models, SAVED_SHARDS: earlier_shards}.items():
+        for root in sorted(results.rglob(name)) if is_asked else ():
+            for entry in earlier_entries(Store(root)):
+                LOG.info("removing %s", entry.folder)
+                entry.delete()
     leftovers = find_leftovers(results)
     for path in leftovers:
         LOG.info("removing %s", path)
@@ -198,23 +197,3 @@ def _progress_lines(folder: Path) -> list[str]:
     if any(run.uses_cluster and not run.has_ended for run in runs):
         lines += cluster_lines(folder, read_queue())
     return "\n".join(lines).split("\n")
-
-
-def _earlier_model_lines(results: Path) -> list[str]:
-    """Return the folder of each earlier ensemble, with its runs, and what has changed since."""
-    ensembles: dict[Path, list[SavedModel]] = {}
-    for model in list_earlier(results / SAVED_MODELS):
-        ensembles.setdefault(model.folder.parent, []).append(model)
-    lines = ["earlier models, for quorum predict --models:"] if ensembles else []
-    for folder, models in ensembles.items():
-        newest = models[0]
-        saved = time.strftime("%Y-%m-%d %H:%M", time.localtime(newest.files.model.stat().st_mtime))
-        runs = ", ".join(sorted(model.folder.name for model in models))
-        lines.append(f"  {folder}  (saved {saved}: {runs})")
-        # The run may have no model at present.
-        with contextlib.suppress(InputError):
-            earlier = load_record(newest.files.record).key
-            current = load_record(newest.outputs.record).key
-            if earlier and current and (changes := earlier.describe_changes(current)):
-                lines.append(f"    {changes}")
-    return lines

@@ -1,6 +1,7 @@
 """Where Quorum's own files are: in a clone of the repository, or inside the installed package."""
 
 import glob
+import os
 from pathlib import Path
 
 PACKAGE = Path(__file__).resolve().parents[1]
@@ -20,6 +21,8 @@ THEME = WORKFLOW / "theme"
 
 STUDIES = Path("results", "studies")
 """In the working directory: by default, each study has its results in a folder of this one."""
+RESULTS_MARKER = "source.json"
+"""The file by which a run claims a results folder."""
 
 
 def find_config_file(path: str) -> Path:
@@ -46,3 +49,19 @@ def portable_path(path: Path, directory: Path = Path()) -> str:
 def results_folders() -> list[Path]:
     """Return the folders in which the working directory's studies usually have their results."""
     return [STUDIES.parent, *STUDIES.parent.glob("*/"), *STUDIES.glob("*/")]
+
+
+def is_claimed(folder: Path) -> bool:
+    """Return whether a run has used a folder. A new clone's `results` only holds `published`."""
+    return os.path.isfile(folder / RESULTS_MARKER)
+
+
+def known_results(folder: Path) -> list[Path]:
+    """Return the results folders in a working directory's `results`, and others that it used."""
+    # See `quorum.jobs.results_folder.records_mark`.
+    marks = [path for path in folder.glob(".snakemake/results_*") if os.access(path, os.R_OK)]
+    noted = [path.read_text(encoding="utf-8").rpartition("\n")[2] for path in marks]
+    usual = [folder / "results", *folder.glob("results/*"), *(folder / STUDIES).glob("*")]
+    paths = [*(folder / name for name in noted), *usual]
+    distinct = {path.resolve(): path for path in paths if is_claimed(path)}
+    return sorted(distinct.values())

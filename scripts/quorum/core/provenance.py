@@ -1,6 +1,5 @@
 """Provenance: which code, settings and inputs made an output."""
 
-import contextlib
 import dataclasses
 import functools
 import importlib.metadata
@@ -8,7 +7,7 @@ import inspect
 import json
 import os
 import platform
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from contextvars import ContextVar
 from dataclasses import dataclass
 from pathlib import Path
@@ -102,16 +101,6 @@ def record_plugin(module: str) -> None:
     """Add the code of a plugin that the running step loads by name to its provenance."""
     if call := _running_step.get():
         _running_step.set(dataclasses.replace(call, plugins=(*call.plugins, module)))
-
-
-@contextlib.contextmanager
-def without_provenance() -> Iterator[None]:
-    """Write outputs without provenance in a block, so that equal content gives equal bytes."""
-    token = _running_step.set(None)
-    try:
-        yield
-    finally:
-        _running_step.reset(token)
 
 
 @functools.cache

@@ -51,6 +51,12 @@ _GRAPH_FLAGS = ("--dag", "--rulegraph", "--filegraph", "--d3dag")
 _DEPLOYMENT_KEYS = ("sdm", "software-deployment-method", "use-conda", "use-apptainer")
 # Snakemake drops a profile's whole block if the command line has the same flag.
 _MERGED_PROFILE_BLOCKS = ("set-resources", "default-resources", "set-threads", "groups")
+# These rules are derived from another only to get resources of their own.
+_RULE_VARIANTS = {
+    "train_model": ("fit_baseline", "fit_linear_probe"),
+    "predict_samples": ("predict_baseline",),
+    "run_paper": ("train_paper_network",),
+}
 
 
 @dataclass(frozen=True)
@@ -75,6 +81,7 @@ class SnakemakeCall:
         """
         flags = _with_joined(flags, "--config", alias="-C")
         flags = _with_joined(flags, "--configfile", alias="--configfiles")
+        flags = _with_rule_variants(flags)
         for folder in (Path(), cls(tuple(flags)).folder):
             _refuse_deployed_packages(folder)
         if data:
@@ -353,6 +360,16 @@ def _with_joined(flags: Sequence[str], flag: str, alias: str) -> list[str]:
             values.append(value)
         kept += [first, *rest]
     return _with_first_values(kept, flag, *values) if values else kept
+
+
+def _with_rule_variants(flags: Sequence[str]) -> list[str]:
+    """Return the flags with the `_RULE_VARIANTS` of the rules after `--until` and `--omit-from`."""
+    completed = []
+    for first, *values in _split_before_flags(flags):
+        completed += [first, *values]
+        if first in ("--until", "-U", "--omit-from", "-O"):
+            completed += [variant for rule in values for variant in _RULE_VARIANTS.get(rule, ())]
+    return completed
 
 
 def _with_first_values(flags: list[str], flag: str, *values: str) -> list[str]:

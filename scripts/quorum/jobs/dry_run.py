@@ -17,7 +17,7 @@ class DryRunError(Exception):
 
 @dataclass(frozen=True)
 class PlannedJobs:
-    """The jobs of a run, as far as they are known before its checkpoints.
+    """The jobs of a run.
 
     Attributes:
         groups: The jobs that a cluster would run together. Most groups have one job.

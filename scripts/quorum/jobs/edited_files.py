@@ -5,6 +5,9 @@
 The Snakefile imports this module.
 """
 
+import contextlib
+import filecmp
+import os
 import shutil
 import sys
 import time
@@ -13,8 +16,8 @@ from pathlib import Path
 
 from quorum.core.files import atomic_file, copy_permissions, private_files, sha256_file
 from quorum.core.output_folders import find_users_files
+from quorum.core.paths import is_claimed, portable_path
 from quorum.core.terminal import say
-from quorum.jobs.results_folder import is_claimed
 
 EDITED = "edited"
 """The folder's name in a study's results."""
@@ -26,13 +29,16 @@ _TEXT_SUFFIXES = (".bib", ".csv", ".html", ".json", ".md", ".svg", ".tex", ".tsv
 _TIME_RESOLUTION_S = 2
 
 
-def keep_edits(results: Path, outputs: Mapping[Path, float | None]) -> None:
-    """Copy the edited files among some outputs into a study's folder `EDITED`, and say so.
+def keep_edits(results: Path, outputs: Mapping[Path, float | None]) -> dict[Path, Path]:
+    """Copy the edited files among some outputs into a study's folder `EDITED`.
 
     Args:
         results: The study's folder. Outputs of other studies and workflows are left alone.
         outputs: Files and folders, each with the time that it had when its job ended [s since the
             epoch]. Without one, a text file counts as edited. A folder has its manifest instead.
+
+    Returns:
+        The new copies, by their originals.
 
     Raises:
         InputError: If the disk is full.
@@ -45,14 +51,30 @@ def keep_edits(results: Path, outputs: Mapping[Path, float | None]) -> None:
         for file in _find_edited(output.absolute(), written_s)
     ]
     copies = {file: _path_of_copy(file, results) for file in edited}
-    new = [file for file in edited if not copies[file].exists()]
-    for file in new:
-        _copy(file, copies[file])
-    if new:
-        others = f" and {len(new) - 1} more files" if len(new) > 1 else ""
+    new = {file: copy for file, copy in copies.items() if not copy.exists()}
+    for file, copy in new.items():
+        _copy(file, copy)
+    return new
+
+
+def report_edits(copies: Mapping[Path, Path], *, were_remade: bool) -> None:
+    """Say which copies of `keep_edits` stay: not those that a job has written again the same.
+
+    So lost records or dates, which make every table look edited, leave few copies behind.
+    """
+    kept = []
+    for file, copy in copies.items():
+        if were_remade and file.is_file() and filecmp.cmp(file, copy, shallow=False):
+            copy.unlink()
+            with contextlib.suppress(OSError):
+                os.removedirs(copy.parent)
+        else:
+            kept.append(file)
+    if kept:
+        others = f" and {len(kept) - 1} more files" if len(kept) > 1 else ""
         say(
-            f"{KEPT_EDITS} {new[0].relative_to(results)}{others}, which you may have edited or "
-            f"added, in {copies[new[0]].parent}",
+            f"{KEPT_EDITS} {portable_path(kept[0])}{others}, which you may have edited or added, "
+            f"in {portable_path(copies[kept[0]].parent)}",
             file=sys.stderr,
         )
 

@@ -22,7 +22,7 @@ class RunStarted(BaseModel):
 
 
 class JobsCounted(BaseModel):
-    """The number of jobs of each rule is known, as far as no checkpoint changes it."""
+    """The number of jobs of each rule is known."""
 
     kind: Literal["jobs_counted"] = "jobs_counted"
     num_jobs: dict[str, int]
@@ -57,13 +57,6 @@ class GroupStarted(BaseModel):
     num_jobs: int
 
 
-class JobTotal(BaseModel):
-    """The number of all jobs, which a checkpoint may have changed."""
-
-    kind: Literal["progress"] = "progress"
-    num_jobs: int
-
-
 class RunEnded(BaseModel):
     """Snakemake is exiting."""
 
@@ -71,7 +64,7 @@ class RunEnded(BaseModel):
 
 
 Event: TypeAlias = Annotated[
-    RunStarted | JobsCounted | JobStarted | JobEnded | GroupStarted | JobTotal | RunEnded,
+    RunStarted | JobsCounted | JobStarted | JobEnded | GroupStarted | RunEnded,
     Field(discriminator="kind"),
 ]
 EVENT: TypeAdapter[Event] = TypeAdapter(Event)

@@ -3,6 +3,7 @@
 Like all that the Snakefile imports, it needs only Snakemake's own dependencies and pandas.
 """
 
+import atexit
 import contextlib
 import functools
 import gc
@@ -12,11 +13,13 @@ import signal
 import sys
 import threading
 import time
+from collections.abc import Callable
 from pathlib import Path
 from types import FrameType
 from typing import TYPE_CHECKING
 
 import psutil
+from snakemake.io import local
 from snakemake.shell import shell
 
 from quorum.core.advice import DEPLOYED_BY
@@ -27,10 +30,11 @@ from quorum.core.terminal import say
 from quorum.core.user_code import allow_classes
 from quorum.core.yaml_files import Block
 from quorum.data.samples.project_key import require_key_of
+from quorum.data.samples.saved_shards import reset_shared_times
 from quorum.jobs.allocation_sizes import per_node_request
 from quorum.jobs.console import other_study_lines, outcome_lines
 from quorum.jobs.deployment import adopt_deployment
-from quorum.jobs.edited_files import keep_edits
+from quorum.jobs.edited_files import keep_edits, report_edits
 from quorum.jobs.environment import (
     CONDA_SHELL_PREFIX,
     check_extension_packages,
@@ -50,21 +54,12 @@ from quorum.jobs.precedence import (
     with_default_study,
 )
 from quorum.jobs.profiles import ClusterSite
-from quorum.jobs.repeats import folders_kept_after_edits, outdated_shard_warnings
-from quorum.jobs.results_folder import (
-    claim_results,
-    is_claimed,
-    mark_unrecorded_plans,
-    refuse_other_results,
-    require_history,
-)
+from quorum.jobs.results_folder import claim_results, records_mark, refuse_other_results
 from quorum.jobs.slurm import check_gpu_type, check_slurm, keep_slurm_conf
 from quorum.jobs.snakemake_internals import (
-    before_dag,
     before_replacing,
     change_resources,
     check_major_version,
-    check_reruns,
     command_line_files,
     command_line_settings,
     command_line_targets,
@@ -72,21 +67,20 @@ from quorum.jobs.snakemake_internals import (
     due_outputs,
     forced_outputs,
     has_own_config,
-    ignore_rule_edits,
     ignores_params,
     in_module_folders,
     is_dry_run,
     is_module,
-    is_whole_study_forced,
     keeps_temporary_files,
-    mend_partial_runs,
+    only_touches,
     rule_resources,
     rules_with_param,
     use_folders,
 )
 from quorum.jobs.status import StartedJob
+from quorum.jobs.stored_results import prepare_store, store_outputs
 from quorum.jobs.study import Study
-from quorum.learning.training.saved_models import REPLACING, force_trainings, save_outputs
+from quorum.learning.training.saved_models import REPLACING
 
 if TYPE_CHECKING:
     from snakemake_interface_executor_plugins.workflow import WorkflowExecutorInterface
@@ -114,15 +108,13 @@ def load_study(workflow: WorkflowExecutorInterface, config: Block) -> Study:
         if is_module(workflow):
             study = in_module_folders(workflow, study)
         refuse_other_results(study.config.results, study.config.source)
-        # Not in `start_run`, which `--delete-all-output` and `--no-hooks` skip.
-        if workflow.is_main_process and not is_dry_run(workflow):
-            _save_nnunets(study.config.results)
-            save_outputs(study.config.results)
         if workflow.is_main_process:
             require_key_of(study.config.results)
-            before_dag(workflow, lambda: _check_reruns_are_noticed(workflow, study))
-            ignore_rule_edits(workflow, folders_kept_after_edits(study))
-            before_replacing(workflow, lambda outputs: keep_edits(study.config.results, outputs))
+            reset_shared_times(study.config.results)
+        # Not in `start_run`, which `--delete-all-output` and `--no-hooks` skip.
+        if workflow.is_main_process and not is_dry_run(workflow):
+            store_outputs(study.config)
+            _protect_edits(workflow, study.config.results)
     use_folders(workflow, study)
     return study
 
@@ -133,8 +125,30 @@ def load_site(workflow: WorkflowExecutorInterface) -> ClusterSite:
     return ClusterSite.parse(default_resources(workflow), of_rule)
 
 
+def records_input(workflow: WorkflowExecutorInterface, study: Study) -> Callable[[object], object]:
+    """Return the input function for a study's `records_mark`. It warns if records are ignored."""
+
+    @functools.cache
+    def mark() -> object:
+        if workflow.is_main_process and ignores_params(workflow) and not is_imported:
+            say(
+                "warning: without `params` in --rerun-triggers, this run doesn't notice changed "
+                "settings, or images and masks that were added or corrected, so it may keep "
+                "outdated results. Add `params` to that Snakemake flag, or leave the flag out",
+                file=sys.stderr,
+            )
+        # Jobs that exchange their files through a bucket have no store to fall back on.
+        if workflow.storage_settings.default_storage_provider:
+            return []
+        with one_line_errors():
+            return local(str(records_mark(study.config.results)))
+
+    is_imported = is_module(workflow)
+    return lambda wildcards: mark()
+
+
 def study_warnings(workflow: WorkflowExecutorInterface, study: Study) -> list[str]:
-    """Return what to know before the first job: settings without effect, and outdated shards."""
+    """Return what to know before the first job, such as settings without effect."""
     if not workflow.is_main_process:
         return []
     command_line = command_line_settings(workflow)
@@ -142,22 +156,27 @@ def study_warnings(workflow: WorkflowExecutorInterface, study: Study) -> list[st
         warnings = command_line_warnings(study, command_line)
         if not has_own_config(workflow):
             warnings += default_study_warnings(study, command_line)
-        warnings += outdated_shard_warnings(study)
     return warnings
 
 
 def prepare_jobs(workflow: WorkflowExecutorInterface, study: Study) -> None:
-    """Let the jobs find Python, Quorum and the user's classes; and let `--until` work."""
-    mend_partial_runs(workflow)
+    """Let the jobs find Python, Quorum and the user's classes."""
     with one_line_errors():
         set_job_environment()
-    before_dag(workflow, lambda: allow_classes(study.named_classes(command_line_targets(workflow))))
-    before_dag(workflow, lambda: _request_gpus_per_node(workflow))
+        allow_classes(study.named_classes())
     methods = _deployment_methods(workflow)
     os.environ[DEPLOYED_BY] = " ".join(sorted(methods)).lower().replace("_", "-")
     if "CONDA" in methods:
         link_installed_package()
         shell.prefix(CONDA_SHELL_PREFIX)
+
+
+def request_gpus_per_node(workflow: WorkflowExecutorInterface) -> None:
+    """Give each node of a training the same GPUs and tasks. Call it after the last rule."""
+    with one_line_errors():
+        site = load_site(workflow)
+        for rule in rules_with_param(workflow, hardware_flags):
+            change_resources(workflow, rule, per_node_request(site.resources_of(rule)))
 
 
 def start_run(workflow: WorkflowExecutorInterface, study: Study) -> None:
@@ -173,14 +192,13 @@ def start_run(workflow: WorkflowExecutorInterface, study: Study) -> None:
             keep_slurm_conf()
             check_slurm()
             check_gpu_type(load_site(workflow).gpu_resources())
-        if any(is_claimed(config.results) for config in configs):
-            check_reruns()
+        allow_classes(study.named_classes(command_line_targets(workflow)))
         wait_for_leftover_jobs(Path(), wait_s=0)
         register_run(config.results for config in configs)
         for config in configs:
-            mark_unrecorded_plans(config.results, due_outputs(workflow))
             claim_results(config.results, config.source)
-            force_trainings(config.results, forced_outputs(workflow))
+            if not only_touches(workflow):
+                prepare_store(config.results, due_outputs(workflow), forced_outputs(workflow))
     if executor != "local":
         logs = [Path(config.pathvars.resolve("<logs>")) for config in configs]
         threading.Thread(target=_show_replacements, args=(logs,), daemon=True).start()
@@ -223,33 +241,10 @@ def end_on_sigterm() -> None:
     signal.signal(signal.SIGTERM, _terminate_jobs)
 
 
-def _request_gpus_per_node(workflow: WorkflowExecutorInterface) -> None:
-    site = load_site(workflow)
-    for rule in rules_with_param(workflow, hardware_flags):
-        change_resources(workflow, rule, per_node_request(site.resources_of(rule)))
-
-
-def _save_nnunets(results: Path) -> None:
-    if (results / "train_nnunet").is_dir():
-        # Under `--sdm conda`, only the jobs have h5py. They save their own runs.
-        with contextlib.suppress(ModuleNotFoundError):
-            from quorum.learning.baselines.saved_nnunets import save_nnunet_outputs
-
-            save_nnunet_outputs(results)
-
-
-def _check_reruns_are_noticed(workflow: WorkflowExecutorInterface, study: Study) -> None:
-    """Refuse results without Snakemake's records, and warn of a flag that ignores these."""
-    if ignores_params(workflow) and not is_module(workflow):
-        say(
-            "warning: without `params` in --rerun-triggers, this run doesn't notice changed "
-            "settings, or images and masks that were added or corrected, so it may keep outdated "
-            "results. Add `params` to that Snakemake flag, or leave the flag out",
-            file=sys.stderr,
-        )
-    # Then every job is recorded anew, whether it runs or is only touched.
-    if not is_whole_study_forced(workflow):
-        require_history(study.config.results)
+def _protect_edits(workflow: WorkflowExecutorInterface, results: Path) -> None:
+    copies: dict[Path, Path] = {}
+    before_replacing(workflow, lambda outputs: copies.update(keep_edits(results, outputs)))
+    atexit.register(lambda: copies and report_edits(copies, were_remade=not only_touches(workflow)))
 
 
 def _show_replacements(log_folders: list[Path]) -> None:
@@ -287,5 +282,5 @@ def _remove_leftover_images(study: Study) -> None:
     for shard in results.glob("make_samples/shard*.h5"):
         images = results / source.series_rule / shard.stem
         if images.is_dir():
-            keep_edits(results, {images: None})
+            report_edits(keep_edits(results, {images: None}), were_remade=False)
             shutil.rmtree(images)

@@ -19,7 +19,6 @@ from quorum.core.registry import Registry
 from quorum.core.settings import Settings
 from quorum.jobs.allocation_sizes import AllocationSize
 from quorum.jobs.slurm import requested_gpus
-from quorum.jobs.snakemake_internals import untracked
 
 if TYPE_CHECKING:
     from snakemake.iocontainers import InputFiles, OutputFiles, ResourceList, Wildcards
@@ -114,6 +113,11 @@ def format_flags(settings: Settings | None = None, /, **values: object) -> str:
     for name, value in (fields | values).items():
         argv += [f"--{name.replace('_', '-')}", *_format_value(value)]
     return shlex.join(argv)
+
+
+def untracked(param: Callable[[Wildcards], str]) -> Callable[[Wildcards, ResourceList], str]:
+    """Return a param whose changes rerun nothing. Snakemake ignores those that take resources."""
+    return lambda wildcards, resources: param(wildcards)
 
 
 def untracked_flags(**values: object) -> Callable[[Wildcards, ResourceList], str]:

@@ -4,7 +4,7 @@ import contextlib
 import functools
 import os
 import secrets
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Iterable
 from pathlib import Path
 
 from pydantic import BaseModel
@@ -12,14 +12,12 @@ from pydantic import BaseModel
 from quorum.config.types import expand_path
 from quorum.core import advice
 from quorum.core.errors import InputError, reading
-from quorum.core.files import sha256_text, write_text
+from quorum.core.files import atomic_file, read_text, sha256_text, write_text
 from quorum.core.formats import ASSIGNMENTS_FORMAT, RESULTS_FORMAT
-from quorum.core.paths import STUDIES, portable_path
+from quorum.core.paths import RESULTS_MARKER, STUDIES, portable_path
 from quorum.core.yaml_files import Block
 from quorum.data.datasets.folder import FolderSource
 from quorum.data.samples.source import SourceConfig
-
-_MARKER = "source.json"
 
 
 class _Owner(BaseModel):
@@ -33,7 +31,7 @@ class _Owner(BaseModel):
     patient: str | None = None
     """How patients were found in the names of a user's images."""
     number: str | None = None
-    """Random. A file in `.snakemake` is named after it, to show that they belong together."""
+    """Random. The `records_mark` has it too, to show that they belong together."""
     contents: str | None = None
     """A digest of the files in `root`, by which they are recognised in another place."""
     splits_digest: str | None = None
@@ -51,7 +49,7 @@ def refuse_other_results(results: Path, source: SourceConfig) -> None:
         InputError: If it has another version's or source's results, or if it or another study of
             the same folder was split into patients in another way.
     """
-    marker = results / _MARKER
+    marker = results / RESULTS_MARKER
     if marker.is_file():
         version = RESULTS_FORMAT.checked_version(_read_owner(marker).results_format, results)
         if version != RESULTS_FORMAT.version:
@@ -59,14 +57,14 @@ def refuse_other_results(results: Path, source: SourceConfig) -> None:
     ours = _owner_of(source)
     # A new study continues the split of the others.
     for study in [results] if marker.is_file() else other_results(results, source):
-        if (pattern := _read_owner(study / _MARKER).patient) and not ours.patient:
+        if (pattern := _read_owner(study / RESULTS_MARKER).patient) and not ours.patient:
             raise InputError(
                 f"earlier runs grouped the images of {study} into patients by the pattern "
                 f"{pattern}, but this run counts each image as a patient",
                 "the same patients in every run, so that no patient is in both training and test "
                 "data",
-                f"add {advice.source_flag('patient', pattern)}, or remove {study / _MARKER} if "
-                "each image really is from a different patient",
+                f"add {advice.source_flag('patient', pattern)}, or remove "
+                f"{study / RESULTS_MARKER} if each image really is from a different patient",
             )
     if not marker.is_file():
         return
@@ -82,12 +80,8 @@ def refuse_other_results(results: Path, source: SourceConfig) -> None:
 
 
 def claim_results(results: Path, source: SourceConfig) -> None:
-    """Record in a results folder which source it belongs to.
-
-    The folder gets a random number, which later runs keep. A file in `.snakemake` is named
-    after that number, to show that Snakemake's history there belongs to this folder.
-    """
-    marker = results / _MARKER
+    """Record in a results folder which source it belongs to."""
+    marker = results / RESULTS_MARKER
     earlier_number = _read_owner(marker).number if marker.is_file() else None
     owner = _owner_of(source)
     owner.results_format = RESULTS_FORMAT.version
@@ -96,69 +90,28 @@ def claim_results(results: Path, source: SourceConfig) -> None:
     owner.contents = source.root_digest()
     if isinstance(source, FolderSource):
         owner.splits_digest = source.splits_file.digest if source.splits_file else ""
+    marked_ns = records_mark(results).stat().st_mtime_ns
     write_text(marker, owner.model_dump_json(indent=1) + "\n")
-    if history := _history_file(results):
-        write_text(history, str(results))
+    if not earlier_number:
+        # The new number is no reason to repeat a job.
+        os.utime(records_mark(results), ns=(marked_ns, marked_ns))
 
 
-def is_claimed(folder: Path) -> bool:
-    """Return whether a run has used a folder. A new clone's `results` only holds `published`."""
-    return os.path.isfile(folder / _MARKER)
+def records_mark(results: Path) -> Path:
+    """Return a file in `.snakemake` that is newer than all results that Snakemake doesn't know.
 
-
-def known_results(folder: Path) -> list[Path]:
-    """Return the results folders in a working directory's `results`, and others that it used."""
-    noted = [path.read_text(encoding="utf-8") for path in folder.glob(".snakemake/results_*")]
-    usual = [folder / "results", *folder.glob("results/*"), *(folder / STUDIES).glob("*")]
-    paths = [*(folder / name for name in noted), *usual]
-    distinct = {path.resolve(): path for path in paths if is_claimed(path)}
-    return sorted(distinct.values())
-
-
-def require_history(results: Path) -> None:
-    """Check that `.snakemake` has the records of a results folder.
-
-    They say with which settings, inputs and code each file was made. Without them, Snakemake would
-    keep every file, whatever has changed.
-
-    Raises:
-        InputError: If `.snakemake` was deleted, or the results were moved here without it.
+    Without its records, as after `.snakemake` was deleted or the results were moved, Snakemake
+    would keep every file, whatever has changed. So the first rules have this file as an input.
     """
-    path = _history_file(results)
-    if path and not path.is_file():
-        raise InputError(
-            f"the folder .snakemake doesn't record the settings that {results} was made with, so "
-            "Quorum can't tell which results are out of date; perhaps .snakemake was deleted, or "
-            "the results were moved",
-            "the results together with the .snakemake folder of the run that made them",
-            "restore .snakemake. Or, if you haven't changed any setting since the results were "
-            f"made, run your command once with {advice.flags('--touch --forceall')} and no "
-            "target, which marks them as up to date",
-        )
-
-
-def mark_unrecorded_plans(results: Path, due: Collection[Path]) -> None:
-    """Mark the plans of other experiments, if this run replaces a lost `.snakemake`.
-
-    `--touch --forceall` only records the jobs of its own experiments. Snakemake would keep any
-    other plan for ever, whatever its settings. Its `unrecorded_mark` is a newer input of that
-    plan, so the experiment is planned again when it is next used. An equal model is then restored.
-
-    Args:
-        results: The study's folder, before `claim_results`.
-        due: The absolute paths of all outputs that the run is about to make or touch.
-    """
-    history = _history_file(results)
-    if history is None or history.is_file():
-        return
-    for plan in results.glob("plan_experiment/*.yaml"):
-        if plan.absolute() not in due:
-            write_text(unrecorded_mark(results, plan.stem), "")
-
-
-def unrecorded_mark(results: Path, experiment: str) -> Path:
-    """Return the file by which `mark_unrecorded_plans` marks an experiment."""
-    return results / "plan_experiment" / f"{experiment}.unrecorded"
+    marker = results / RESULTS_MARKER
+    mark = Path(".snakemake", f"results_{sha256_text(str(results))[:16]}")
+    # A folder's random number tells it from another that had its path before.
+    number = _read_owner(marker).number if marker.is_file() else None
+    text = f"{number}\n{results}"
+    if not mark.is_file() or (number and read_text(mark, 1) != text):
+        with atomic_file(mark, is_shared=True) as temporary:
+            temporary.write_text(text, encoding="utf-8")
+    return mark
 
 
 def other_results(results: Path, source: SourceConfig) -> list[Path]:
@@ -168,7 +121,7 @@ def other_results(results: Path, source: SourceConfig) -> list[Path]:
     """
     if not isinstance(source, FolderSource):
         return []
-    markers = [*STUDIES.glob(f"*/{_MARKER}"), *results.parent.glob(f"*/{_MARKER}")]
+    markers = [*STUDIES.glob(f"*/{RESULTS_MARKER}"), *results.parent.glob(f"*/{RESULTS_MARKER}")]
     contents = functools.cache(source.root_digest)
     others = {}
     for marker in markers:
@@ -223,7 +176,7 @@ def ignores_found_splits(results: Path, source: FolderSource, from_file: str | N
     imported = [expand_path(from_file, "split_patients.from_file")] if from_file else []
     if not (paths := imported or _earlier_splits(results, source)):
         return False
-    marker = paths[0].parent.parent / _MARKER
+    marker = paths[0].parent.parent / RESULTS_MARKER
     followed = _read_owner(marker).splits_digest if marker.is_file() else None
     if followed == file.digest:
         return False
@@ -301,16 +254,3 @@ def _read_owner(marker: Path) -> _Owner:
     )
     with reading(marker, expected, fix):
         return _Owner.model_validate_json(marker.read_bytes())
-
-
-def _history_file(results: Path) -> Path | None:
-    """Return the file whose presence shows that `.snakemake` knows a results folder.
-
-    Its name depends on the folder's random number and on the path of its marker, so it isn't found
-    for a folder that was moved. A new folder has none.
-    """
-    marker = results / _MARKER
-    if not (number := marker.is_file() and _read_owner(marker).number):
-        return None
-    digest = sha256_text(f"{number} {marker}")
-    return Path(".snakemake", f"results_{digest[:16]}")

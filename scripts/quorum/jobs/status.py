@@ -15,7 +15,6 @@ from quorum.jobs.events import (
     JobEnded,
     JobsCounted,
     JobStarted,
-    JobTotal,
     RunEnded,
     RunStarted,
 )
@@ -112,14 +111,12 @@ class RunStatus:
     jobs: dict[int, StartedJob] = field(default_factory=dict)
     """The jobs that have been started, by Snakemake's ID."""
     uses_cluster: bool = False
-    _num_counted: int = 0
     _num_bytes_read: int = 0
 
     @property
     def num_jobs(self) -> int:
         """The number of jobs in the run, done or not."""
-        # If a checkpoint shows that nothing is left to do, Snakemake forgets the jobs done.
-        return max(self._num_counted, len(self.jobs))
+        return sum(self.num_jobs_by_rule.values())
 
     def update(self) -> None:
         """Read the events written since the last call, if any."""
@@ -144,13 +141,8 @@ class RunStatus:
         return [job for job in self.jobs_in("running") if job.has_begun()]
 
     def unstarted_jobs(self) -> Counter[str]:
-        """Return the number of jobs that are yet to start, by rule.
-
-        If a checkpoint has changed the jobs, only their total is known, under the name "steps".
-        """
-        by_rule = Counter(self.num_jobs_by_rule) - Counter(job.rule for job in self.jobs.values())
-        total = self.num_jobs - len(self.jobs)
-        return by_rule if by_rule.total() == total else Counter(steps=total)
+        """Return the number of jobs that are yet to start, by rule."""
+        return Counter(self.num_jobs_by_rule) - Counter(job.rule for job in self.jobs.values())
 
     def progress_line(self) -> str:
         """Return a line such as "12 of 44 steps done, at least 3 min left".
@@ -182,9 +174,6 @@ class RunStatus:
                 self.started_s = event.time_s
             case JobsCounted():
                 self.num_jobs_by_rule = event.num_jobs
-                self._num_counted = sum(event.num_jobs.values())
-            case JobTotal():
-                self._num_counted = event.num_jobs
             case JobStarted():
                 wildcards = "_".join(event.wildcards.values())
                 log = self.folder / event.log

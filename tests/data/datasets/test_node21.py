@@ -131,7 +131,7 @@ def test_patients_keep_their_part_of_the_benchmark():
 def test_no_real_series_gets_a_wrong_origin(real_data, real_cubes, tmp_path):
     """The true origins are those of the series' DICOM files."""
     project = copy_project(tmp_path / "project")
-    reuse_annotations(project / "results")
+    reuse_annotations(project)
     run = snakemake(project, "--cores", "1", "results/group_annotations/nodules.csv")
     assert run.returncode == 0
     paths = DATASETS.parse({"kind": "node21"}).listing_tables

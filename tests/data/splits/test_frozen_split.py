@@ -26,7 +26,7 @@ def test_the_split_is_unchanged_and_has_each_patient_in_one_part():
 @pytest.mark.release
 def test_the_study_lidc_has_the_frozen_split(project):
     results = project / "results/studies/lidc"
-    reuse_annotations(results)
+    reuse_annotations(project, results.relative_to(project))
     target = "results/studies/lidc/split_patients/splits.csv"
     result = snakemake(project, "--cores", "2", target, "--configfile", "config/studies/lidc.yaml")
     assert result.returncode == 0, result.stdout + failed_logs(project)

@@ -12,6 +12,7 @@ from scored_runs import CLASSIFIER, TrainedRuns, make_sized_cohort
 from sklearn.linear_model import LogisticRegression
 
 from quorum.core.files import remove
+from quorum.core.store import SAVED_MODELS, Store
 from quorum.data.samples.shards import digest_study, open_shards
 from quorum.learning.networks.blocks.dinov2 import NUM_FEATURES
 from quorum.learning.networks.dinov2_probe import NUM_PATCH_FEATURES
@@ -22,7 +23,7 @@ from quorum.learning.tasks.classification.feature_files import (
     write_features,
 )
 from quorum.learning.tasks.classification.linear_models import UNKNOWN, fit_calibrated, fit_logistic
-from quorum.learning.training.saved_models import SAVED_MODELS, list_saved, save_outputs
+from quorum.learning.training.saved_models import save_models
 
 
 def noisy_features(labels, signal, seed):
@@ -127,11 +128,11 @@ def test_a_probe_is_kept_by_an_upgrade_and_saved_when_its_features_change(tmp_pa
     old["made_by"]["versions"]["quorum"] = "3.1.0"
     (out / "record.json").write_text(json.dumps(old))
     remove(saved)
-    save_outputs(tmp_path)
+    save_models(tmp_path)
 
     assert fit(seed=0) == old | {"study_digest": new["study_digest"]}
     assert fit(seed=1)["digests"]
-    assert len(list_saved(saved)) == 2
+    assert len(Store(saved).own()) == 2
 
 
 @pytest.mark.parametrize("num_classes", [2, 4])

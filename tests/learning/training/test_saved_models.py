@@ -13,30 +13,29 @@ from model_factory import QUICK, Cohort, history_of, make_cohort, tiny_experimen
 from quorum import __version__
 from quorum.cli import workflow
 from quorum.config.experiment import Experiment, ExperimentPlan
-from quorum.core import code_digest, provenance
+from quorum.core import code_digest, provenance, store
 from quorum.core.errors import InputError, Preempted
 from quorum.core.files import remove, write_text
+from quorum.core.store import SAVED_MODELS, Store
 from quorum.data.samples.native_masks import digest_native_masks
 from quorum.jobs import hooks, snakemake_internals
 from quorum.jobs.display import Warnings
+from quorum.jobs.stored_results import prepare_store
 from quorum.learning.training import restoring, upgrades
 from quorum.learning.training.model_files import load_model, load_models
 from quorum.learning.training.records import load_record
 from quorum.learning.training.saved_models import (
     REPLACING,
-    SAVED_MODELS,
     find_model_files,
-    force_trainings,
     list_earlier,
-    list_saved,
-    save_outputs,
+    save_models,
 )
 from quorum.results.prediction.ensembles import group_runs, is_same_experiment
 
 pytestmark = pytest.mark.integration
 
 RESULTS = Path("results")
-SAVED = RESULTS / SAVED_MODELS
+SAVED = Store(RESULTS / SAVED_MODELS)
 OUT = RESULTS / "train_model/tiny/fold0_seed0"
 
 
@@ -57,7 +56,7 @@ def job(cubes, tmp_path, monkeypatch, caplog):
         out = RESULTS / "train_model" / name / f"fold0_seed{seed}"
         remove(out)
         caplog.clear()
-        arguments = {"saved_models": SAVED, "keep_models": keep_models, "splits": splits}
+        arguments = {"saved_models": SAVED.root, "keep_models": keep_models, "splits": splits}
         cubes.train(Path("plan.yaml"), out, seed=seed, **arguments)
         # The rules that follow accept the model.
         load_models([out / "model.pt"], Experiment.read("plan.yaml"), "phantom")
@@ -85,7 +84,7 @@ def test_a_forced_run_trains_until_it_has_finished_and_keeps_the_old_model(
     job, caplog, monkeypatch
 ):
     job()
-    force_trainings(RESULTS, forced=[(OUT / "model.pt").absolute()])
+    prepare_store(RESULTS, due=(), forced=[(OUT / "model.pt").absolute()])
     with monkeypatch.context() as patch, pytest.raises(Preempted):
         patch.setattr("scripts.train.train_model.write_run", Mock(side_effect=Preempted))
         job()
@@ -132,8 +131,8 @@ def test_runs_of_other_samples_form_no_ensemble_until_they_are_restored(job, cub
 
     assert not job(splits=splits)
     assert group_runs(models)[0].files == files
-    save_outputs(RESULTS)
-    assert (len(list_saved(SAVED)), list_earlier(SAVED)) == (2, [])
+    save_models(RESULTS)
+    assert (len(SAVED.own()), list_earlier(SAVED)) == (2, [])
 
 
 def test_starting_weights_count_by_their_content(job, caplog):
@@ -148,7 +147,7 @@ def test_starting_weights_count_by_their_content(job, caplog):
     job(start_from={"weights": "b.pt"}, seed=1)
     torch.save(weights_of(OUT), "b.pt")
     job(start_from={"weights": "b.pt"}, seed=2)
-    assert len(list(list_saved(SAVED, "fold0_seed1")[0].folder.parent.iterdir())) == 2
+    assert len(list(SAVED.own("fold0_seed1")[0].folder.parent.iterdir())) == 2
 
 
 def test_a_model_of_other_code_is_kept_on_request_with_its_record(job, monkeypatch, caplog):
@@ -165,15 +164,15 @@ def test_a_model_of_other_code_is_kept_on_request_with_its_record(job, monkeypat
 
 def upgrade(monkeypatch, release: str) -> None:
     """Continue as a later release with other code."""
-    monkeypatch.setattr(upgrades, "__version__", release)
+    monkeypatch.setattr(store, "__version__", release)
     monkeypatch.setitem(provenance.installed_versions(), "quorum", release)
     edit_quorum(monkeypatch, release)
-    save_outputs(RESULTS)
+    SAVED.note_release()
 
 
 def edit_quorum(monkeypatch, code: str) -> None:
     monkeypatch.setattr(restoring, "code_digest", lambda *_: code)
-    monkeypatch.setattr(upgrades, "_source_digest", lambda: code)
+    monkeypatch.setattr(store, "_source_digest", lambda: code)
 
 
 def test_an_upgrade_keeps_a_model_but_a_later_edit_of_quorum_does_not(job, monkeypatch):
@@ -237,19 +236,29 @@ def test_the_planners_choices_count_as_code_but_the_users_do_not(job):
 
 def test_a_model_whose_copy_was_deleted_is_saved_again(job):
     job()
-    shutil.rmtree(SAVED)
+    shutil.rmtree(SAVED.root)
     old = outputs()
-    save_outputs(RESULTS)
-    save_outputs(RESULTS)
-    assert len(list_saved(SAVED)) == 1
+    save_models(RESULTS)
+    save_models(RESULTS)
+    assert len(SAVED.own()) == 1
     assert not job()
     assert outputs() == old
 
 
+def test_a_model_takes_no_second_copy_and_another_study_restores_it(job, cubes, caplog):
+    job()
+    (RESULTS / "source.json").touch()
+    assert SAVED.own()[0].files["model.pt"].samefile(OUT / "model.pt")
+    other = Store(RESULTS / "studies/other" / SAVED_MODELS)
+    cubes.train(Path("plan.yaml"), other.root.with_name("out"), saved_models=other.root)
+    assert f"restored {SAVED.own()[0].folder}" in caplog.text
+    assert other.own()[0].is_intact()
+
+
 def test_a_damaged_copy_is_not_restored(job, caplog):
     job()
-    (saved,) = list_saved(SAVED)
-    saved.files.history.write_text("step\n")
+    (saved,) = SAVED.own()
+    saved.files["history.csv"].write_text("step\n")
     assert job()
     assert "damaged" in caplog.text
     assert not job()
@@ -270,7 +279,7 @@ def test_status_lists_earlier_models_and_only_a_flag_deletes_them(job, capsys):
     (earlier.folder / "notes.txt").touch()
     workflow.clean(earlier_models=True)
     assert [path.name for path in earlier.folder.iterdir()] == ["notes.txt"]
-    assert len(list_saved(SAVED)) == 2
+    assert len(SAVED.own()) == 2
 
 
 def test_cleaning_spares_the_last_model_of_a_run_that_has_no_outputs(job):
@@ -279,7 +288,7 @@ def test_cleaning_spares_the_last_model_of_a_run_that_has_no_outputs(job):
     job()
     remove(OUT)
     workflow.clean(earlier_models=True)
-    assert len(list_saved(SAVED)) == 1
+    assert len(SAVED.own()) == 1
     assert not job()
 
 

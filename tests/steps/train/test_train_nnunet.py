@@ -28,6 +28,7 @@ from quorum.core.tables import read_table, write_table
 from quorum.data.samples.shards import open_shards
 from quorum.images.geometry import Geometry
 from quorum.jobs.params import format_flags
+from quorum.jobs.stored_results import prepare_store
 from quorum.jobs.study import Study
 from quorum.learning.baselines.nnunet_data import LabelScheme, write_dataset
 from quorum.learning.baselines.nnunet_inputs import (
@@ -38,8 +39,7 @@ from quorum.learning.baselines.nnunet_inputs import (
     resample_probability,
 )
 from quorum.learning.baselines.nnunet_runner import run_job
-from quorum.learning.baselines.saved_nnunets import save_nnunet_outputs
-from quorum.learning.training.saved_models import force_trainings
+from quorum.learning.baselines.saved_nnunets import save_nnunets
 from quorum.results.prediction.prediction_files import open_predictions
 from scripts.samples.build_consensus import build_consensus
 from scripts.samples.make_samples import make_samples
@@ -267,7 +267,7 @@ def test_a_finished_model_is_trained_again_only_for_other_settings_or_by_force(
     assert "replacing a model of nnunet_small" in caplog.text
     assert saving_job() == "nothing"
     results = tmp_path / "results"
-    force_trainings(results, forced=list(results.glob("train_nnunet/*/*")))
+    prepare_store(results, due=(), forced=list(results.glob("train_nnunet/*/*")))
     assert saving_job() == "trained"
     assert saving_job() == "nothing"
 
@@ -283,10 +283,10 @@ def test_an_upgrade_keeps_a_run_whose_record_has_no_key(tmp_path, saving_job):
     path.write_text(json.dumps(record))
     predictions = path.with_suffix(".h5").read_bytes()
 
-    save_nnunet_outputs(results)
+    save_nnunets(results)
     assert saving_job() == "nothing"
     assert path.with_suffix(".h5").read_bytes() == predictions
-    save_nnunet_outputs(results)
+    save_nnunets(results)
     assert len(list(results.glob("saved_models/*/fold0_seed0"))) == 1
     assert saving_job(consensus=1.0) == "trained"
 

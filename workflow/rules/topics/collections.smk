@@ -4,6 +4,7 @@
 rule list_dataset:
     """List the series of a registered collection with size, licence and location in the bucket."""
     input:
+        RECORDS,
         datasets=config_file("config/datasets.yaml"),
     output:
         series="<results>/list_dataset/{dataset}.csv",

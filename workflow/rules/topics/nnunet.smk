@@ -36,9 +36,10 @@ rule train_nnunet:
         code=step_code("train_nnunet", "quorum.learning.baselines.nnunet_job"),
         python=python,
         folder=resolve("<results>/.checkpoints/{nnunet}/fold{fold}_seed{seed}"),
-        saving=SAVING_FLAGS,
+        store=SAVED_MODELS,
         settings=RUNS.nnunet_flags,
     shell:
         "{params.python} {params.scripts:q}/train/train_nnunet.py {params.files}"
         " --folder {params.folder:q} --experiment {wildcards.nnunet} --fold {wildcards.fold}"
-        " --threads {threads} {params.saving} {params.settings} > {log:q} 2>&1"
+        " --threads {threads} --saved-models {params.store:q} {params.settings}"
+        " > {log:q} 2>&1"

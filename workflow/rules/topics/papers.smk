@@ -7,6 +7,7 @@ PAPERS = PaperRuleInputs(STUDY)
 rule run_paper:
     """Follow a paper's protocol: its cohort, its split, its model and its metric."""
     input:
+        RECORDS,
         PAPERS.study_outputs,
         files=branch(PAPERS.has_files, "<results>/download_files/{paper}"),
         series=branch(PAPERS.needs_annotations, rules.list_series.output.series),
@@ -31,11 +32,13 @@ rule run_paper:
         scripts=SCRIPTS,
         files=file_flags,
         code=PAPERS.protocol_code,
+        store=SAVED_MODELS,
         study=PAPERS.paper_study_flag,
         settings=PAPERS.protocol_flag,
     shell:
         "{params.python} {params.scripts:q}/evaluate/run_paper.py {params.files} {params.study}"
-        " --checkpoints {params.checkpoints:q} {params.settings} > {log:q} 2>&1"
+        " --checkpoints {params.checkpoints:q} --saved-models {params.store:q} {params.settings}"
+        " > {log:q} 2>&1"
 
 
 # With a rule of their own, only the papers that train a network get a profile's GPUs.

@@ -4,6 +4,7 @@
 rule download_weights:
     """Download and check an experiment's starting weights, from the Hugging Face hub or a URL."""
     input:
+        RECORDS,
         experiment=RUNS.plan_of_weights,
     output:
         weights="<results>/download_weights/{experiment}.weights",

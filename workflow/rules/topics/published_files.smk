@@ -3,6 +3,8 @@
 
 rule download_files:
     """Download the files of the data set or of a paper, or take them from a copy, and verify them."""
+    input:
+        RECORDS,
     output:
         folder=directory("<results>/download_files/{publication}"),
     log:

@@ -12,14 +12,14 @@ import pandas as pd
 import psutil
 
 from quorum.core.errors import InputError
-from quorum.core.files import lock_file, raise_for_disk_error, remove
+from quorum.core.files import lock_file, raise_for_disk_error, remove, sha256_file
 from quorum.core.logs import LOG
 from quorum.core.output_folders import check_output_folder, publish_folder
-from quorum.core.tables import write_table
+from quorum.core.tables import read_table, write_table
 from quorum.data.download.disk_space import estimate_disk, folder_size, refuse_overflow
 from quorum.data.download.manifest import FileRecord
 from quorum.data.download.transfers import RemoteSeries
-from quorum.data.download.verified import verified_folder
+from quorum.data.download.verified import verified_folder, verified_manifest
 from quorum.images.limits import checked_uid
 from quorum.images.local_files import read_index
 
@@ -83,6 +83,21 @@ def unfinished_shard(paths: ShardPaths, wanted: list[RemoteSeries]) -> Iterator[
     # Fails while other shards are in it.
     with contextlib.suppress(OSError):
         paths.partial.rmdir()
+
+
+def earlier_records(paths: ShardPaths, wanted: list[RemoteSeries]) -> list[FileRecord]:
+    """Return an earlier job's records, if they are of the `wanted` series and the files match."""
+    manifest = verified_manifest(paths.folder)
+    if not manifest.is_file():
+        return []
+    table = read_table(manifest, "manifest").astype(object)
+    manifest.unlink()
+    records = [FileRecord(*row) for row in table.to_numpy(na_value=None)]
+    if {each.series_uid for each in records} != {each.series_uid for each in wanted}:
+        return []
+    expected = {paths.unfinished / each.series_uid / each.name: each.sha256 for each in records}
+    present = {path: sha256_file(path) for path in paths.unfinished.glob("*/*") if path.is_file()}
+    return records if present == expected else []
 
 
 def publish_shard(records: list[FileRecord], paths: ShardPaths) -> None:

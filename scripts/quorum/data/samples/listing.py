@@ -12,7 +12,7 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
-from quorum.core.errors import DropReason, InputError
+from quorum.core.errors import DropReason
 from quorum.core.stand_ins import Identifier, hide
 from quorum.core.tables import Row, read_table, write_table
 from quorum.data.samples.sample import ListedSample, Position
@@ -32,14 +32,6 @@ def read_listing(path: Path) -> list[ListedSample]:
         InputError: If the table is missing or damaged.
     """
     return samples_in(read_table(path, _TABLE))
-
-
-def has_samples(path: Path, samples: Iterable[ListedSample]) -> bool:
-    """Return whether a file is a table `listed_samples` of exactly these samples."""
-    try:
-        return list(map(_to_row, read_listing(path))) == list(map(_to_row, samples))
-    except InputError, KeyError:
-        return False
 
 
 def samples_in(table: pd.DataFrame) -> list[ListedSample]:

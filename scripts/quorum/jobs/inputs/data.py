@@ -1,25 +1,20 @@
 """Inputs and params of the rules that make samples."""
 
 import functools
-from collections.abc import Callable
 
-from snakemake.checkpoints import Checkpoints
-from snakemake.io import ancient, temp
+from snakemake.io import temp
 from snakemake.iocontainers import Wildcards
 
 from quorum.config.downloads import PublishedFiles
 from quorum.core.content_digests import content_digest
 from quorum.core.errors import one_line_errors
-from quorum.core.files import sha256_text
 from quorum.core.saved_listings import saved_for_jobs
 from quorum.jobs.inputs.paths import existing_files, expand_paths, optional_path, study_of
-from quorum.jobs.params import format_flags, step_code
+from quorum.jobs.params import format_flags
 from quorum.jobs.results_folder import other_results, recorded_splits
 from quorum.jobs.study import Study
 from quorum.results.papers.paper import find_paper
 
-# These settings of `source` change how images arrive, but not the images.
-_TRANSFER_SETTINGS = {"endpoint", "index", "concurrent_shards", "disk_budget_gb"}
 # The folder of download_files for the data set. The others are named after papers.
 _DATA_SET = "dataset"
 
@@ -27,10 +22,9 @@ _DATA_SET = "dataset"
 class DataInputs:
     """A study's data set and its shards. In rules, this is `DATA`."""
 
-    def __init__(self, study: Study, checkpoints: Checkpoints) -> None:
+    def __init__(self, study: Study) -> None:
         self._study = study
         self._config = study.config
-        self._checkpoints = checkpoints
         self.root = optional_path(study.config.source.root, "source.root")
         num_shards = study.config.plan_shards.num_shards
         self._shards = [f"shard{number:02d}" for number in range(num_shards)]
@@ -69,29 +63,17 @@ class DataInputs:
         """Mark a folder of images as temporary, unless the study keeps it."""
         return path if self._config.source.keep_dicom else temp(path)
 
-    def ancient_if_streamed(self, path: str) -> object:
-        """Mark an input whose renewal is no reason to download deleted images again."""
-        return ancient(path) if self._config.source.is_streamed else path
-
-    def code_unless_streamed(
-        self, rule: str, *other_modules: str
-    ) -> str | Callable[[Wildcards], str]:
-        """Return `step_code`, unless rerunning the rule would download deleted images again.
-
-        It then stands for the data set's settings, and the run warns of samples from older code.
-        """
-        source = self._config.source
-        if not source.is_streamed:
-            return step_code(rule, *other_modules)
-        return sha256_text(
-            source.model_dump_json(exclude=_TRANSFER_SETTINGS, exclude_defaults=True)
-        )
-
     def folders_of_other_studies(self, wildcards: Wildcards) -> list[str]:
         """Return the data set's folders, besides its root, that a bundled study makes."""
         source = self._config.source
         folders = [folder for folder in source.watched_folders() if study_of(folder)]
         return existing_files(folder for folder in folders if folder != source.root_folder)
+
+    def other_folders(self, wildcards: Wildcards) -> list[str]:
+        """Return the `folders_of_other_studies`, and that of the data set's published files."""
+        published = self._config.source.downloaded_files
+        folders = [f"<results>/{published}"] if published else []
+        return self.folders_of_other_studies(wildcards) + folders
 
     def held_out_splits(self, wildcards: Wildcards) -> list[str]:
         """Return the split of another study that `select_nodules.held_out_in` names, if any."""
@@ -100,14 +82,6 @@ class DataInputs:
     def source_files_digest(self, wildcards: Wildcards) -> str:
         """Return a digest of the contents of the data set's own folders."""
         return self._source_files_digest
-
-    def wait_for_shard_lists(self, wildcards: Wildcards) -> list[str]:
-        """Put off the decision to run a job until the checkpoint plan_shards has run.
-
-        A shard whose list of samples is unchanged is then not made again.
-        """
-        self._checkpoints.plan_shards.get()
-        return []
 
     @functools.cached_property
     def _source_files_digest(self) -> str:

@@ -5,7 +5,6 @@ import os
 from collections.abc import Iterable
 from pathlib import Path
 
-from snakemake.io import ancient
 from snakemake.iocontainers import Wildcards
 
 from quorum.cases.settings import read_settings
@@ -19,7 +18,6 @@ from quorum.core.saved_listings import saved_for_jobs
 from quorum.data.datasets.folder import FolderSource
 from quorum.jobs.inputs.paths import Paths, existing_files, expand_paths, optional_path
 from quorum.jobs.params import format_flags, module_code, project_file
-from quorum.jobs.results_folder import unrecorded_mark
 from quorum.jobs.study import Study
 
 _RANKED_TASKS = ("classification", "rating", "detection")
@@ -192,20 +190,27 @@ class RunInputs:
             files_digest = self._digests_at_start(name)[NAMED_FILES]
             return self.settings_of(name).user_code().digest + files_digest
 
-    def expected_digests_flag(self, wildcards: Wildcards) -> str:
-        """Return the flag by which a training notices an edit since the start of the workflow."""
+    def code_flag(self, wildcards: Wildcards) -> str:
+        """Return the digests of the code and the user's files that a training is to run with."""
+        digests = {"start_from.weights": self.local_weights_digest(wildcards) or ""}
         with one_line_errors():
-            return format_flags(expected_digests=self._digests_at_start(wildcards.experiment))
+            digests |= self._digests_at_start(wildcards.experiment)
+        return format_flags(expected_digests=digests)
 
-    def absence_flag(self, wildcards: Wildcards) -> str:
-        """Return the flag by which fine-tuning knows that unlabelled structures are absent."""
+    def training_flags(self, wildcards: Wildcards) -> str:
+        """Return the study's settings that train_model needs besides its experiment's."""
         source = self._config.source
-        if not isinstance(source, FolderSource):
-            return format_flags(states_absence=True)
-        missing = saved_for_jobs(
-            f"missing {source!r}", lambda: read_settings(source.require_root(), source).missing
+        missing: str | None = "absent"
+        if isinstance(source, FolderSource):
+            missing = saved_for_jobs(
+                f"missing {source!r}", lambda: read_settings(source.require_root(), source).missing
+            )
+        return format_flags(
+            num_folds=self._config.split_patients.num_folds,
+            states_absence=missing == "absent",
+            has_new_patients=self._config.has_new_patients,
+            keep_models=self._config.keep_models,
         )
-        return format_flags(states_absence=missing == "absent")
 
     def fingerprint(self, wildcards: Wildcards) -> Paths:
         """Return the samples' fingerprint, if settings are planned, or checked against it."""
@@ -223,11 +228,6 @@ class RunInputs:
         recipe = self._study.experiment(wildcards.experiment).recipe
         return f"<results>/plan_experiment/{recipe.experiment}.yaml" if recipe else []
 
-    def unrecorded_mark(self, wildcards: Wildcards) -> Paths:
-        """Return the file that has an experiment planned again after `.snakemake` was lost."""
-        mark = unrecorded_mark(self._study.config.results, wildcards.experiment)
-        return str(mark) if mark.is_file() else []
-
     def plan_of_weights(self, wildcards: Wildcards) -> Paths:
         """Return an experiment's plan, if that chooses the weights to start from."""
         is_planned = "start_from.weights" in self.settings_of(wildcards.experiment).auto
@@ -238,12 +238,11 @@ class RunInputs:
         uses_position = self.settings_of(wildcards.experiment).inputs == "position"
         return "<results>/list_series/slices.parquet" if uses_position else []
 
-    def starting_model(self, wildcards: Wildcards) -> object:
+    def starting_model(self, wildcards: Wildcards) -> Paths:
         """Return what a run starts from: a download, or a model of the same fold and seed."""
         start_from = self.settings_of(wildcards.experiment).start_from
         if start_from.is_published or self.plan_of_weights(wildcards):
-            # The plan names these weights, so their file's time says nothing more.
-            return ancient(f"<results>/download_weights/{wildcards.experiment}.weights")
+            return f"<results>/download_weights/{wildcards.experiment}.weights"
         experiment = start_from.experiment
         if experiment is None:
             # A user's file is no input, since `local_weights_digest` tracks its content.
@@ -334,6 +333,7 @@ class RunInputs:
             has_validation_fold=self._config.train_model.has_validation_fold,
             consensus=self._config.consensus,
             crop_vox=self._config.train_model.crop_vox if self._is_cut_out else None,
+            keep_models=self._config.keep_models,
             python=project_file(".venv-nnunet/bin/python"),
         )
 

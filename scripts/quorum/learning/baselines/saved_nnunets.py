@@ -1,4 +1,4 @@
-"""A copy of each finished run of nnU-Net, beside those of `quorum.learning.training.saved_models`.
+"""nnU-Net's runs in the store, beside those of `quorum.learning.training.saved_models`.
 
 saved_models/<variant>-<digest>/fold0_seed0/
     predictions.h5, record.json    the outputs of train_nnunet; the record has the `NnunetKey`
@@ -9,9 +9,7 @@ saved_models/<variant>-<digest>/fold0_seed0/
 import contextlib
 import hashlib
 import json
-import shutil
 from collections.abc import Sequence
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -19,20 +17,26 @@ from quorum import __version__
 from quorum.config.evaluation import PredictionConfig
 from quorum.config.nnunet import NNUNET_VARIANTS, NnUNetConfig
 from quorum.config.types import Consensus, KeepModels
-from quorum.core.errors import InputError, reading
-from quorum.core.files import atomic_file, read_text, sha256_file, sha256_text, write_text
+from quorum.core.errors import InputError
+from quorum.core.files import sha256_file, sha256_text, write_text
 from quorum.core.logs import LOG
-from quorum.core.output_folders import MANIFEST_NAME, Manifest, atomic_folder, file_digests
 from quorum.core.settings import Settings
+from quorum.core.store import SAVED_MODELS, Entry, Store
 from quorum.core.tables import read_table
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.split import RunSamples, run_parts
 from quorum.images.legend import Channel
 from quorum.learning.baselines.nnunet_training import choose_samples
-from quorum.learning.training.saved_models import REPLACING, SAVED_MODELS, ModelStore
-from quorum.learning.training.upgrades import NNUNET_FAULTS, describe_fault, may_keep
+from quorum.learning.training.saved_models import (
+    RECORD,
+    REPLACING,
+    SavedRuns,
+    read_raw_record,
+    record_text,
+)
+from quorum.learning.training.upgrades import NNUNET_FAULTS, describe_fault
 
-_MAX_RECORD_MB = 100
+_PREDICTIONS = "predictions.h5"
 
 
 class NnunetKey(Settings):
@@ -77,109 +81,74 @@ class NnunetKey(Settings):
         )
 
 
-class NnunetFiles(NamedTuple):
-    """The outputs of train_nnunet."""
+class SavedNnunet(NamedTuple):
+    """One run in the store."""
 
-    predictions: Path
-    record: Path
-
-    @classmethod
-    def in_folder(cls, folder: Path) -> NnunetFiles:
-        """Return them as a saved run names them."""
-        return cls(folder / "predictions.h5", folder / "record.json")
-
-    def read_record(self) -> dict[str, Any]:
-        """Return the record's content, or raise an `InputError` if it is damaged."""
-        with reading(self.record, "the record of a run of nnU-Net", "train it again"):
-            return dict(json.loads(read_text(self.record, _MAX_RECORD_MB)))
-
-    def write_record(self, record: dict[str, Any]) -> None:
-        """Write the record."""
-        write_text(self.record, json.dumps(record, indent=1, sort_keys=True) + "\n")
-
-    def copy_to(self, other: NnunetFiles) -> None:
-        """Copy both."""
-        for source, target in zip(self, other, strict=True):
-            with atomic_file(target) as temporary:
-                shutil.copyfile(source, temporary)
-
-
-@dataclass(frozen=True)
-class SavedNnunet:
-    """The copy of one run."""
-
-    folder: Path
+    entry: Entry
     key: NnunetKey
 
     @property
-    def files(self) -> NnunetFiles:
-        """Its outputs."""
-        return NnunetFiles.in_folder(self.folder)
-
-    @property
     def results(self) -> Path:
-        """The folder with its model. A run that `save_nnunet_outputs` has saved has none."""
-        return self.folder / "results"
+        """The folder with its model. A run that `save_nnunets` has saved has none."""
+        return self.entry.folder / "results"
 
     def suits_code(self, code: str) -> bool:
         """Return whether some code has trained it, or has kept it before."""
-        return code == self.key.code or (self.folder / "kept_for" / code).is_file()
+        return code == self.key.code or (self.entry.folder / "kept_for" / code).is_file()
 
     def keep_for(self, code: str) -> None:
         """Let it stand for other code too."""
         if not self.suits_code(code):
-            write_text(self.folder / "kept_for" / code, "")
+            write_text(self.entry.folder / "kept_for" / code, "")
 
-    def is_intact(self) -> bool:
-        """Return whether none of its files has changed since it was saved."""
-        saved = Manifest.read(self.folder / MANIFEST_NAME).digests
-        return bool(saved) and saved.items() <= file_digests(self.folder).items()
+    def restore(self, predictions: Path, record: Path) -> None:
+        """Write the outputs of train_nnunet."""
+        self.entry.restore({_PREDICTIONS: predictions, RECORD: record})
 
 
 def find_nnunet(
-    store: ModelStore, key: NnunetKey, channels: Sequence[Channel], *, keep_models: KeepModels
+    runs: SavedRuns, key: NnunetKey, channels: Sequence[Channel], *, keep_models: KeepModels
 ) -> SavedNnunet | None:
     """Return a saved run with these predictions, or else with this model. Warn if there is none."""
-    runs = _list_saved(store)
     reason = "its settings, its samples or Quorum's code have changed"
-    if store.is_forced:
+    if runs.store.is_forced(runs.job):
         reason = "its training was forced"
-    else:
-        for run in sorted(runs, key=lambda run: run.key.prediction != key.prediction):
-            if fault := describe_fault(NNUNET_FAULTS, run.key.release, channels):
-                reason = fault
-            elif _can_reuse(run, key, store, keep_models):
-                run.keep_for(key.code)
-                return run
-    if runs:
-        old = runs[0].folder.parent
-        LOG.warning("%s of %s: %s. The old one is in %s", REPLACING, store.experiment, reason, old)
+    for run in sorted(_list_saved(runs), key=lambda run: run.key.prediction != key.prediction):
+        can_predict = run.key.prediction == key.prediction or run.results.is_dir()
+        is_kept = run.suits_code(key.code) or runs.may_keep(run.entry, run.key.release, keep_models)
+        if fault := describe_fault(NNUNET_FAULTS, run.key.release, channels):
+            reason = fault
+        elif run.key.training == key.training and can_predict and is_kept and run.entry.is_intact():
+            return run
+    if own := runs.own():
+        old = own[0].folder.parent
+        LOG.warning("%s of %s: %s. The old one is in %s", REPLACING, runs.experiment, reason, old)
     return None
 
 
 def save_nnunet(
-    store: ModelStore, files: NnunetFiles, key: NnunetKey, results: Path | None = None
+    runs: SavedRuns, predictions: Path, record: Path, key: NnunetKey, results: Path | None = None
 ) -> SavedNnunet:
-    """Copy a run's outputs and, if it is given, nnU-Net's folder of results."""
-    saved = SavedNnunet(_folder_of_copy(store, files), key)
-    with atomic_folder(saved.folder) as staging:
-        copy = SavedNnunet(staging, key)
-        files.copy_to(copy.files)
-        copy.files.write_record(files.read_record() | {"key": key.to_dict()})
-        if results:
-            unused = shutil.ignore_patterns("checkpoint_best.pth", "checkpoint_latest.pth")
-            shutil.copytree(results, copy.results, ignore=unused)
-    return saved
+    """Store a run's outputs and, if it is given, nnU-Net's folder of results."""
+    files: dict[str, Path | str] = {
+        _PREDICTIONS: predictions,
+        RECORD: record_text(read_raw_record(record) | {"key": key.to_dict()}),
+    }
+    if results:
+        unused = ("checkpoint_best.pth", "checkpoint_latest.pth")
+        paths = (path for path in results.rglob("*") if path.is_file() and path.name not in unused)
+        files |= {f"results/{path.relative_to(results)}": path for path in paths}
+    return SavedNnunet(runs.save(files, record), key)
 
 
-def save_nnunet_outputs(results: Path) -> None:
-    """Save a study's runs that have no copy, before a run of the workflow remakes their samples."""
+def save_nnunets(results: Path) -> None:
+    """Store a study's runs that have no entry, before the workflow remakes their samples."""
     for record in sorted(results.glob("train_nnunet/*/fold*.json")):
-        files = NnunetFiles(record.with_suffix(".h5"), record)
-        store = ModelStore(results / SAVED_MODELS, record.parent.name, record.stem)
+        runs = SavedRuns(Store(results / SAVED_MODELS), record.parent.name, record.stem)
         with contextlib.suppress(InputError, OSError, LookupError):
-            if not _folder_of_copy(store, files).exists():
-                save_nnunet(store, files, _key_of_outputs(files.read_record(), results))
+            if not runs.entry_of(record):
+                key = _key_of_outputs(read_raw_record(record), results)
+                save_nnunet(runs, record.with_suffix(".h5"), record, key)
 
 
 def _digest_samples(samples: SampleSet, indices: Sequence[int], consensus: Consensus) -> str:
@@ -197,32 +166,15 @@ def _digest_samples(samples: SampleSet, indices: Sequence[int], consensus: Conse
     return sha256_text(" ".join(sorted(digests)))
 
 
-def _list_saved(store: ModelStore) -> list[SavedNnunet]:
-    """Return the saved runs of a variant and fold, newest first."""
-    records = store.root.glob(f"{store.experiment}-*/{store.run}/record.json")
-    runs = []
-    for path in sorted(records, key=lambda path: -path.stat().st_mtime):
-        with contextlib.suppress(InputError):
-            key = NnunetFiles.in_folder(path.parent).read_record().get("key")
-            runs.append(SavedNnunet(path.parent, NnunetKey.parse(key, str(path))))
-    return runs
-
-
-def _can_reuse(
-    run: SavedNnunet, key: NnunetKey, store: ModelStore, keep_models: KeepModels
-) -> bool:
-    can_predict = run.key.prediction == key.prediction or run.results.is_dir()
-    if run.key.training != key.training or not can_predict:
-        return False
-    is_kept = run.suits_code(key.code) or may_keep(run.key.release, store.root, keep_models)
-    return is_kept and run.is_intact()
-
-
-def _folder_of_copy(store: ModelStore, files: NnunetFiles) -> Path:
-    """Return a folder that is named after a run's record, whether that has its key or not."""
-    record = files.read_record() | {"key": None}
-    digest = sha256_text(json.dumps(record, sort_keys=True))[:8]
-    return store.root / f"{store.experiment}-{digest}" / store.run
+def _list_saved(runs: SavedRuns) -> list[SavedNnunet]:
+    """Return the saved runs of a variant and fold that a job may use."""
+    saved = []
+    for entry in runs.candidates():
+        if entry.label == runs.experiment:
+            with contextlib.suppress(InputError):
+                key = read_raw_record(entry.folder / RECORD).get("key")
+                saved.append(SavedNnunet(entry, NnunetKey.parse(key, str(entry.folder))))
+    return saved
 
 
 def _key_of_outputs(record: dict[str, Any], results: Path) -> NnunetKey:

@@ -5,6 +5,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
+import yaml
 
 from quorum.config.experiment import Experiment
 from quorum.config.types import KeepModels
@@ -12,21 +13,32 @@ from quorum.core import advice
 from quorum.core.arrays import FloatArray
 from quorum.core.code_digest import code_digest
 from quorum.core.errors import InputError
-from quorum.core.files import sha256_file, sha256_text
+from quorum.core.files import sha256_file, sha256_text, write_text
 from quorum.core.logs import LOG
+from quorum.core.store import Entry
 from quorum.core.tables import read_table, write_table
 from quorum.core.user_code import read_user_code
 from quorum.learning.training.fit import TrainingData
 from quorum.learning.training.model_files import load_model
 from quorum.learning.training.records import ModelKey, RunDigests, load_record
-from quorum.learning.training.saved_models import REPLACING, ModelStore, RunFiles, SavedModel
+from quorum.learning.training.saved_models import (
+    RECORD,
+    REPLACING,
+    RunFiles,
+    SavedRuns,
+    read_raw_record,
+    read_release,
+    record_text,
+)
 from quorum.learning.training.store import StreamedStore, store_digest
 from quorum.learning.training.task import AnyTask
 from quorum.learning.training.transfer import find_start
-from quorum.learning.training.upgrades import NETWORK_FAULTS, describe_fault, may_keep
+from quorum.learning.training.upgrades import NETWORK_FAULTS, describe_fault
 
 # Features that another processor has computed differ by rounding.
 _FEATURE_TOLERANCE = 1e-3
+# In an entry, the further keys that it stands for, such as that of a later release.
+_KEPT_FOR = "kept_for"
 
 
 class ProbeInputs(NamedTuple):
@@ -75,101 +87,103 @@ def compute_digests(
 
 
 def find_saved(
-    store: ModelStore, key: ModelKey, probe: ProbeInputs | None, *, keep_models: KeepModels
-) -> SavedModel | None:
+    runs: SavedRuns, key: ModelKey, probe: ProbeInputs | None, *, keep_models: KeepModels
+) -> Entry | None:
     """Return a model with a key; or else one that other code has trained, if it may be kept.
 
-    Another experiment's model comes last, and only if it was trained with this key. A forced
-    run finds none.
+    Another experiment's or study's model comes last, and only if it was trained with this key.
     """
-    if store.is_forced:
-        return None
-    models = store.models()
-    own = [model for model in models if model.experiment == store.experiment]
-    matches = [model for model in own if _has_key(model, key)]
+    keys = {model: _read_keys(model) for model in runs.candidates()}
+    own = [model for model in runs.own() if model in keys]
+    matches = [model for model in own if _has_key(keys[model], key)]
     matches += [
         model
         for model in own
-        if model not in matches and may_keep(model.read_release(), store.root, keep_models)
-        if _can_keep(model, key) or (probe and _is_same_probe(model, key, probe))
+        if model not in matches and runs.may_keep(model, read_release(model), keep_models)
+        if _can_keep(keys[model], key) or (probe and _is_same_probe(model, key, probe))
     ]
-    matches += [model for model in models if model not in own and _was_trained_with(model, key)]
+    matches += [model for model in keys if model not in own and _has_key(keys[model][:1], key)]
     return next((model for model in matches if not _fault(model, key) and _is_usable(model)), None)
 
 
-def restore(saved: SavedModel, store: ModelStore, key: ModelKey, outputs: RunFiles) -> None:
-    """Copy a saved model to a run's outputs. Its record still names the code that trained it."""
-    saved.files.copy_to(outputs)
-    if saved.experiment != store.experiment:
+def restore(
+    saved: Entry, runs: SavedRuns, key: ModelKey, outputs: RunFiles, study_digest: str
+) -> None:
+    """Write a saved model to a run's outputs. Its record still names the code that trained it."""
+    saved.restore(outputs.by_name(like=saved))
+    if saved not in runs.own():
         _rename(outputs, key.run.experiment)
-    current = store.save(outputs)
-    if not _has_key(current, key):
-        current.keep_for(key)
+    # The model suits the study's present samples and split.
+    record = read_raw_record(outputs.record) | {"study_digest": study_digest}
+    write_text(outputs.record, record_text(record))
+    current = runs.save(outputs.by_name(), outputs.record)
+    if not _has_key(_read_keys(current), key):
+        text = yaml.safe_dump(key.to_dict())
+        write_text(current.folder / _KEPT_FOR / f"{sha256_text(text)[:16]}.yaml", text)
     LOG.info("restored %s; to train anew, use --forcerun train_model", saved.folder)
 
 
-def announce_replacement(
-    store: ModelStore, key: ModelKey | None, restored: SavedModel | None = None
-) -> None:
+def announce_replacement(runs: SavedRuns, key: ModelKey | None, restored: Entry | None) -> None:
     """Warn if a job replaces a run's model. Its other folds and seeds log the same line.
 
     Args:
-        store: The run's saved models.
+        runs: The run's saved models.
         key: The job's; None if it fits a baseline.
         restored: The model that it restores, if any.
     """
-    old = store.latest()
+    old = runs.latest()
     if old is None or old == restored:
         return
-    old_keys = old.read_keys()
+    old_keys = _read_keys(old)
+    can_keep = False
     if key is None:
         reason = "it is now a baseline"
-    elif store.is_forced:
+    elif runs.store.is_forced(runs.job):
         reason = "its training was forced"
     elif fault := _fault(old, key):
         reason = fault
     elif not old_keys and key.run.settings.is_linear_probe:
         reason = "its settings, its samples or their features have changed"
-    elif old_keys and not _has_key(old, key):
+    elif old_keys and not _has_key(old_keys, key):
         closest = min(old_keys, key=lambda each: len(each.differences(key)))
         reason = closest.describe_changes(key)
+        can_keep = _can_keep(old_keys, key)
     else:
         reason = "its files can't be used"
-    line = f"{REPLACING} of {store.experiment}: {reason}. The old one is in {old.folder.parent}"
+    line = f"{REPLACING} of {runs.experiment}: {reason}. The old one is in {old.folder.parent}"
     if restored:
         line += f", and the one in {restored.folder.parent} is restored"
-    elif (
-        key
-        and not (store.is_forced or _fault(old, key))
-        and _can_keep(old, key)
-        and _is_usable(old)
-    ):
+    elif can_keep and _is_usable(old):
         line += f". To keep it, stop and run again with {advice.flags('--config keep_models=true')}"
     LOG.warning("%s", line)
 
 
-def _has_key(model: SavedModel, key: ModelKey) -> bool:
-    return any(not each.differences(key) for each in model.read_keys())
+def _read_keys(model: Entry) -> list[ModelKey]:
+    """Return the key of a model's training, then those it was kept for; none if it's unreadable."""
+    try:
+        kept_for = map(ModelKey.read, sorted(model.folder.glob(f"{_KEPT_FOR}/*.yaml")))
+        key = load_record(model.folder / RECORD).key
+        return [key, *kept_for] if key else list(kept_for)
+    except InputError:
+        return []
 
 
-def _was_trained_with(model: SavedModel, key: ModelKey) -> bool:
-    keys = model.read_keys()
-    return bool(keys) and not keys[0].differences(key)
+def _has_key(keys: list[ModelKey], key: ModelKey) -> bool:
+    return any(not each.differences(key) for each in keys)
 
 
-def _can_keep(model: SavedModel, key: ModelKey) -> bool:
-    keys = model.read_keys()
+def _can_keep(keys: list[ModelKey], key: ModelKey) -> bool:
     return bool(keys) and keys[0].differs_only_in_code(key)
 
 
-def _is_same_probe(model: SavedModel, key: ModelKey, inputs: ProbeInputs) -> bool:
+def _is_same_probe(model: Entry, key: ModelKey, inputs: ProbeInputs) -> bool:
     try:
-        record = load_record(model.files.record)
+        record = load_record(model.folder / RECORD)
         if record.key or record.study_digest != inputs.study_digest:
             return False
         if not key.replace(run=record.run).differs_only_in_code(key):
             return False
-        center = load_model(model.files.model).weights["center"].numpy().ravel()
+        center = load_model(model.folder / "model.pt").weights["center"].numpy().ravel()
     except InputError:
         return False
     if center.shape != inputs.feature_mean.shape:
@@ -177,19 +191,15 @@ def _is_same_probe(model: SavedModel, key: ModelKey, inputs: ProbeInputs) -> boo
     return np.allclose(center, inputs.feature_mean, atol=_FEATURE_TOLERANCE)
 
 
-def _fault(model: SavedModel, key: ModelKey) -> str:
-    return describe_fault(NETWORK_FAULTS, model.read_release(), key.run)
+def _fault(model: Entry, key: ModelKey) -> str:
+    return describe_fault(NETWORK_FAULTS, read_release(model), key.run)
 
 
-def _is_usable(model: SavedModel) -> bool:
+def _is_usable(model: Entry) -> bool:
     if not model.is_intact():
-        LOG.warning(
-            "warning: the earlier model in %s can't be restored and reused: its files are damaged",
-            model.folder,
-        )
         return False
     try:
-        load_model(model.files.model).load_network()
+        load_model(model.folder / "model.pt").load_network()
     except InputError as error:
         LOG.warning(
             "warning: the earlier model in %s can't be restored and reused: %s",
@@ -201,7 +211,7 @@ def _is_usable(model: SavedModel) -> bool:
 
 
 def _rename(files: RunFiles, experiment: Experiment) -> None:
-    """Give a run's files the name of another experiment with the same settings."""
+    """Give a run's files the name of its own experiment, which has the same settings."""
     model = load_model(files.model)
     renamed = model.run.experiment.replace(name=experiment.name, changes=experiment.changes)
     run = model.run.replace(experiment=renamed)

@@ -1,37 +1,30 @@
-"""A copy of each finished training, because Snakemake deletes a job's outputs to repeat the job.
+"""Networks, linear probes and nnU-Net's models in the store (`quorum.core.store`).
 
     saved_models/<experiment>-<digest>/fold0_seed0/   a run's files; one ensemble shares a digest
-    saved_models/latest/<experiment>/fold0_seed0      names the copy that was last in train_model
-    saved_models/forced/<experiment>/fold0_seed0      exists until a forced training has finished
-    saved_models/releases/3.1.0                       see `quorum.learning.training.upgrades`
+    saved_models/latest/<experiment>/fold0_seed0      names the entry that was last in the outputs
 
 The Snakefile imports this module, so it imports no torch.
 """
 
 import contextlib
-import itertools
 import json
-import shutil
-from collections.abc import Collection, Iterator
+from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
-import yaml
 from packaging.version import Version
 
-from quorum.core.errors import InputError
-from quorum.core.files import atomic_file, read_text, sha256_text, write_text
-from quorum.core.output_folders import MANIFEST_NAME, Manifest, atomic_folder, file_digests
-from quorum.learning.training.records import ModelKey, load_record
-from quorum.learning.training.upgrades import note_release
+from quorum.config.types import KeepModels
+from quorum.core.errors import InputError, reading
+from quorum.core.files import read_text, write_text
+from quorum.core.store import SAVED_MODELS, Entry, Store
 
-SAVED_MODELS = "saved_models"
-"""The folder's name in a study's results."""
 REPLACING = "warning: replacing a model"
 """How a job starts the line that says so. The console shows every such line."""
+RECORD = "record.json"
+"""The file that says what made an entry."""
 
-_KEPT_FOR = "kept_for"
 _MAX_RECORD_MB = 100
 
 
@@ -46,239 +39,162 @@ class RunFiles(NamedTuple):
     @classmethod
     def in_folder(cls, folder: Path) -> RunFiles:
         """Return them as the rule names them."""
-        names = ("model.pt", "history.csv", "record.json", "tensorboard")
+        names = ("model.pt", "history.csv", RECORD, "tensorboard")
         return cls(*(folder / name for name in names))
 
-    def copy_to(self, other: RunFiles) -> None:
-        """Copy those that exist. With hard links, overwriting one file would destroy both."""
-        targets = {
-            self.history: other.history,
-            Path(f"{self.history}-metadata.json"): Path(f"{other.history}-metadata.json"),
-        }
-        if self.tensorboard and other.tensorboard:
-            targets |= {
-                path: other.tensorboard / path.name for path in self.tensorboard.glob("events.*")
-            }
-        targets |= {self.record: other.record, self.model: other.model}
-        for source in filter(Path.is_file, targets):
-            with atomic_file(targets[source]) as temporary:
-                shutil.copyfile(source, temporary)
-
-    def renew_study_digest(self, study_digest: str) -> None:
-        """Record that a restored model suits the study's present samples and split."""
-        write_text(self.record, _record_text(self.record, study_digest))
+    def by_name(self, like: Entry | None = None) -> dict[str, Path]:
+        """Return them by their names in the store, with an entry's TensorBoard files or these."""
+        files = {"history.csv": self.history, RECORD: self.record, "model.pt": self.model}
+        if self.tensorboard:
+            events = (like.folder / "tensorboard" if like else self.tensorboard).glob("events.*")
+            files |= {f"tensorboard/{each.name}": self.tensorboard / each.name for each in events}
+        return files
 
 
 @dataclass(frozen=True)
-class SavedModel:
-    """The copy of one run."""
-
-    folder: Path
-
-    @property
-    def files(self) -> RunFiles:
-        """Its files."""
-        return RunFiles.in_folder(self.folder)
-
-    @property
-    def experiment(self) -> str:
-        """The name of its experiment."""
-        return self.folder.parent.name.rpartition("-")[0]
-
-    @property
-    def outputs(self) -> RunFiles:
-        """Where train_model writes this run."""
-        results = self.folder.parents[2]
-        return RunFiles.in_folder(results / "train_model" / self.experiment / self.folder.name)
-
-    @property
-    def is_latest(self) -> bool:
-        """Whether it is the last model that its run has trained or restored."""
-        store = ModelStore(self.folder.parents[1], self.experiment, self.folder.name)
-        return self == store.models()[0]
-
-    def read_release(self) -> str:
-        """Return the release of Quorum that trained it; "0" if its record doesn't say."""
-        try:
-            record = json.loads(read_text(self.files.record, _MAX_RECORD_MB))
-            return str(Version(record["made_by"]["versions"]["quorum"]))
-        except OSError, ValueError, LookupError, TypeError:
-            return "0"
-
-    def read_keys(self) -> list[ModelKey]:
-        """Return the key of its training, then those it was kept for; none if it is unreadable."""
-        try:
-            kept_for = map(ModelKey.read, sorted(self.folder.glob(f"{_KEPT_FOR}/*.yaml")))
-            key = load_record(self.files.record).key
-            return [key, *kept_for] if key else list(kept_for)
-        except InputError:
-            return []
-
-    def keep_for(self, key: ModelKey) -> None:
-        """Let it stand for another key too, such as that of a later release."""
-        text = yaml.safe_dump(key.to_dict())
-        write_text(self.folder / _KEPT_FOR / f"{sha256_text(text)[:16]}.yaml", text)
-
-    def is_copy_of(self, files: RunFiles) -> bool:
-        """Return whether some files are of the same training, whatever their study digests."""
-        try:
-            has_same_size = self.files.model.stat().st_size == files.model.stat().st_size
-            return has_same_size and _record_text(self.files.record) == _record_text(files.record)
-        except FileNotFoundError, InputError, TypeError, ValueError:
-            return False
-
-    def is_intact(self) -> bool:
-        """Return whether it has all outputs, and none has changed since it was saved."""
-        saved = Manifest.read(self.folder / MANIFEST_NAME).digests
-        return self.files.history.is_file() and saved.items() <= file_digests(self.folder).items()
-
-    def delete(self) -> None:
-        """Delete its own files, and the folders that this empties."""
-        names = [*Manifest.read(self.folder / MANIFEST_NAME).digests, MANIFEST_NAME]
-        own = {*(self.folder / name for name in names), *self.folder.glob(f"{_KEPT_FOR}/*.yaml")}
-        # Unlike the names in an untrusted manifest, `rglob` follows no link out of the folder.
-        for path in own.intersection(self.folder.rglob("*")):
-            path.unlink()
-        for folder in (*self.folder.iterdir(), self.folder, self.folder.parent):
-            with contextlib.suppress(OSError):
-                folder.rmdir()
-
-
-@dataclass(frozen=True)
-class ModelStore:
+class SavedRuns:
     """The saved models, as one run sees them.
 
     Attributes:
-        root: The folder `SAVED_MODELS`.
+        store: The study's `SAVED_MODELS`.
         experiment: The name of the run's experiment.
         run: Such as `fold0_seed0`.
     """
 
-    root: Path
+    store: Store
     experiment: str
     run: str
 
-    def models(self) -> list[SavedModel]:
-        """Return those of its fold and seed: the `latest`, its experiment's, then the others."""
-        latest = self.latest()
-        models = list_saved(self.root, self.run)
-        return sorted(models, key=lambda each: (each != latest, each.experiment != self.experiment))
+    @property
+    def job(self) -> str:
+        """The run's name for `Store.is_forced`."""
+        return f"{self.experiment}/{self.run}"
 
-    def latest(self) -> SavedModel | None:
-        """Return the model that the run's outputs held last, if any."""
+    def own(self) -> list[Entry]:
+        """Return the run's own models: the `latest`, and then from the newest."""
         name = read_text(self._latest_file, 1) if self._latest_file.is_file() else None
-        models = list_saved(self.root, self.run)
-        return next((model for model in models if model.folder.parent.name == name), None)
+        entries = [entry for entry in self.store.own(self.run) if entry.label == self.experiment]
+        return sorted(entries, key=lambda entry: entry.folder.parent.name != name)
+
+    def candidates(self) -> list[Entry]:
+        """Return its `own`, then those of other experiments and studies; none if it is forced."""
+        if self.store.is_forced(self.job):
+            return []
+        return list(dict.fromkeys(self.own() + self.store.find(self.run)))
+
+    def latest(self) -> Entry | None:
+        """Return the model that the run's outputs held last, if any."""
+        return next(iter(self.own()), None) if self._latest_file.is_file() else None
+
+    def may_keep(self, entry: Entry, release: str, keep_models: KeepModels) -> bool:
+        """Return whether a release's model is kept although Quorum's code has changed since.
+
+        With `auto`, an upgrade keeps it, but an edit doesn't: its author wants to see the effect.
+        """
+        if entry not in self.own():
+            return False
+        return self.store.is_upgraded_from(release) if keep_models == "auto" else bool(keep_models)
+
+    def entry_of(self, record: Path) -> Entry | None:
+        """Return the run's `own` entry of the training that a record describes, if any."""
+        return next((entry for entry in self.own() if _holds(entry, record)), None)
+
+    def save(self, files: Mapping[str, Path | str], record: Path) -> Entry:
+        """Store a run's files, unless its `record` shows that they are; make them the `latest`."""
+        entry = self.entry_of(record)
+        entry = entry or self.store.put(self.experiment, _ensemble_key(record), self.run, files)
+        if entry != self.latest():
+            write_text(self._latest_file, entry.folder.parent.name)
+        return entry
 
     def forget_latest(self) -> None:
         """Note that the run's outputs hold none of the saved models."""
         self._latest_file.unlink(missing_ok=True)
 
-    def save(self, files: RunFiles) -> SavedModel:
-        """Copy the run's outputs, unless they have a copy, and make that the `latest`."""
-        own = (model for model in self.models() if model.experiment == self.experiment)
-        saved = next((model for model in own if model.is_copy_of(files)), None)
-        if saved is None:
-            saved = SavedModel(next(path for path in self._folders(files) if not path.exists()))
-            with atomic_folder(saved.folder) as staging:
-                files.copy_to(RunFiles.in_folder(staging))
-        if saved != self.latest():
-            write_text(self._latest_file, saved.folder.parent.name)
-        return saved
-
-    @property
-    def is_forced(self) -> bool:
-        """Whether the run has to train, even if a saved model is equal."""
-        return self._forced_file.is_file()
-
-    def force(self) -> None:
-        """Let the run restore nothing until `end_forcing`, so that a killed training resumes."""
-        write_text(self._forced_file, "")
-
-    def end_forcing(self) -> None:
-        """Let the run restore an equal model again."""
-        self._forced_file.unlink(missing_ok=True)
-
-    @property
-    def _forced_file(self) -> Path:
-        return self.root / "forced" / self.experiment / self.run
-
     @property
     def _latest_file(self) -> Path:
-        return self.root / "latest" / self.experiment / self.run
-
-    def _folders(self, files: RunFiles) -> Iterator[Path]:
-        """Yield folders for a copy, named after what all folds and seeds of a study share."""
-        record = json.loads(read_text(files.record, _MAX_RECORD_MB))
-        inputs = record["made_by"]["input_sha256"]
-        shared = [inputs[name] for name in sorted(inputs) if not name.startswith("start:")]
-        shared.append(record.get("study_digest"))
-        digests = record.get("digests") or {}
-        shared += [digests.get("code"), digests.get("own_code"), digests.get("named_files")]
-        # Only another experiment's weights differ from run to run.
-        start = record["run"]["experiment"]["settings"]["start_from"]["weights"]
-        if not str(start).startswith("experiment:"):
-            shared.append(digests.get("start"))
-        for attempt in itertools.count():
-            digest = sha256_text(f"{shared} {attempt}")[:8]
-            yield self.root / f"{self.experiment}-{digest}" / self.run
+        return self.store.root / "latest" / self.job
 
 
-def list_saved(root: Path, run: str = "fold*") -> list[SavedModel]:
-    """Return the models in a folder `SAVED_MODELS`, or those of one fold and seed; newest first."""
-    paths = sorted(root.glob(f"*/{run}/model.pt"), key=lambda path: -path.lstat().st_mtime)
-    return [SavedModel(path.parent) for path in paths]
+def read_raw_record(path: Path) -> dict[str, Any]:
+    """Return a record unvalidated: it may be nnU-Net's, or name an extension that is missing.
+
+    Raises:
+        InputError: If it is damaged.
+    """
+    errors = (OSError, TypeError, ValueError)
+    with reading(path, "the record of a training", "train it again", errors):
+        return dict(json.loads(read_text(path, _MAX_RECORD_MB)))
 
 
-def list_earlier(root: Path) -> list[SavedModel]:
-    """Return those of `list_saved` that are no longer among their study's outputs."""
-    return [model for model in list_saved(root) if not model.is_copy_of(model.outputs)]
+def record_text(record: Mapping[str, object]) -> str:
+    """Return a record as its file has it."""
+    return json.dumps(record, indent=1, sort_keys=True) + "\n"
 
 
-def save_outputs(results: Path) -> None:
-    """Save a study's networks and linear probes whose copy was deleted or never made."""
+def read_release(entry: Entry) -> str:
+    """Return the release of Quorum that trained a model; "0" if its record doesn't say."""
+    try:
+        return str(Version(read_raw_record(entry.folder / RECORD)["made_by"]["versions"]["quorum"]))
+    except InputError, ValueError, LookupError, TypeError:
+        return "0"
+
+
+def output_record(entry: Entry) -> Path:
+    """Return where the rule that made a model writes the record of that run."""
+    results, run = entry.folder.parents[2], entry.folder.name
+    if "model.pt" in entry.files:
+        return results / "train_model" / entry.label / run / RECORD
+    return results / "train_nnunet" / entry.label / f"{run}.json"
+
+
+def list_earlier(store: Store) -> list[Entry]:
+    """Return a study's saved models that are no longer among its outputs; newest first."""
+    return [entry for entry in store.own() if not _holds(entry, output_record(entry))]
+
+
+def save_models(results: Path) -> None:
+    """Store a study's networks and linear probes whose entry was deleted or never made."""
+    store = Store(results / SAVED_MODELS)
     for model in sorted(results.glob("train_model/*/*/model.pt")):
         files = RunFiles.in_folder(model.parent)
-        # The record isn't validated: it may name an extension that the user has just forgotten.
-        with contextlib.suppress(OSError, ValueError, LookupError, TypeError):
-            run = json.loads(read_text(files.record, _MAX_RECORD_MB))["run"]
-            if run["experiment"]["settings"]["method"] == "network":
-                _store_of(model, results).save(files)
-    if (results / SAVED_MODELS).is_dir():
-        note_release(results / SAVED_MODELS)
-
-
-def force_trainings(results: Path, forced: Collection[Path]) -> None:
-    """Note which of a study's runs have to train anew, as a run of the workflow starts.
-
-    A run that an interrupted workflow forced stays so only if its training had begun. Snakemake
-    deletes a job's outputs as it starts the job, so a run that still has its model hadn't.
-
-    Args:
-        results: The study's folder.
-        forced: The absolute paths of the outputs that the user forces.
-    """
-    results = results.absolute()
-    for pattern in ("train_model/*/*/model.pt", "train_nnunet/*/*.h5"):
-        for path in results.glob(pattern):
-            _store_of(path, results).end_forcing()
-        for path in forced:
-            if path.match(pattern) and path.parents[pattern.count("/")] == results:
-                _store_of(path, results).force()
+        with contextlib.suppress(OSError, LookupError, TypeError):
+            if _training(files.record)["run"]["experiment"]["settings"]["method"] == "network":
+                runs = SavedRuns(store, *model.parts[-3:-1])
+                runs.save(files.by_name(), files.record)
 
 
 def find_model_files(folder: Path) -> list[Path]:
-    """Return each `model.pt` below a folder, without the copies that its studies have saved."""
+    """Return each `model.pt` below a folder, without those in its studies' stores."""
     paths = sorted(folder.rglob("model.pt"))
     return [path for path in paths if SAVED_MODELS not in path.relative_to(folder).parts[-4:-3]]
 
 
-def _store_of(output: Path, results: Path) -> ModelStore:
-    _, experiment, run, *_ = output.relative_to(results).parts
-    return ModelStore(results / SAVED_MODELS, experiment, Path(run).stem)
+def _holds(entry: Entry, record: Path) -> bool:
+    """Return whether a record is of an entry's training."""
+    training = _training(record)
+    return bool(training) and training == _training(entry.folder / RECORD)
 
 
-def _record_text(path: Path, study_digest: str | None = None) -> str:
-    """Return a record with another study digest."""
-    record = json.loads(read_text(path, _MAX_RECORD_MB)) | {"study_digest": study_digest}
-    return json.dumps(record, indent=1, sort_keys=True) + "\n"
+def _training(record: Path) -> dict[str, Any]:
+    """Return a record without what is added to it after the training; nothing if it is damaged."""
+    try:
+        content = read_raw_record(record)
+    except InputError:
+        return {}
+    return {name: content[name] for name in content.keys() - {"study_digest", "key"}}
+
+
+def _ensemble_key(path: Path) -> list[object]:
+    """Return what the records of all folds and seeds of a study share."""
+    record = read_raw_record(path)
+    inputs = record["made_by"]["input_sha256"]
+    shared = [inputs[name] for name in sorted(inputs) if not name.startswith("start:")]
+    shared.append(record.get("study_digest"))
+    digests = record.get("digests") or {}
+    shared += [digests.get("code"), digests.get("own_code"), digests.get("named_files")]
+    # Only another experiment's weights differ from run to run.
+    start = digests and record["run"]["experiment"]["settings"]["start_from"]["weights"]
+    if not str(start).startswith("experiment:"):
+        shared.append(digests.get("start"))
+    return shared

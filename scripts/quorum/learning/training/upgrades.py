@@ -1,20 +1,10 @@
-"""Which finished models survive an upgrade: all, except those that a release declares wrong here.
+"""Which finished models survive an upgrade: all, except those that a release declares wrong."""
 
-The Snakefile imports this module, so it imports no torch.
-"""
-
-import functools
-import hashlib
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
-from pathlib import Path
 
 from packaging.version import Version
 
-from quorum import __version__
-from quorum.config.types import KeepModels
-from quorum.core.files import atomic_file, read_text
-from quorum.core.paths import PACKAGE, SCRIPTS, WORKFLOW
 from quorum.images.legend import Channel
 from quorum.learning.training.run_spec import RunSpec
 
@@ -65,35 +55,3 @@ def describe_fault[TrainingT](
         if Version(release) <= Version(fault.last_release) and fault.affects(training):
             return f"Quorum {release} {fault.what}"
     return ""
-
-
-def may_keep(release: str, saved_models: Path, keep_models: KeepModels) -> bool:
-    """Return whether a release's model is kept although Quorum's code has changed since.
-
-    With `auto`, an upgrade keeps it, but an edit of Quorum doesn't: its author wants to see the
-    effect. The code counts as edited once it differs from what `note_release` has noted.
-    """
-    if keep_models != "auto":
-        return bool(keep_models)
-    if release == __version__:
-        return False
-    return read_text(note_release(saved_models), 1) == _source_digest()
-
-
-def note_release(saved_models: Path) -> Path:
-    """Note the code with which this release first runs a study, and return the note's file."""
-    path = saved_models / "releases" / __version__
-    if not path.is_file():
-        with atomic_file(path, is_shared=True) as temporary:
-            temporary.write_text(_source_digest(), encoding="utf-8")
-    return path
-
-
-@functools.cache
-def _source_digest() -> str:
-    """Return a digest that changes with any edit of Quorum's Python files."""
-    digest = hashlib.sha256()
-    for folder in (PACKAGE, SCRIPTS / "train", WORKFLOW / "extensions"):
-        for path in sorted(folder.rglob("*.py")):
-            digest.update(path.read_bytes())
-    return digest.hexdigest()
