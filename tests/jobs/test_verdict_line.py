@@ -29,7 +29,7 @@ CROSS_VALIDATION_ROW = {
 
 @pytest.fixture
 def last_line(tmp_path):
-    """A function that returns the last line after a run with these rows of `fifth_reader`."""
+    """A function that returns the last line before the paths, given rows of `fifth_reader`."""
     for rule in ("freeze_plan", "judge_fifth_reader", "write_report"):
         (tmp_path / rule).mkdir()
     (tmp_path / "write_report" / "index.html").touch()
@@ -40,7 +40,10 @@ def last_line(tmp_path):
     def line(*rows: dict) -> str:
         write_filled(tmp_path / "judge_fifth_reader" / "fifth_reader.csv", "fifth_reader", rows)
         # A verdict's evidence is indented.
-        return [line for line in outcome_lines(tmp_path) if not line.startswith(" ")][-1]
+        *lines, shared, report = outcome_lines(tmp_path)
+        assert shared.startswith("to share: ")
+        assert report.startswith("report: ")
+        return next((line for line in reversed(lines) if not line.startswith(" ")), "")
 
     return line
 
@@ -83,12 +86,12 @@ def test_the_planned_networks_verdict_comes_last(last_line, verdict, start):
     "change", [{"data_kind": "phantom"}, {"num_seeds": 1}, {"experiment": "vnet"}]
 )
 def test_a_study_that_can_get_no_verdict_is_not_told_to_open_its_test_set(last_line, change):
-    assert last_line(CROSS_VALIDATION_ROW | change).startswith(("report: ", "next, "))
+    assert "test set" not in last_line(CROSS_VALIDATION_ROW | change)
 
 
 def test_a_study_without_a_test_set_is_not_told_that_it_is_locked(tmp_path, last_line):
     write_text(tmp_path / "split_patients/splits.csv", "patient_id,part\na,fold0\nb,fold1\n")
-    assert last_line(CROSS_VALIDATION_ROW).startswith("report: ")
+    assert last_line(CROSS_VALIDATION_ROW) == ""
 
 
 def test_a_run_on_phantoms_ends_by_naming_the_study_on_real_nodules(last_line):
@@ -107,7 +110,7 @@ def test_the_scores_of_an_older_model_are_not_printed(tmp_path, last_line):
     train("unet/fold1_seed0")
     assert "no verdict yet" in last_line(CROSS_VALIDATION_ROW)
     assert "a Dice of 0.91" in outcome_lines(tmp_path), "that run is no part of the report"
-    assert outcome_lines(tmp_path)[2].endswith("of unet/fold0_seed0, without unet/fold1_seed0")
+    assert outcome_lines(tmp_path)[0].endswith("of unet/fold0_seed0, without unet/fold1_seed0")
 
     train("unet/fold0_seed0")
     (line,) = outcome_lines(tmp_path)

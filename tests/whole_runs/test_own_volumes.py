@@ -35,7 +35,8 @@ def test_a_network_learns_from_a_folder_and_is_compared_with_its_readers(project
     assert "8 of 8 cases used" in run.stdout
     _, _, result = run.stdout.partition("\nresult: ")
     assert "reaches a Dice of" in result
-    assert "An interval needs" in result.splitlines()[-1]
+    assert "An interval needs" in result
+    assert result.splitlines()[-1].startswith("report: ")
     assert f"{RESULTS}/write_report/index.html" in run.stdout
     assert_report_hides_paths_and_ids(results, private_folder=tmp_path)
 

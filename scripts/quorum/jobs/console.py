@@ -45,9 +45,9 @@ def description_lines(results: Path) -> list[str]:
 
 
 def outcome_lines(results: Path, started_s: float = 0.0) -> list[str]:
-    """Return the lines that end a successful run: the cases used, the report, the main figures.
+    """Return the lines that end a successful run: the cases used, the result, and the paths.
 
-    If the study can get a verdict on the test set, the last lines give it, or say how to get it.
+    If the study can get a verdict on the test set, it follows the result, or how to get it.
 
     Args:
         results: The study's folder of results.
@@ -57,6 +57,7 @@ def outcome_lines(results: Path, started_s: float = 0.0) -> list[str]:
     lines = _data_lines(results)
     report = results / "write_report" / "index.html"
     retrained = _retrained_since(report, results)
+    paths = []
     if retrained:
         lines.append(
             f"the report and its scores are older than the model of {retrained[0]}; "
@@ -65,19 +66,20 @@ def outcome_lines(results: Path, started_s: float = 0.0) -> list[str]:
     elif report.is_file():
         if updated_at(report) < started_s:
             lines.append("the report and the scores below are from an earlier run")
-        lines.append(sharing_line(report.parent.resolve()))
-        lines += [f"report: {report.resolve()}", *_unscored_lines(report, results)]
+        lines += _unscored_lines(report, results)
+        paths += [sharing_line(report.parent.resolve()), f"report: {report.resolve()}"]
     elif any(results.glob("make_samples/*.h5")):
-        lines.append(f"samples: {(results / 'make_samples').resolve()}")
+        paths.append(f"samples: {(results / 'make_samples').resolve()}")
     preview = results / "preview_masks" / "index.html"
     if preview.is_file() and not _retrained_since(preview, results):
-        lines.append(f"predictions for unlabelled images: {preview.resolve()}")
+        paths.append(f"predictions for unlabelled images: {preview.resolve()}")
     papers = results / "reproduce_papers" / "index.html"
     if papers.is_file():
-        lines.append(f"papers: {papers.resolve()}")
-    if not retrained:
-        lines += _suspect_lines(results) + _result_lines(results)
-    return lines + _verdict_lines(results) + _next_study_lines(results) + _gpu_study_lines(results)
+        paths.append(f"papers: {papers.resolve()}")
+    lines += [] if retrained else _result_lines(results)
+    lines += _verdict_lines(results)
+    lines += [] if retrained else _suspect_lines(results)
+    return lines + _next_study_lines(results) + _gpu_study_lines(results) + paths
 
 
 def _read_description(results: Path) -> tuple[str, str]:

@@ -112,7 +112,7 @@ def test_a_few_training_cases_give_the_fit_of_every_structure_that_they_have(res
 
 
 def test_the_run_ends_with_the_fit_and_warns_of_what_was_not_learned(results):
-    fit, absent, poor = outcome_lines(results)[-3:]
+    fit, absent, poor = outcome_lines(results)[-5:-2]
     assert "(not a score): mean 0.95 over 19 structures; lowest: rare 0.00, organ0 1.00" in fit
     assert fit.count("organ") == 4
     assert re.match("warning: .* learned absent,", absent)
