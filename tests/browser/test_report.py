@@ -88,17 +88,20 @@ def test_every_page_opens_on_both_screens_in_both_themes(browser, report, name):
 
 
 @pytest.mark.slow
-def test_the_models_page_fits_its_summary_on_one_screen_and_collapses_the_details(browser, report):
-    with open_page(browser, report, "models", viewport={"width": 1300, "height": 900}) as page:
+def test_the_result_fits_on_one_screen_and_the_models_page_shows_its_scores(browser, report):
+    with open_page(browser, report, "index", viewport={"width": 1300, "height": 900}) as page:
         table = page.locator("#table-answer").bounding_box()
         assert table["y"] + table["height"] < 900
         frame = page.locator(".table:has(#table-answer)")
         assert frame.evaluate("e => e.scrollWidth <= e.clientWidth"), "the summary table is cut"
-        assert page.evaluate("document.documentElement.scrollHeight") < 1800
-        # Collapsed parts open with a click, or by their address.
-        assert not page.locator("#table-failures").is_visible()
-        page.locator("#failures summary").click()
-        assert page.locator("#table-failures").is_visible()
+        page.goto((report / "models.html").as_uri())
+        for name in ("structure-scores", "by-group", "failures"):
+            assert page.locator(f"#table-{name}").is_visible()
+        # Folded parts open with a click, or by their address.
+        assert not page.locator("#table-summary").is_visible()
+        page.locator("#measures summary").click()
+        assert page.locator("#table-summary").is_visible()
+        page.locator("#measures summary").click()
         page.goto((report / "models.html").as_uri() + "#definitions")
         page.wait_for_selector("#definitions", state="visible")
 

@@ -519,7 +519,7 @@ def test_sides_are_matched_by_name_whatever_their_labels(tmp_path, kidney_model)
 def test_a_model_gets_a_warning_only_if_its_masks_are_poor(tmp_path, kidney_model, capsys, sides):
     score(save_kidneys(tmp_path / "other", f"{{{sides}}}"), kidney_model)
     for text in (capsys.readouterr().out, (tmp_path / "out/index.html").read_text()):
-        assert ("is poor, with a Dice of 0.00" in text) == sides.startswith("Right")
+        assert ("is poor, with a Dice below 0.5" in text) == sides.startswith("Right")
 
 
 def test_labels_without_names_are_those_of_the_training(tmp_path, kidney_model, capsys):

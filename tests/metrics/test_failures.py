@@ -11,7 +11,13 @@ from quorum.agreement.fifth_reader.endpoints import read_cases
 from quorum.agreement.fifth_reader.safeguards import FailedCases
 from quorum.agreement.summarizing import separate_absent_structures, summarize_cases
 from quorum.metrics.failures import Failures, PairedLead
-from quorum.pages.failures import describe_failures, describe_lead, describe_poor_masks
+from quorum.pages.failures import (
+    describe_failures,
+    describe_lead,
+    describe_poor_masks,
+    format_cancelling_rate,
+    format_failures,
+)
 from quorum.results.evaluation.subgroups import sample_results
 
 
@@ -26,17 +32,33 @@ def test_the_limit_is_the_exact_one(num_failed, num_patients):
 
 
 @pytest.mark.parametrize(
-    ("num_failed", "num_patients", "clause"),
+    ("num_failed", "num_patients", "seen", "limit"),
     [
-        (0, 20, "no failure in 20 patients, so at most 14 %"),
-        (1, 20, "a failure in 1 of 20 patients, so at most 22 %"),
-        (12, 19, "failures in 12 of 19 patients, so at most 82 %"),
-        (0, 1000, "no failure in 1,000 patients, so at most 0.3 %"),
-        (3, 3, "failures in 3 of 3 patients"),
+        (0, 20, "in none of these 20 patients", "14 %"),
+        (1, 20, "in 1 of these 20 patients", "22 %"),
+        (12, 19, "in 12 of these 19 patients", "82 %"),
+        (0, 1000, "in none of these 1,000 patients", "0.3 %"),
     ],
 )
-def test_the_stated_limit_is_never_rounded_down(num_failed, num_patients, clause):
-    assert plain(describe_failures(Failures(num_failed, num_patients))) == clause
+def test_the_stated_limit_is_never_rounded_down(num_failed, num_patients, seen, limit):
+    failures = Failures(num_failed, num_patients)
+    assert seen in describe_failures(failures)
+    assert f"up to {limit} of patients" in plain(describe_failures(failures))
+    assert plain(format_failures(failures)) == f"{num_failed} of {num_patients:,} ({limit})"
+
+
+def test_only_a_model_of_single_lesions_is_said_to_miss_none():
+    assert "missed no nodule in these 10" in describe_failures(Failures(0, 10), lesion="nodule")
+    assert "miss" not in describe_failures(Failures(0, 10))
+
+
+def test_a_model_that_always_fails_needs_no_limit():
+    assert "%" not in describe_failures(Failures(3, 3))
+
+
+@pytest.mark.parametrize(("rate", "text"), [(0.2099, "20 %"), (0.29, "29 %"), (0.0049, "0.4 %")])
+def test_the_rate_that_would_cancel_a_gain_is_never_rounded_up(rate, text):
+    assert plain(format_cancelling_rate(PairedLead(9, 10, rate))) == text
 
 
 @pytest.mark.parametrize("failure_score", [0, 2])
@@ -53,9 +75,7 @@ def test_failures_at_the_cancelling_rate_make_both_means_equal(failure_score):
 
 def test_a_lead_is_worded_and_equal_models_have_none():
     lead = PairedLead.between([0.8] * 24, [0.72] * 24, range(24))
-    assert plain(describe_lead(lead, "new")) == (
-        "new wins in 24 of 24 patients, and unseen failures in 10 % would cancel its gain"
-    )
+    assert describe_lead(lead, "new") == "new is better in 24 of 24 patients"
     for scores in ([0.8] * 3, [0] * 3):
         assert (
             describe_lead(PairedLead.between(scores, scores, range(3)), "new") == "neither is ahead"

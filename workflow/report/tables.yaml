@@ -331,7 +331,8 @@ pairs:
     mean_b: mean of b
     num_samples:
     num_patients:
-    lead: '{patients} won'
+    lead: '{patients} in whom it is better'
+    cancelling_rate: further failures that would cancel the gain
 
 papers:
   caption: Published results

@@ -1,36 +1,72 @@
 """The one wording of rare failures, for the console, the pages, the tables and the drafts."""
 
 import math
+from collections.abc import Callable
 
 from quorum.metrics.failures import Failures, PairedLead
-from quorum.pages.formatting import NO_BREAK_SPACE, Record, format_count
+from quorum.pages.formatting import NO_BREAK_SPACE, Record, format_count, plural
 
 # ASSUME: masks are poor if their mean Dice is below one half, or a quarter of them fail (choice).
 _MIN_DICE = 0.5
 _MAX_FAILED_SHARE = 0.25
+_FEW_PATIENTS = 100
 
 
-def describe_failures(failures: Failures, patient: str = "patient") -> str:
-    """Return a clause such as `no failure in 20 patients, so at most 14 %`."""
+def describe_failures(
+    failures: Failures, patient: str = "patient", *, subject: str = "It", lesion: str = ""
+) -> str:
+    """Return two sentences: how often a model failed, and how often it could.
+
+    Args:
+        failures: Of at least one patient.
+        patient: What to call one.
+        subject: The first sentence's words before its verb.
+        lesion: What a sample is called, if it is a single lesion. A whole image's mask can miss
+            lesions without failing.
+    """
     count = failures.num_failed
-    patients = format_count(failures.num_patients, patient)
-    seen = "no failure in"
-    if count:
-        seen = f"{'a failure' if count == 1 else 'failures'} in {count:,} of"
+    patients = f"these {format_count(failures.num_patients, patient)}"
+    if failures.num_patients == 1:
+        patients = f"this {patient}"
+    if lesion:
+        what = f"a {lesion} in {count:,} of" if count else f"no {lesion} in"
+        seen = f"{subject} missed {what} {patients}."
+    else:
+        seen = (
+            f"{subject} failed in {f'{count:,}' if count else 'none'} of {patients} "
+            "(a failure is a mask that barely overlaps the reference)."
+        )
     if count == failures.num_patients:
-        return f"{seen} {patients}"
-    return f"{seen} {patients}, so at most {_percent_rounded_up(failures.upper_limit)}"
+        return seen
+    could = "It could" if count else "It could still"
+    if not count and failures.num_patients < _FEW_PATIENTS:
+        could = "With so few, it could still"
+    share = f"up to {_limit(failures)} of {plural(patient)} (95{NO_BREAK_SPACE}% limit)"
+    return f"{seen} {could} {'miss one' if lesion else 'fail'} in {share}."
+
+
+def format_failures(failures: Failures) -> str:
+    """Return a table's cell, such as `0 of 20 (14 %)`."""
+    return f"{failures.num_failed:,} of {failures.num_patients:,} ({_limit(failures)})"
 
 
 def describe_lead(lead: PairedLead, winner: str, patient: str = "patient") -> str:
-    """Return in how many patients the model with the better mean wins, and what would undo that."""
+    """Return a clause on how often the model with the better mean is better."""
     if not lead.cancelling_rate:
         return "neither is ahead"
-    patients = format_count(lead.num_patients, patient)
-    return (
-        f"{winner} wins in {lead.num_won:,} of {patients}, and unseen failures in "
-        f"{_percent_rounded_up(lead.cancelling_rate)} would cancel its gain"
-    )
+    return f"{winner} is better in {lead.num_won:,} of {format_count(lead.num_patients, patient)}"
+
+
+def format_lead(lead: PairedLead, winner: str) -> str:
+    """Return that as a table's cell, such as `unet: 9 of 10`."""
+    if not lead.cancelling_rate:
+        return "neither"
+    return f"{winner}: {lead.num_won:,} of {lead.num_patients:,}"
+
+
+def format_cancelling_rate(lead: PairedLead) -> str:
+    """Return a table's cell. It is rounded down, so that no gain looks firmer than it is."""
+    return _percent(lead.cancelling_rate, math.floor)
 
 
 def describe_poor_masks(
@@ -40,8 +76,10 @@ def describe_poor_masks(
 
     The `hit_rate` decides, and not the failed patients, because a patient may have many masks.
     """
-    if round(dice, 2) < _MIN_DICE or 1 - hit_rate >= _MAX_FAILED_SHARE:
-        return f"poor, with a Dice of {dice:.2f}; {describe_failures(failures, patient)}"
+    if round(dice, 2) < _MIN_DICE:
+        return f"poor, with a Dice below {_MIN_DICE}"
+    if 1 - hit_rate >= _MAX_FAILED_SHARE:
+        return f"poor, because it fails in {format_count(failures.num_failed, patient)}"
     return ""
 
 
@@ -59,8 +97,12 @@ def lead_in(row: Record) -> PairedLead | None:
     return PairedLead(count, row["num_patients"], row["cancelling_failure_rate"])
 
 
-def _percent_rounded_up(share: float) -> str:
+def _limit(failures: Failures) -> str:
+    return _percent(failures.upper_limit, math.ceil)
+
+
+def _percent(share: float, to_integer: Callable[[float], int]) -> str:
     steps_per_percent = 10 if share < 0.01 else 1
     # Without the rounding, 0.07 would become 8 %.
-    steps = math.ceil(round(100 * steps_per_percent * share, 9))
+    steps = to_integer(round(100 * steps_per_percent * share, 9))
     return f"{steps / steps_per_percent:g}{NO_BREAK_SPACE}%"

@@ -3,7 +3,7 @@
 import math
 
 from quorum.metrics.bootstrap import Estimate
-from quorum.pages.formatting import MISSING, Record, format_number
+from quorum.pages.formatting import MISSING, NO_BREAK_SPACE, Record, format_number, format_percent
 
 SCORE_NAMES = {
     # Classes
@@ -88,6 +88,17 @@ def format_interval(
 def format_estimate(estimate: Estimate) -> str:
     """Return an estimate's `format_interval`."""
     return format_interval(estimate.value, estimate.low, estimate.high)
+
+
+def state_estimate(estimate: Estimate, *, is_share: bool = False) -> str:
+    """Return a main result for a sentence: `**0.81** (95 % CI 0.80 to 0.82)`, or in percent."""
+    value, low, high = (
+        format_percent(number) if is_share else format_number(number, 2)
+        for number in (estimate.value, estimate.low, estimate.high)
+    )
+    if math.isnan(estimate.low):
+        return f"**{value}**"
+    return f"**{value}** (95{NO_BREAK_SPACE}% CI {low} to {high})"
 
 
 def format_score(row: Record | None, column: str = "value", digits: int | None = None) -> str:

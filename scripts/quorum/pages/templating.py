@@ -39,7 +39,7 @@ def open_templates(
     templates.globals.update(MAX_LISTED=MAX_LISTED, NUM_WORST=NUM_WORST)
     templates.globals.update(version=__version__, read_style=read_style)
     # The variables of parts.html.j2.
-    templates.globals.update(assets="", warning="", is_interactive=False, is_shared=False)
+    templates.globals.update(assets="", is_interactive=False, is_shared=False)
     templates.filters.update(number=format_number, counted=format_count, slug=slug)
     templates.filters.update(cell=_markdown_cell, **filters)
     return templates

@@ -21,6 +21,7 @@ from quorum.results.report.sample_pictures import compared_slices
 from quorum.results.report.sections.answer import MainResults
 from quorum.results.report.sections.examples import ExampleSamples
 from quorum.results.report.sections.failures import FailureGalleries
+from quorum.results.report.sections.structure_scores import ScoresByStructure
 
 METHODS = ["unet", "my_net", "third", "fourth", "fifth"]
 SHARED = {"reference": "consensus", "low": 0.1, "high": 0.9, "num_samples": 20, "num_patients": 20}
@@ -58,13 +59,62 @@ def test_the_table_has_every_method_with_the_best_in_bold_and_the_corrected_mark
         r"third & 0.700 & 0.700 & 0.700±0.050 & 4.00±0.05 & 1,200 \\",
     ]
     assert [row["method"] for row in table.rows] == METHODS
-    assert [line.split()[0] for line in answer.console_lines(tag="")[2:]] == METHODS
+    assert [line.split()[0] for line in answer.console_lines(tag="")[3:]] == METHODS
     assert all(f">{name}<" in answer.figure.body for name in METHODS)
+
+
+def single_model_latex(**further_tables):
+    tables = {name: rows for name, rows in study_tables().items() if name != "pairs"}
+    tables = {name: rows[rows["experiment"] == "unet"] for name, rows in tables.items()}
+    for name, rows in further_tables.items():
+        tables[name] = pd.concat([tables.get(name), rows.assign(experiment="unet")])
+    content = ScoresByStructure(ReportInputs(tables=tables)).build()
+    (file,) = content.files
+    lines = file.content.replace(r" $\pm$ ", "±").splitlines()
+    return lines[lines.index(r"\midrule") + 1 : lines.index(r"\bottomrule")], content.figures
+
+
+def liver_rows(values, **columns):
+    rows = pd.DataFrame(values.items(), columns=["measure", "value"])
+    return rows.assign(subset="liver", standard_deviation=0.1, **SHARED | columns)
+
+
+def test_a_single_model_gets_a_table_and_figures_of_its_structures():
+    rows, figures = single_model_latex()
+    assert rows == [
+        r"liver & 20 & 0.900±0.050 & -- \\",
+        r"left kidney & 20 & 0.700±0.050 & -- \\",
+        r"mean & 20 & 0.800±0.050 & 2.00±0.05 \\",
+    ]
+    assert "left kidney: 0.700 (0.100 to 0.900)" in figures[0].description
+
+
+def test_beside_a_reader_both_have_the_other_readers_as_their_reference():
+    values = {"dice": 0.81, "reader_dice": 0.82, "hd95_mm": 3, "reader_hd95_mm": 4}
+    rows, figures = single_model_latex(summary=liver_rows(values, reference="others"))
+    assert rows[0] == r"liver & 20 & 0.810±0.100 & 0.820±0.100 & 3.00±0.10 & 4.00±0.10 \\"
+    assert rows[1].startswith("left kidney & 20 & 0.700±0.050 & -- &"), "it has a single reader"
+    assert "liver: reader: 4.000" in figures[1].description
+
+
+def test_beside_the_earlier_round_both_are_scored_on_the_cases_that_they_share():
+    values = {"dice": 0.85, "earlier_dice": 0.75, "hd95_mm": 3, "earlier_hd95_mm": 5}
+    rows, _ = single_model_latex(round_structures=liver_rows(values, num_samples=12))
+    assert rows == [r"liver & 12 & 0.850±0.100 & 0.750±0.100 & 3.00±0.10 & 5.00±0.10 \\"]
+
+
+def test_a_baseline_has_one_name_in_the_table_and_on_the_console():
+    tables = study_tables()
+    tables["runs"].loc[4, "method"] = "threshold"
+    (answer,) = MainResults(ReportInputs(tables=tables)).answers()
+    (table,) = answer.shown_tables
+    assert table.cells(table.rows[-1])[0].text == "threshold baseline"
+    assert "threshold baseline" in "".join(answer.console_lines(tag=""))
 
 
 def test_a_reduced_network_is_marked_in_the_table_on_the_console_and_in_the_figure():
     tables = study_tables()
-    assert "reduced" not in method_table(ReportInputs(tables=tables), "a mask").note
+    assert "reduced" not in method_table(ReportInputs(tables=tables)).note
     tables["runs"].loc[2, "architecture"] = NETWORKS.parse({"name": "segresnet"}).display_name()
     (answer,) = MainResults(ReportInputs(tables=tables)).answers()
     (table,) = answer.shown_tables
@@ -96,7 +146,7 @@ def test_of_many_structures_only_the_worst_are_named():
     ],
 )
 def test_the_table_says_what_its_tests_compare(test, phrase):
-    assert phrase in method_table(ReportInputs(tables=study_tables(test)), "a mask").note
+    assert phrase in method_table(ReportInputs(tables=study_tables(test))).note
 
 
 def test_each_structure_that_some_cases_lack_gets_its_specificity():
@@ -104,7 +154,7 @@ def test_each_structure_that_some_cases_lack_gets_its_specificity():
     rows = tables["summary"].query("measure == 'dice' and subset != 'liver'")
     rows = rows.assign(measure="case_specificity", value=[1, 0.25, 1, 1, 1] * 2)
     tables["summary"] = pd.concat([tables["summary"], rows])
-    table = method_table(ReportInputs(tables=tables), "a mask")
+    table = method_table(ReportInputs(tables=tables))
     assert table.columns[-2].label == "left kidney: specificity by case"
     assert [table.cells(row)[-2].text for row in table.rows[:2]] == ["1.00", "0.25"]
 

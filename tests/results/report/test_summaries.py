@@ -82,7 +82,8 @@ def gates() -> dict[str, pd.DataFrame]:
     [
         (
             detectors(),
-            "net finds **50 %** of 20 nodules at one false positive per scan",
+            "net finds **50 %** (95 % CI 10 % to 90 %) of 20 nodules at one false positive per "
+            "scan, compared with **50 %** for a simple blob detector",
             {"net": 50, "simple blob detector": 50},
         ),
         (
@@ -125,7 +126,7 @@ def test_the_last_lines_count_lesions_beside_the_dice():
     counts = counts.assign(object_kind=None, num_disputed=0)
     tables = masks(0.2, 0.1) | {"lesion_counts": counts, "lesion_scores": counts[:0]}
     (answer,) = MainResults(ReportInputs(tables=tables)).answers()
-    dice, sensitivity, false_positives = answer.console_lines(tag="")[2:5]
+    dice, sensitivity, false_positives = answer.console_lines(tag="")[3:6]
     assert "0.400" in dice
     assert sensitivity.split()[:4] == ["sensitivity", "by", "lesion", "0.167"]
     assert false_positives.split()[:5] == ["false", "positives", "per", "image", "1.500"]
@@ -147,7 +148,7 @@ def test_a_study_with_one_reader_reports_its_dice_on_the_test_set():
     (line,) = (line for line in answer.console_lines(tag="") if "on the test set (12 " in line)
     mean = (0.9 + 11 * 0.7) / 12
     assert f"{mean:.3f} (" in line
-    assert "On the test set: a failure in 1 of 12 patients" in answer.note
+    assert "In the test set, it failed in 1 of these 12 patients" in answer.result.failures
     assert "12 values, 0 missing, mean 0.400" in str(answer.figure), "only the folds' cases"
     (shown,) = OpenedTestSet(inputs).build().tables
     assert [row["value"] for row in shown.rows] == pytest.approx([mean, 0.9, 0.5])
@@ -215,8 +216,10 @@ def scored_masks(dice: float, num_failed: int, gain_low: float, num_won: int) ->
 def test_the_console_gives_the_failures_with_the_dice_and_the_wins_with_the_gain():
     console = "\n".join(scored_masks(0.8, 0, 0.08, 19).console_lines(tag=""))
     console = console.replace("\N{NO-BREAK SPACE}", " ")
-    assert "Dice of 0.80 (0.10 to 0.90); no failure in 19 patients, so at most 15 %." in console
-    assert "net wins in 19 of 19 patients, and unseen failures in 13 % would cancel" in console
+    assert "0.80 (95 % CI 0.10 to 0.90), compared with 0.70 for the average training" in console
+    assert console.count("none of these 19 patients") == console.count("up to 15 % of") == 1
+    assert "net is better in 19 of 19 patients" in console
+    assert "cancel" not in console
 
 
 def test_a_model_that_wins_in_every_patient_gets_no_warning():
@@ -226,7 +229,7 @@ def test_a_model_that_wins_in_every_patient_gets_no_warning():
 
 def test_a_poor_model_gets_a_warning_although_it_beats_its_baseline():
     warning = scored_masks(0.16, 12, 0.02, 10).warning
-    assert "is poor, with a Dice of 0.16; failures in 12 of 19 patients" in warning
+    assert "is poor, with a Dice below 0.5" in warning
 
 
 def test_a_warning_beside_a_reader_names_its_other_reference():
@@ -240,7 +243,7 @@ def test_a_warning_beside_a_reader_names_its_other_reference():
     shared = {"subset": "whole", "num_samples": 12, "num_patients": 12}
     summary = table("reference measure value num_failed_patients", rows, **shared)
     (answer,) = MainResults(ReportInputs(tables={"summary": summary})).answers()
-    assert "poor, with a Dice of 0.47; failures in 4 of 12 patients" in answer.warning
+    assert "poor, with a Dice below 0.5" in answer.warning
     assert "(against the consensus). What to try" in answer.warning
 
 
@@ -300,9 +303,10 @@ def test_a_run_ends_with_a_sentence_and_a_table_that_name_the_model_by_its_title
     sentence, *rows = answer.console_lines(tag="")
     assert sentence.startswith("result: The 2D ResNet has an accuracy of 80")
     assert rows == [
-        "                   measure   value (95 % CI)",
-        "  2D ResNet        accuracy  0.800 (0.700 to 0.900)",
-        "  always “benign”  accuracy  0.560",
+        "  Scored on 100 images of 9 patients, held out from training.",
+        "                   accuracy (95 % CI)",
+        "  2D ResNet        0.800 (0.700 to 0.900)",
+        "  always “benign”  0.560",
     ]
 
 

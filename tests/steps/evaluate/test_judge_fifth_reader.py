@@ -145,10 +145,9 @@ def test_a_model_as_good_as_the_readers_gets_a_verdict_and_results_by_group(stud
     assert power["chance"].tolist()[0] == 0, "the plan requires 20 patients"
     assert power["chance"].tolist()[-1] == 1
     shown = FifthReaderVerdict(ReportInputs(tables={"fifth_reader": fifth_reader})).build()
-    assert shown.values["summary"] == (
-        "unet is not inferior to these four readers; "
-        "no failure in 30 patients, so at most 10\N{NO-BREAK SPACE}%."
-    )
+    assert shown.values["summary"] == "unet is not inferior to these four readers."
+    (statement,) = shown.values["statements"].values()
+    assert "could still fail in up to 10\N{NO-BREAK SPACE}% of patients" in statement.paragraph()
     assert len(nodules) == 2 * NUM_NODULES  # in cross-validation and in the test set
 
 

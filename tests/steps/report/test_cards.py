@@ -117,7 +117,8 @@ def test_a_phantom_run_is_compared_with_radiologists_but_gets_no_verdict(phantom
 def test_a_run_that_used_its_test_set_reports_the_test_sets_verdict(real, page):
     text = (real / page).read_text()
     assert "locked test set): unet" in text
-    assert "unet is not inferior to these four readers; no failure in 20 patients" in text
+    assert "unet is not inferior to these four readers." in text
+    assert "It failed in none of these 20 patients" in text
 
 
 def reference_keys(cards: Path) -> list[str]:

@@ -15,7 +15,6 @@ from quorum.core.errors import InputError
 from quorum.data.samples.sample import Sample
 from quorum.data.samples.shards import open_shards
 from quorum.images.label_map import LabelMap
-from quorum.pages.scores import format_score
 from quorum.results.report import RESULT_LINES
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.page import report_files
@@ -69,17 +68,16 @@ def table_path(inputs: dict[str, object], name: str) -> Path:
 # Content of the pages.
 
 
-@pytest.mark.parametrize("page", ["index", "models"])
-def test_the_first_sentence_says_which_model_how_good_and_on_how_many(phantom, page):
+def test_the_first_sentence_says_which_model_how_good_and_on_how_many(phantom):
     summary = pd.read_csv(table_path(phantom.inputs, "summary"))
     rows = summary.query("experiment == 'unet' and reference == 'others' and subset == 'whole'")
     model, reader = (rows.set_index("measure").loc[m] for m in ("dice", "reader_dice"))
-    text = without_tags(read_pages(phantom.folder)[page])
-    assert (
-        f"unet reaches a Dice of {format_score(dict(model), digits=2)}, "
-        f"beside a radiologist’s {reader['value']:.2f}; "
-        f"no failure in {model['num_patients']} phantoms"
-    ) in text
+    pages = read_pages(phantom.folder)
+    text = without_tags(pages["index"])
+    assert f"unet reaches a Dice of {model['value']:.2f}" in text
+    assert f"compared with {reader['value']:.2f} for a radiologist." in text
+    assert text.count(f"It missed no nodule in these {model['num_patients']} phantoms") == 1
+    assert text.count("PHANTOM DATA") == 3, "in the title, the banner, and the dialog that hides it"
     assert (
         f"Scored on {model['num_samples']} simulated nodules of {model['num_patients']} phantoms"
     ) in text
@@ -88,8 +86,8 @@ def test_the_first_sentence_says_which_model_how_good_and_on_how_many(phantom, p
 def test_the_first_page_and_the_console_give_the_dice_against_the_consensus(phantom):
     summary = pd.read_csv(table_path(phantom.inputs, "summary"))
     rows = summary.query("experiment == 'unet' and reference == 'consensus' and subset == 'whole'")
-    dice = format_score(dict(rows.set_index("measure").loc["dice"]), digits=2)
-    sentence = f"(majority vote), as papers report it, the model has a Dice of {dice}; "
+    dice = f"{rows.set_index('measure').loc['dice', 'value']:.2f}"
+    sentence = f"(majority vote). That Dice is {dice}"
     assert sentence in without_tags(read_pages(phantom.folder)["index"])
     assert sentence in (phantom.folder / "assets" / RESULT_LINES).read_text(encoding="utf-8")
 
@@ -135,10 +133,12 @@ def test_a_report_on_few_patients_warns_against_conclusions(phantom, scan):
     assert "Too few patients" not in front_page(phantom)
 
 
-def test_the_models_page_opens_with_one_section_and_folds_the_others(phantom):
-    page = read_pages(phantom.folder)["models"]
-    assert page.count("<section") == 1
-    assert page.count('<details class="part"') >= 6
+def test_each_page_has_its_own_sections_and_only_reference_tables_are_folded(phantom):
+    pages = read_pages(phantom.folder)
+    names = re.findall(r'<(?:section|details class="part") id="(\w+)"', "".join(pages.values()))
+    assert {"answer", "structure_scores", "groups", "failures"} <= set(names)
+    assert len(names) == len(set(names))
+    assert re.findall(r'<details class="part" id="(\w+)">', pages["models"]) == ["measures"]
 
 
 @pytest.mark.slow
@@ -175,7 +175,7 @@ def test_photographs_with_a_single_reader_get_a_complete_report(tmp_path):
     assert '<td data-key="vessels">2D compact U-Net</td>' in pages["models"]
     assert "Dice of 2D compact U-Net" in pages["samples"]
     assert_distances_are_in_pixels(pages)
-    assert_models_page_gives_the_dice(pages["models"])
+    assert_front_page_gives_the_dice(pages["index"])
     assert_front_page_describes_the_study(pages["index"])
     assert_photographs_are_shown_worst_first(pages["samples"], report)
 
@@ -187,7 +187,7 @@ def assert_distances_are_in_pixels(pages):
     assert pages_with_mm <= {"provenance"}
 
 
-def assert_models_page_gives_the_dice(page):
+def assert_front_page_gives_the_dice(page):
     text = without_tags(page)
     assert "The 2D compact U-Net reaches a Dice of 0.81. Scored on 3 images of 3 patients" in text
     assert "0.765" in text, "from the table `masses_scores`, which has no section of its own"
@@ -268,7 +268,7 @@ def test_a_classifier_is_shown_beside_the_diameter_alone(phantom, tmp_path):
             {**shared, "class_true": "suspicious", "num_scores": 3, "class_called": "suspicious"}
         ],
     }
-    page = with_tables(phantom.inputs, tmp_path, tables)["models"]
+    page = with_tables(phantom.inputs, tmp_path, tables)["index"]
     text = re.sub(r"\s+", " ", without_tags(page))
     assert "an AUROC of 0.91" in text
     assert "diameter alone 0.870" in text

@@ -73,9 +73,9 @@ class Statement:
 
     Attributes:
         verdict: Its code.
-        headline: The verdict, in a sentence. A pass names the rate of failures that it allows.
+        headline: The verdict, in a sentence.
         answers: Those to the questions that apply.
-        remarks: The counts of cases and failures, and the notes.
+        remarks: The count of cases, the rate of failures that a pass allows, and the notes.
         lacks_patients: Whether more patients could settle it.
     """
 
@@ -135,8 +135,8 @@ def summarize_verdicts(model: str, rows: Sequence[Record]) -> str:
     if num_passed == len(verdicts):
         worst = max(map(_failures, rows), key=lambda failures: failures.upper_limit)
         return (
-            f"{model} is not inferior to these readers on any of the {num_passed} structures; "
-            f"for the worst of them, {describe_failures(worst)}."
+            f"{model} is not inferior to these readers on any of the {num_passed} structures. "
+            + describe_failures(worst, subject="On the worst of them, it")
         )
     labels = {"inferior": "Inferior", "inconclusive": "Inconclusive", "none": "No verdict"}
     rest = [f"{labels[code]}: {name_structures(group)}." for code, group in names.items() if group]
@@ -193,7 +193,7 @@ def _headline(model: str, rows: Sequence[Record]) -> str:
         return f"Inconclusive: {model} {claim}. Still open: {_listed(still_open)}."
     if row["verdict"] == "inferior":
         return f"{model} is inferior to {readers}."
-    return f"{model} is not inferior to {readers}; {describe_failures(_failures(row))}."
+    return f"{model} is not inferior to {readers}."
 
 
 def _questions(rows: Iterable[Record]) -> list[str]:
@@ -236,10 +236,9 @@ def _counts(rows: Sequence[Record]) -> list[str]:
     of_masks = [each for each in dict.fromkeys(QUESTIONS.values()) if each not in OBJECT_QUESTIONS]
     if not is_of_objects and (unasked := [each for each in of_masks if each not in asked]):
         tested += f" Not tested for this structure: {_listed(unasked)}."
-    # The headline of a pass has the failures already.
-    if not first["num_scored_cases"] or first["verdict"] == "not_inferior":
+    if first["verdict"] != "not_inferior":
         return [tested]
-    return [tested, f"{capitalize(describe_failures(_failures(first)))}."]
+    return [tested, describe_failures(_failures(first))]
 
 
 def _failures(row: Record) -> Failures:

@@ -103,8 +103,9 @@ class StructureSection(StructureVerdicts):
         cases = format_count(len(self._own.cases), "case")
         return [
             f"{row['reader']} has a mask for {row['num_cases']:,} of {cases}, of which "
-            f"{row['num_empty_masks']:,} are empty. It has {self._scores(row)}"
-            f"{self._failures(row['reader'])}." + self._false_positives(row["reader"])
+            f"{row['num_empty_masks']:,} are empty. It has {self._scores(row)}."
+            + self._false_positives(row["reader"])
+            + self._failures(row["reader"])
             for row in self._models
         ]
 
@@ -164,11 +165,13 @@ class StructureSection(StructureVerdicts):
         return [row for row in python_rows(self._own.readers) if row["is_model"]]
 
     def _failures(self, model: str) -> str:
-        """Return a clause on its failures against the consensus, to end a sentence."""
+        """Return the sentences on its failures against the consensus, unless its pass has them."""
+        if model in self.statements and self.statements[model].verdict == "not_inferior":
+            return ""
         for row in python_rows(self._own.summary):
             failures = failures_in(row)
             if failures and (row["name"], row["reference"]) == (model, CONSENSUS):
-                return f"; {describe_failures(failures)}"
+                return f" {describe_failures(failures)}"
         return ""
 
     def _false_positives(self, model: str) -> str:

@@ -14,7 +14,7 @@ from quorum.agreement.tables import ReaderComparison
 from quorum.core.files import safe_file_name
 from quorum.images.legend import UNNAMED_STRUCTURE
 from quorum.metrics.failures import PairedLead
-from quorum.pages.failures import describe_lead
+from quorum.pages.failures import describe_lead, format_cancelling_rate, format_lead
 from quorum.pages.figures import RenderedChart
 from quorum.pages.formatting import (
     Record,
@@ -145,7 +145,7 @@ def difference_sentences(comparison: ReaderComparison) -> list[str]:
         f"{DIFFERENCE_CLAIMS[row['answer']].format_map(row)} in {MODEL_MEASURES[row['measure']]}: "
         f"{format_number(row['mean'], 3)} against {format_number(row['baseline_mean'], 3)}, a "
         f"difference of {_difference(row)}, on {format_count(row['num_cases'], 'case')}; "
-        f"{_lead(row)}."
+        f"{describe_lead(_lead(row), _winner(row))}."
         for row in python_rows(overall)
     ]
 
@@ -161,7 +161,8 @@ def differences_table(comparison: ReaderComparison) -> Table:
             "Cases": format_number(row["num_cases"]),
             "Difference": _difference(row),
             "Answer": row["answer"],
-            "Patients won": _lead(row),
+            "Patients won": format_lead(_lead(row), _winner(row)),
+            "Further failures that would cancel the gain": format_cancelling_rate(_lead(row)),
         }
         for row in python_rows(differences)
         if differences["structure"].nunique() > 1
@@ -173,10 +174,13 @@ def _difference(row: Record) -> str:
     return format_score(row, "difference", 3)
 
 
-def _lead(row: Record) -> str:
-    lead = PairedLead(row["num_patients_won"], row["num_patients"], row["cancelling_failure_rate"])
+def _lead(row: Record) -> PairedLead:
+    return PairedLead(row["num_patients_won"], row["num_patients"], row["cancelling_failure_rate"])
+
+
+def _winner(row: Record) -> str:
     is_ahead = (row["difference"] > 0) == (row["measure"] != "count_error")
-    return describe_lead(lead, row["name" if is_ahead else "baseline"])
+    return str(row["name" if is_ahead else "baseline"])
 
 
 def _by_model(tests: pd.DataFrame) -> dict[str, list[Record]]:

@@ -6,6 +6,7 @@ import statistics
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
+import numpy as np
 import pandas as pd
 from markupsafe import Markup
 
@@ -72,6 +73,7 @@ from quorum.inference.page import ReviewPage
 from quorum.inference.postprocessing import describe_dropped
 from quorum.inference.predictor import Predictor
 from quorum.inference.results import CaseResult
+from quorum.metrics.bootstrap import Estimate
 from quorum.metrics.intervals import why_no_interval
 from quorum.pages.failures import describe_failures, describe_poor_masks, failures_in
 from quorum.pages.formatting import (
@@ -95,7 +97,7 @@ from quorum.pages.parts import (
 )
 from quorum.pages.private_names import PrivateNames
 from quorum.pages.result_table import result_lines
-from quorum.pages.scores import format_score, score_name
+from quorum.pages.scores import format_score, score_name, state_estimate
 from quorum.pages.tables import Table
 
 _SUMMARY_FILE = "summary.csv"
@@ -215,14 +217,15 @@ class ExternalTestPage(ReviewPage):
             patients = format_count(self._num_patients(rows), "patient")
             sentence = f"The {title} was tested on {patients}"
             if result := self._mask_result(rows):
-                sentence += f". {result}"
+                sentence = f"On {patients}, the {title} {result}"
+            lead = [self._failures(rows)]
             dice = _dice_by_structure(rows)
             if len(dice) > MAX_LISTED:
                 main = main[main["of"].isin([ALL_CLASSES, *shown_structures(dice)])]
-                sentence += f". Of {len(dice)} structures, these have the lowest Dice"
+                lead.append(f"Of {len(dice)} structures, these have the lowest Dice:")
             why = why_no_interval(has_classes=not _is_of_segmenter(rows))
             note = why if main["low"].isna().any() else ""
-            lines += ["", *result_lines(sentence, self._table(main), note)]
+            lines += ["", *result_lines(sentence, self._table(main), note, lead=lead)]
         lines += describe_pooling(self._lesions)
         by_structure = self._lesions.by_structure()
         lines += [describe_scores(scores, name) for name, scores in by_structure.items()]
@@ -299,11 +302,20 @@ class ExternalTestPage(ReviewPage):
         ]
 
     def _mask_result(self, rows: pd.DataFrame) -> str:
-        """Return a model's mean Dice with its failures; empty for classes and objects."""
+        """Return a predicate with a model's mean Dice; empty for classes and objects."""
         dice = _overall(rows, "dice")
-        if self._lesions.kind or not dice or not (failures := failures_in(dice)):
+        if self._lesions.kind or not dice or dice["value"] is None:
             return ""
-        return f"Dice {format_score(dice, digits=2)}; {describe_failures(failures)}"
+        value, low, high = np.array([dice["value"], dice["low"], dice["high"]], float)
+        return f"reaches a Dice of {state_estimate(Estimate(value, low, high))}".replace("**", "")
+
+    def _failures(self, rows: pd.DataFrame) -> str:
+        """Return the sentences on a model's failed masks, unless its pass has them."""
+        dice = _overall(rows, "dice")
+        has_passed = [each.verdict for each in self._verdicts.values()] == ["not_inferior"]
+        if self._lesions.kind or has_passed or not dice or not (failures := failures_in(dice)):
+            return ""
+        return describe_failures(failures)
 
     def _poor_models(self) -> list[str]:
         warnings = []
@@ -327,7 +339,8 @@ class ExternalTestPage(ReviewPage):
         has_classes = not all(_is_of_segmenter(rows) for _, rows in self._by_model())
         result = self._mask_result(rows)
         parts: list[Part] = [
-            f"{result}." if result else "",
+            f"The {title} {result}." if result else "",
+            self._failures(rows),
             f"Dice: {list_scores(dice)}." if len(dice) > MAX_LISTED else "",
             f"{_HOW_TO_READ} {why_no_interval(has_classes=has_classes)}",
             Table.of_texts("", f"Measures of the {title}", self._table(rows)),

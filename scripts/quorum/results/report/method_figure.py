@@ -28,7 +28,7 @@ def draw_methods(
     inputs: ReportInputs, methods: Sequence[str], cases: Mapping[str, str]
 ) -> RenderedChart:
     """Return the figure, given experiments with masks, and each row's label by its sample id."""
-    columns = ["image", "reference", *map(inputs.method_name, methods)]
+    columns = ["image", "reference", *map(inputs.terms.title_of, methods)]
     titles = [textwrap.wrap(name, _LETTERS_PER_PANEL) for name in columns]
     # Nobody can tell the colours of many structures apart, so they get no legend.
     structures = inputs.structure_labels if len(inputs.structure_labels) <= MAX_LISTED else []

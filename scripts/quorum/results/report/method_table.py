@@ -4,9 +4,10 @@ from dataclasses import replace
 
 import pandas as pd
 
+from quorum.agreement.consensus import single_reader
 from quorum.agreement.presence import SPECIFICITY
 from quorum.core.many_structures import MAX_LISTED
-from quorum.pages.failures import describe_failures, failures_in
+from quorum.pages.failures import failures_in, format_failures
 from quorum.pages.formatting import Record, format_count, python_rows
 from quorum.pages.scores import score_name
 from quorum.pages.tables import Heading, Table
@@ -14,7 +15,7 @@ from quorum.results.evaluation.paired_tests import MODEL_TEST
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.tables import make_table
 
-_ALL_STRUCTURES = "whole"
+ALL_STRUCTURES = "whole"
 _REDUCED_NOTE = (
     "A “reduced” network was made smaller than the published one, so that a CPU can train it. "
     "Its score doesn’t show how good the published one is."
@@ -22,16 +23,13 @@ _REDUCED_NOTE = (
 MAX_NAMED_STRUCTURES = 3
 
 
-def method_table(inputs: ReportInputs, reference: str) -> Table | None:
-    """Return a row for each of the `compared_methods`; None if there are none.
-
-    `reference` is a phrase for the masks that they are scored against.
-    """
+def method_table(inputs: ReportInputs) -> Table | None:
+    """Return a row for each of the `compared_methods`; None if there are none."""
     if not inputs.compared_methods:
         return None
     terms = inputs.terms
     summary = inputs.tables["summary"].query("reference == 'consensus' and subset != 'truncated'")
-    structures = [name for name in summary["subset"].unique() if name != _ALL_STRUCTURES]
+    structures = [name for name in summary["subset"].unique() if name != ALL_STRUCTURES]
     named = structures if len(structures) <= MAX_LISTED else []
     specificities = summary[summary["measure"] == SPECIFICITY]
     headings = [
@@ -39,16 +37,17 @@ def method_table(inputs: ReportInputs, reference: str) -> Table | None:
         *(Heading(f"dice_of_{name}", name.replace("_", " "), 3, best=max) for name in named),
         _tested_heading(Heading("dice", "mean Dice" if structures else "Dice", 3, best=max)),
         _tested_heading(Heading("hd95_mm", terms.measure_label("hd95_mm"), 2, best=min)),
-        Heading("failures", "failures"),
+        failures_heading(inputs),
         *(_specificity_heading(name, inputs) for name in shown_subsets(specificities)),
         Heading("num_parameters", "parameters"),
     ]
     rows = _method_rows(inputs, summary)
-    caption = f"Dice and HD95 of each method against {reference}"
+    caption = f"Dice and HD95 of each method against {describe_reference(inputs)}"
     table = make_table("methods", caption, rows, headings, terms=terms)
     sentences = [
         "Each structure’s column shows the Dice of that structure." if named else "",
         f"Mean ± standard deviation over {terms.samples}, after averaging any seeds.",
+        "A failure is a mask with an IoU below 0.1.",
         _describe_absence(specificities, inputs),
         _describe_penalties(summary, inputs),
         _REDUCED_NOTE if any(map(inputs.is_reduced, inputs.compared_methods)) else "",
@@ -56,13 +55,33 @@ def method_table(inputs: ReportInputs, reference: str) -> Table | None:
         _describe_mark(inputs),
         describe_test_scope(inputs),
     ]
-    return replace(table, note=" ".join(filter(None, sentences)))
+    titles = {inputs.method_name(name): terms.title_of(name) for name in inputs.compared_methods}
+    return replace(
+        table,
+        note=" ".join(filter(None, sentences)),
+        label_of=lambda _, value: titles.get(str(value), str(value)),
+    )
+
+
+def describe_reference(inputs: ReportInputs) -> str:
+    """Return a phrase for the mask that a model's is compared with."""
+    consensus = str(inputs.study.consensus)
+    if inputs.samples is None or inputs.samples.num_readers.max() < 2:
+        return "the mask of one reader"
+    if single_reader(consensus):
+        return f"the mask of one reader ({consensus})"
+    return f"the consensus of the readers ({inputs.consensus_method.title})"
+
+
+def failures_heading(inputs: ReportInputs) -> Heading:
+    """Return the heading of a column of `format_failures`."""
+    return Heading("failures", f"{inputs.terms.patients} with a failure (95 % limit)")
 
 
 def shown_subsets(rows: pd.DataFrame) -> list[str]:
     """Return the structures in rows of `summary`; for one or many, the subset of their mean."""
-    structures = list(rows["subset"][~rows["subset"].isin([_ALL_STRUCTURES, "truncated"])].unique())
-    return structures if 0 < len(structures) <= MAX_NAMED_STRUCTURES else [_ALL_STRUCTURES]
+    structures = list(rows["subset"][~rows["subset"].isin([ALL_STRUCTURES, "truncated"])].unique())
+    return structures if 0 < len(structures) <= MAX_NAMED_STRUCTURES else [ALL_STRUCTURES]
 
 
 def describe_test_scope(inputs: ReportInputs) -> str:
@@ -83,7 +102,7 @@ def describe_test_scope(inputs: ReportInputs) -> str:
         return f"The tests {included}"
     if len(of_models) == len(pairs):
         return f"The tests {excluded}"
-    names = ", ".join(dict.fromkeys(of_models))
+    names = ", ".join(map(inputs.display_name, dict.fromkeys(of_models)))
     return f"The tests of {names} {excluded} The others {included}"
 
 
@@ -93,7 +112,7 @@ def _tested_heading(heading: Heading) -> Heading:
 
 def _specificity_heading(subset: str, inputs: ReportInputs) -> Heading:
     label = score_name(SPECIFICITY)
-    if subset == _ALL_STRUCTURES:
+    if subset == ALL_STRUCTURES:
         return Heading(SPECIFICITY, label, 2, best=max)
     label = f"{inputs.structure_label(subset)}: {label}"
     return Heading(f"{SPECIFICITY}_of_{subset}", label, 2, best=max)
@@ -105,11 +124,11 @@ def _method_rows(inputs: ReportInputs, summary: pd.DataFrame) -> list[Record]:
     }
     for mean in python_rows(summary):
         row, measure = rows[mean["experiment"]], mean["measure"]
-        if mean["subset"] == _ALL_STRUCTURES:
+        if mean["subset"] == ALL_STRUCTURES:
             row[measure] = mean["value"]
             row[f"{measure}_sd"] = mean.get("standard_deviation")
             if failures := failures_in(mean):
-                row["failures"] = describe_failures(failures, inputs.terms.patient)
+                row["failures"] = format_failures(failures)
         else:
             row[f"{measure}_of_{mean['subset']}"] = mean["value"]
     for pair in inputs.pairs:
@@ -132,9 +151,10 @@ def _describe_absence(specificities: pd.DataFrame, inputs: ReportInputs) -> str:
 
 
 def _describe_penalties(summary: pd.DataFrame, inputs: ReportInputs) -> str:
-    distances = summary[(summary["measure"] == "hd95_mm") & (summary["subset"] == _ALL_STRUCTURES)]
+    distances = summary[(summary["measure"] == "hd95_mm") & (summary["subset"] == ALL_STRUCTURES)]
     counts = [
-        f"{format_count(row['num_penalized'], inputs.terms.sample)} for {row['experiment']}"
+        f"{format_count(row['num_penalized'], inputs.terms.sample)} "
+        f"for {inputs.display_name(row['experiment'])}"
         for row in python_rows(distances)
         if row.get("num_penalized")
     ]
@@ -149,7 +169,8 @@ def _describe_mark(inputs: ReportInputs) -> str:
     test = next((pair for pair in inputs.pairs if pair.get("is_different") is not None), None)
     if test is None:
         return "These data allow no claim that the methods differ."
+    reference = inputs.display_name(inputs.reference_experiment)
     return (
-        f"An asterisk marks a significant difference from {inputs.reference_experiment}, "
+        f"An asterisk marks a significant difference from {reference}, "
         f"after correction for {test['num_tests']} tests ({test['correction'].capitalize()})."
     )

@@ -46,6 +46,8 @@ class _Page:
 
     @property
     def heading(self) -> str:
+        if self.name != _FRONT_PAGE:
+            return self.title
         return self.sections[0].title if self.sections else "Data set"
 
 
@@ -69,10 +71,10 @@ def report_files(inputs: ReportInputs) -> Iterator[File]:
         if content is not None:
             in_tables = (table.linked_samples for table in content.tables)
             inputs.linked_samples.update(content.linked_samples, *in_tables)
-            # The kind "none" keeps the warning about simulated images off the section.
+            # The kind "none" keeps the mark of simulated images off the section's files.
             data_kind = inputs.data_kind if section.depends_on_images else "none"
             yield from _asset_files(content, data_kind)
-            rendered_sections.append(_render_section(templates, name, section, content, data_kind))
+            rendered_sections.append(_render_section(templates, name, section, content))
 
     pages = _arrange_pages(inputs, rendered_sections)
     template = templates.get_template("page.html.j2")
@@ -91,7 +93,7 @@ def _asset_files(content: Content, data_kind: str) -> Iterator[File]:
 
 
 def _render_section(
-    templates: jinja2.Environment, name: str, section: Section, content: Content, data_kind: str
+    templates: jinja2.Environment, name: str, section: Section, content: Content
 ) -> _PlacedSection:
     """Return a section as HTML, from its own template if it has one, with links to its tables."""
     shown_tables = [table.name for table in content.tables]
@@ -102,7 +104,6 @@ def _render_section(
         tables=content.tables,
         figures=content.figures,
         terms=section.terms,
-        warning=label_of(data_kind).tag,
         downloads={table: table.replace("_", " ") for table in sources if table in section.tables},
     )
     shown = PageSection(

@@ -49,7 +49,7 @@ class Content:
     """What a section shows.
 
     Attributes:
-        gist: The main result in a few words, shown beside the title while the section is folded.
+        gist: The main result in a few words, shown beside the title.
         tables: Shown after the figures, and offered as CSV.
         figures: Shown first, and offered as SVG.
         values: The variables of the section's template.
@@ -79,7 +79,7 @@ class Section(ABC):
         optional_tables: Those that it also reads, if the study has them.
         depends_on_images: False if it is about real patients or about the run, even if the images
             are simulated. Then it doesn't carry their label.
-        is_folded: Whether it starts folded. The first section of a page never does.
+        is_folded: Whether it starts folded, as reference tables do. A page's first never does.
         inputs: Everything that the report reads.
         tables: The study's tables by schema.
         terms: What to call samples, patients and readers.
@@ -90,7 +90,7 @@ class Section(ABC):
     required_tables: ClassVar[tuple[str, ...]] = ()
     optional_tables: ClassVar[tuple[str, ...]] = ()
     depends_on_images: ClassVar[bool] = True
-    is_folded: ClassVar[bool] = True
+    is_folded: ClassVar[bool] = False
 
     def __init__(self, inputs: ReportInputs) -> None:
         self.inputs = inputs

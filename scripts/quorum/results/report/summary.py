@@ -74,6 +74,8 @@ class MainResult:
         has_classes: Whether an interval needs enough patients in each class.
         second_answer: A sentence that gives the score by another usual reference; with its full
             stop, and bold as in `answer`.
+        failures: The sentences on rare failures.
+        explanation: A sentence without which the rows can't be understood.
         remarks: Sentences that follow the answer, such as its comparison with a rival.
         weakness: Why the model is poor even if it beats its baseline, as a phrase.
     """
@@ -101,6 +103,8 @@ class MainResult:
     second_answer: str = ""
     remarks: Sequence[str] = ()
     weakness: str = ""
+    failures: str = ""
+    explanation: str = ""
 
     @property
     def shortfall(self) -> str:
@@ -145,11 +149,13 @@ class Summary(ABC):
         return name if name == self.inputs.method_name(experiment) else capitalize(name)
 
     def verdict(self, experiment: str) -> str:
-        """Return the result of the fifth-reader test, on the test set if that was used."""
+        """Return why the fifth-reader test gives no verdict. A verdict has its own section."""
         tests = self.inputs.tables.get("fifth_reader")
         if tests is None or experiment not in set(tests["experiment"]):
             return ""
         tests = tests[tests["experiment"] == experiment]
+        if (tests["verdict"] != "none").any():
+            return ""
         on_test_set = tests[tests["part"] == TEST_PART]
         model = self.terms.title_of(experiment)
         if on_test_set.empty:

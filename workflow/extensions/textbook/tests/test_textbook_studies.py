@@ -102,8 +102,11 @@ def test_a_frozen_plan_opens_the_test_set_and_the_access_is_logged(autoencoder, 
 @pytest.mark.slow
 def test_the_report_shows_the_probes_and_the_first_layer(autoencoder, tmp_path):
     autoencoder.score(tmp_path / "tables")
-    page = report_page(tmp_path, ("probe_summary", "first_layer"), "models.html")
-    assert re.search(r"With 50 labelled \w+, a linear probe on", page)
+    tables = ("probe_summary", "first_layer")
+    assert re.search(
+        r"With 50 labelled \w+, a linear probe", report_page(tmp_path, tables, "index.html")
+    )
+    page = report_page(tmp_path, tables, "models.html")
     assert page.count('class="sample"') == 1, "one picture of the first layer"
 
 

@@ -23,6 +23,7 @@ from quorum.results.report.section import Content, File, Section
 from quorum.results.report.sections.differences import describe_differences
 from quorum.results.report.sections.rounds import describe_flattery, describe_gain
 from quorum.results.report.sections.training_fit import TrainingFit
+from quorum.results.report.structure_table import StructureScores
 from quorum.results.report.summary import MainResult, ResultRow
 from quorum.results.report.tables import make_table
 
@@ -40,6 +41,9 @@ class RenderedResult:
         table: Its rows with their intervals.
         figure: Its chart.
         counts: On how many samples and patients it rests.
+        basis: The same in a sentence.
+        gains: Sentences on the gain over an earlier round, which has its own section on the page.
+        structures: A single model's scores by structure, for the cards.
         caveats: Sentences on how the compared networks' training differs.
         note: What to keep in mind.
         warning: That the model is poor or doesn't beat its baseline, and what to try; or empty.
@@ -49,6 +53,9 @@ class RenderedResult:
     table: Table
     figure: RenderedChart
     counts: str
+    basis: str
+    gains: list[str]
+    structures: Table | None
     caveats: list[str]
     note: str
     warning: str
@@ -91,12 +98,16 @@ class RenderedResult:
             scores += ((row.name, name, score) for name, score in further.items())
         table = pd.DataFrame(scores, columns=["", "measure", _VALUE])
         table[_VALUE] = table[_VALUE].map(format_estimate)
-        counts = f". Scored on {self.counts}" if self.counts else ""
-        sentence = prefix + result.answer.replace("**", "") + counts
+        if table["measure"].nunique() == 1:
+            table = table.drop(columns="measure").rename(columns={_VALUE: f"{measure} (95 % CI)"})
+        if all(math.isnan(score.low) for _, _, score in scores):
+            table.columns = table.columns.str.removesuffix(" (95 % CI)")
+        sentence = prefix + result.answer.replace("**", "")
         note = why_no_interval(has_classes=result.has_classes) if _lacks_interval(result) else ""
         second_answer = result.second_answer.replace("**", "")
-        remarks = [*result.remarks, second_answer, note, result.by_structure, *self.caveats]
-        lines = result_lines(sentence, table)
+        remarks = [result.explanation, *result.remarks, *self.gains, second_answer, note]
+        remarks += [result.by_structure, *self.caveats]
+        lines = result_lines(sentence, table, lead=[self.basis, result.failures])
         return lines + [f"  {printable(remark)}" for remark in remarks if remark]
 
 
@@ -105,7 +116,7 @@ class MainResults(Section):
     """The result of every registered summary."""
 
     title = "Main results"
-    pages = {"index": 10, "models": 10}
+    pages = {"index": 10}
 
     def build(self) -> Content | None:
         """Return each task's main result. The first result's question is the section's title."""
@@ -148,14 +159,13 @@ class MainResults(Section):
                 continue
             result = summary_type(self.inputs).summarize(table)
             if result is not None and math.isfinite(result.rows[0].value):
-                results.append(self._with_earlier_rounds(self._with_repeated_access(result)))
+                results.append(self._with_flattery(self._with_repeated_access(result)))
         return results
 
-    def _with_earlier_rounds(self, result: MainResult) -> MainResult:
-        """Return a result with its gain over an earlier model, and any flattery by corrections."""
-        remarks = [*result.remarks, *describe_gain(self.inputs, result.experiment)]
+    def _with_flattery(self, result: MainResult) -> MainResult:
+        """Return a result that says so if corrections of its labels flatter it."""
         cautions = filter(None, [result.caution, describe_flattery(self.inputs, result.experiment)])
-        return dataclasses.replace(result, remarks=remarks, caution="; ".join(cautions))
+        return dataclasses.replace(result, caution="; ".join(cautions))
 
     def _with_repeated_access(self, result: MainResult) -> MainResult:
         """Return a result that says so if its experiment wasn't the first to use the test set."""
@@ -206,25 +216,38 @@ class MainResults(Section):
             in_note = {}
         caption = rows[0].name if result.lists_other_measures else title
         table = make_table(name, caption, list(map(_record, in_table)), headings, terms=self.terms)
-        counts = ""
+        counts = basis = ""
         if result.num_samples is not None:
             counts = self.terms.count(
                 self.inputs.data_kind, result.num_samples, result.num_patients
             )
+            is_external = result.experiment in self.inputs.study.external_models
+            basis = f"Scored on {counts}{'' if is_external else ', held out from training'}."
         figure = result.figure or _draw_intervals(name, title, rows)
         sentences = [
             f"{capitalize(measure)}: {format_estimate(score)}."
             for measure, score in in_note.items()
         ]
-        note = " ".join(
-            filter(None, [*result.remarks, result.by_structure, *sentences, result.note])
-        )
+        remarks = [result.explanation, *result.remarks, result.by_structure, *sentences]
+        note = " ".join(filter(None, [*remarks, result.note]))
         if result.caution:
             note = f"Warning: {result.caution}. {note}"
         if _lacks_interval(result):
             note += f" {why_no_interval(self.terms.patients, has_classes=result.has_classes)}"
+        gains = describe_gain(self.inputs, result.experiment)
+        scores = None if result.methods else StructureScores.of(self.inputs, result.experiment)
+        structures = scores.table() if scores else None
         return RenderedResult(
-            result, table, figure, counts, caveats, note.strip(), self._warning(result)
+            result,
+            table,
+            figure,
+            counts,
+            basis,
+            gains,
+            structures,
+            caveats,
+            note.strip(),
+            self._warning(result),
         )
 
     def _with_title(self, row: ResultRow) -> ResultRow:

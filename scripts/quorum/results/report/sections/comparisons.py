@@ -1,7 +1,7 @@
 """Experiments compared: paired tests, ranks, and the spread over folds and seeds."""
 
 from quorum.pages import charts
-from quorum.pages.failures import describe_lead, lead_in
+from quorum.pages.failures import format_cancelling_rate, format_lead, lead_in
 from quorum.pages.formatting import format_count, python_rows
 from quorum.results.evaluation.paired_tests import MODEL_TEST
 from quorum.results.report import SECTIONS
@@ -28,7 +28,8 @@ class Comparisons(Section):
             row["pair"] = f"{first} − {second}"
             if lead := lead_in(row):
                 winner = first if row["difference"] > 0 else second
-                row["lead"] = describe_lead(lead, winner, self.terms.patient)
+                row["lead"] = format_lead(lead, winner)
+                row["cancelling_rate"] = format_cancelling_rate(lead)
         differences = [
             charts.IntervalRow(row["pair"], estimate_in(row, ("difference", "low", "high")))
             for row in pairs

@@ -25,9 +25,10 @@ class Differences(Section):
     """What else may explain why one network scores better than another."""
 
     title = "How the experiments differ"
-    pages = {"index": 12, "models": 12}
+    pages = {"models": 62}
     required_tables = ("differing_settings",)
     depends_on_images = False
+    is_folded = True
 
     def build(self) -> Content | None:
         """Return a table for each task, with a column for each experiment."""
@@ -36,7 +37,10 @@ class Differences(Section):
             return None
         return Content(
             gist=f"in {rows['setting'].nunique()} of their settings",
-            tables=[_side_by_side(task, its_rows) for task, its_rows in rows.groupby("task")],
+            tables=[
+                _side_by_side(self.inputs, task, its_rows)
+                for task, its_rows in rows.groupby("task")
+            ],
         )
 
 
@@ -58,7 +62,9 @@ def describe_differences(inputs: ReportInputs, experiment: str) -> list[str]:
         describe = _describe_losses if subject == "Losses" else _describe_values
         names_by_value: dict[str, list[str]] = {}
         for name in settings["experiment"].unique():
-            names_by_value.setdefault(describe(values, name), []).append(name)
+            names_by_value.setdefault(describe(values, name), []).append(
+                inputs.terms.title_of(name)
+            )
         if groups := [f"{value} ({', '.join(group)})" for value, group in names_by_value.items()]:
             sentences.append(f"{subject} differ: {'; '.join(groups)}.")
     return sentences
@@ -88,10 +94,12 @@ def _describe_losses(values: pd.DataFrame, experiment: str) -> str:
     return " + ".join(terms) or "only what all share"
 
 
-def _side_by_side(task: str, rows: pd.DataFrame) -> Table:
+def _side_by_side(inputs: ReportInputs, task: str, rows: pd.DataFrame) -> Table:
     # Without the prefix, an experiment could be taken for a column whose values have labels.
     values = rows.pivot(index="setting", columns="experiment", values="value").add_prefix("in_")
-    headings = [Heading(f"in_{name}", name) for name in rows["experiment"].unique()]
+    headings = [
+        Heading(f"in_{name}", inputs.terms.title_of(name)) for name in rows["experiment"].unique()
+    ]
     return make_table(
         f"settings-{task}",
         f"Settings that differ between the networks for {task}",

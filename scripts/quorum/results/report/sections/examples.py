@@ -7,6 +7,7 @@ import pandas as pd
 from markupsafe import Markup
 
 from quorum.data.splits.split import TEST_PART
+from quorum.pages.figures import RenderedChart
 from quorum.results.report import SECTIONS
 from quorum.results.report.method_figure import draw_methods
 from quorum.results.report.sample_pictures import draw_sample
@@ -29,7 +30,6 @@ class ExampleSamples(Section):
 
     title = "Images with their masks"
     pages = {"index": 12}
-    is_folded = False
 
     def build(self) -> Content | None:
         """Return samples at fixed quantiles of a score or the fit, or else evenly spaced ones."""
@@ -53,8 +53,10 @@ class ExampleSamples(Section):
         title = f"Some of the {self.terms.samples}"
         if samples.num_readers.any():
             title = f"Images with their {self.terms.masks}"
+        # With one model, the page has the pictures above, and a paper's figure is only a download.
         return Content(
             title=title,
+            figures=self._draw_model(captions_by_score),
             values={"examples": examples, "is_scored": bool(captions_by_score)},
             linked_samples=list(captions),
         )
@@ -81,6 +83,15 @@ class ExampleSamples(Section):
             values={"cases": cases},
             linked_samples=list(cases),
         )
+
+    def _draw_model(self, captions: dict[str, str]) -> list[RenderedChart]:
+        """Return the shown experiment's figure of the samples at the `_QUANTILES`, if any."""
+        experiment = self.inputs.shown_experiment
+        has_masks = all(self.inputs.shown_run(experiment, name) for name in captions)
+        if not captions or not has_masks or self.terms.object_kind:
+            return []
+        labels = {name: caption.partition(",")[0] for name, caption in captions.items()}
+        return [draw_methods(self.inputs, [experiment], labels)]
 
     def _by_fit(self) -> dict[str, str]:
         """Return a caption by sample id, for training cases with the model's masks, if any."""

@@ -17,7 +17,7 @@ class Subgroups(Section):
     """Whether a model fails on some kind of sample."""
 
     title = "By subgroup"
-    pages = {"models": 50}
+    pages = {"models": 15}
     required_tables = ("by_group",)
     optional_tables = ("performance",)
 

@@ -22,7 +22,7 @@ class LearningCurve(Section):
     """Experiments that differ only in `training_patients`, in the order of that size."""
 
     title = "Would more labels help?"
-    pages = {"index": 26, "models": 26}
+    pages = {"index": 26}
     required_tables = ("runs",)
     optional_tables = ("summary", *(measure.table for measure in TASK_MEASURES))
 

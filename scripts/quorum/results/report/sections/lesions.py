@@ -29,7 +29,6 @@ class LesionResults(Section):
     pages = {"models": 12}
     required_tables = ("lesion_scores", "lesion_counts")
     optional_tables = ("summary",)
-    is_folded = False
 
     def build(self) -> Content | None:
         """Return nothing if no structure is a lesion."""

@@ -19,9 +19,10 @@ class Measures(Section):
     """What the main result leaves out."""
 
     title = "All measures"
-    pages = {"models": 30}
+    pages = {"models": 90}
     required_tables = ("summary", "scores", "sample_results")
     optional_tables = ("offsets",)
+    is_folded = True
 
     def build(self) -> Content:
         """Return all measures, beside a reader's and against each reference, and their meanings."""
@@ -31,7 +32,6 @@ class Measures(Section):
         return Content(
             gist="HD95, surface Dice, volume and more",
             tables=[
-                self.table("by-structure", self._by_structure(summary)),
                 self.table("measures", _beside_readers(summary)),
                 self.table("summary", summary),
             ],
@@ -49,15 +49,6 @@ class Measures(Section):
                 "hit_iou": HIT_IOU,
             },
         )
-
-    def _by_structure(self, summary: pd.DataFrame) -> pd.DataFrame:
-        """Return a row for each experiment and structure, from the lowest Dice up."""
-        rows = summary.query("reference == 'consensus' and subset not in ('whole', 'truncated')")
-        rows = rows.assign(structure=rows["subset"].map(self.inputs.structure_label))
-        rows = rows.set_index(["experiment", "structure"])
-        dice = rows[rows["measure"] == "dice"]
-        hd95_mm = rows.loc[rows["measure"] == "hd95_mm", "value"]
-        return dice.assign(hd95_mm=hd95_mm).sort_values("value", kind="stable").reset_index()
 
     def _draw_offsets(self) -> RenderedChart | None:
         """Return the mean Dice by the click's distance from the centre of a reader's mask."""

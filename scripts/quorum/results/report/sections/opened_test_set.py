@@ -9,9 +9,8 @@ class OpenedTestSet(Section):
     """Each experiment's ensemble against the reference."""
 
     title = "Dice on the test set"
-    pages = {"index": 11, "models": 11}
+    pages = {"index": 11}
     required_tables = ("sample_results",)
-    is_folded = False
 
     def build(self) -> Content | None:
         """Return the mean Dice over all structures, and that of each."""

@@ -58,7 +58,7 @@ class Pretraining(Section):
     """What pretrained weights are worth."""
 
     title = "Pretrained or from scratch"
-    pages = {"index": 27, "models": 28}
+    pages = {"index": 27}
     required_tables = ("runs",)
     optional_tables = tuple(measure.table for measure in TASK_MEASURES)
 

@@ -14,7 +14,7 @@ class OtherResults(Section):
     """Every table about experiments that no section names."""
 
     title = "Results"
-    pages = {"index": 15, "models": 15}
+    pages = {"index": 15}
 
     def build(self) -> Content | None:
         """Return the first rows of each table about experiments that no section declares to use."""

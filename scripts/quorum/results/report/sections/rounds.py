@@ -20,7 +20,6 @@ class EarlierRounds(Section):
     title = "Compared with earlier rounds"
     pages = {"index": 11}
     required_tables = ("round_gains", "changed_labels")
-    is_folded = False
 
     def build(self) -> Content | None:
         """Return the gains over the earlier models, and the held-out labels that have changed."""

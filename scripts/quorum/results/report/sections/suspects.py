@@ -30,10 +30,9 @@ class SuspectLabels(Section):
     """The results of the rule check_labels."""
 
     title = "Labels to check"
-    pages = {"index": 13, "data": 21}
+    pages = {"data": 21}
     required_tables = ("suspects",)
     optional_tables = ("mask_widths",)
-    is_folded = False
 
     def build(self) -> Content | None:
         """Return the cases that stand out, the first of them as pictures."""
@@ -59,7 +58,7 @@ class SuspectLabels(Section):
                 "object_colors": describe_colors(kind) if (kind := self.terms.object_kind) else "",
                 "model": self.inputs.display_name(cases["experiment"].iloc[0]),
             },
-            pages=None if has_findings else {"data": self.pages["data"]},
+            pages={"index": 13} if has_findings else None,
         )
 
     def _draw(self, row: Record) -> Markup:

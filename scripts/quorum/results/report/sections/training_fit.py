@@ -16,12 +16,11 @@ class TrainingFit(Section):
     """The results of the rule measure_fit."""
 
     title = "Fit to the training cases"
-    pages = {"index": 11, "training": 15}
+    pages = {"training": 15}
     required_tables = ("training_fit",)
-    is_folded = False
 
     def build(self) -> Content | None:
-        """Return each structure's fit and the warnings, which are also printed after the run."""
+        """Return each structure's fit and the warnings, which a run prints if they matter."""
         cases = self.inputs.ordered("training_fit")
         if cases.empty:
             return None
@@ -39,11 +38,14 @@ class TrainingFit(Section):
         table = pd.concat(tables)
         if table["lowest"].equals(table["fit"]):
             table = table.drop(columns="lowest")
+        # A held-out score says more than a good fit.
+        is_needed = bool(warnings) or not self.inputs.study.run_folds
         lines += [f"warning: {warning}" for warning in warnings]
         return Content(
             gist="not a score",
             tables=[self.table("training-fit", table)],
-            files=[File(FIT_LINES, "".join(f"{line}\n" for line in lines))],
+            files=[File(FIT_LINES, "".join(f"{line}\n" for line in lines))] if is_needed else [],
+            pages={"index": 11} if is_needed else None,
             values={
                 "warnings": warnings,
                 "min_fit": _MIN_FIT,

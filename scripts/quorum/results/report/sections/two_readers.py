@@ -23,7 +23,6 @@ class TwoReaders(Section):
 
     title = "The consensus of two readers"
     pages = {"readers": 25}
-    is_folded = False
 
     def build(self) -> Content | None:
         """Return the same note for the page and for the console."""

@@ -11,7 +11,7 @@ from quorum.metrics.bootstrap import Estimate
 from quorum.pages import charts
 from quorum.pages.figures import RenderedChart
 from quorum.pages.formatting import format_percent
-from quorum.pages.scores import score_name
+from quorum.pages.scores import score_name, state_estimate
 from quorum.results.report import SUMMARIES
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.summary import (
@@ -77,7 +77,8 @@ class ClassificationSummary(Summary):
             experiment=experiment,
             question=_QUESTION,
             answer=f"{self.subject(experiment)} has an accuracy of "
-            f"**{format_percent(accuracy.value)}**",
+            f"{state_estimate(accuracy, is_share=True)}, compared with "
+            f"**{format_percent(prevalence)}** for always answering “{majority['class']}”",
             other_measures=_select(overall, "balanced_accuracy", "weighted_kappa"),
             measure="accuracy, %",
             rows=[
@@ -124,7 +125,8 @@ class ClassificationSummary(Summary):
             experiment=experiment,
             question=_QUESTION,
             answer=f"{self.subject(experiment)} detects {positives} with an AUROC of "
-            f"**{model.value:.2f}**",
+            f"{state_estimate(model.estimate)}, compared with **{baselines[0].value:.2f}** "
+            f"for {baselines[0].name}",
             other_measures=_select(main_measures, "sensitivity", "specificity"),
             measure="AUROC",
             rows=[model, *baselines, *others],

@@ -11,6 +11,7 @@ from quorum.metrics.bootstrap import MIN_PATIENTS
 from quorum.pages import charts
 from quorum.pages.figures import RenderedChart
 from quorum.pages.formatting import format_percent
+from quorum.pages.scores import state_estimate
 from quorum.pages.tables import Heading
 from quorum.results.report import SUMMARIES
 from quorum.results.report.labels import Terms
@@ -55,8 +56,10 @@ class DetectionSummary(Summary):
         return MainResult(
             experiment=experiment,
             question="How many nodules does a network find?",
-            answer=f"{self.subject(experiment)} finds **{format_percent(network['value'])}** of "
-            f"{network['num_nodules']} nodules at one false positive per scan",
+            answer=f"{self.subject(experiment)} finds "
+            f"{state_estimate(estimate_in(network), is_share=True)} of {network['num_nodules']} "
+            "nodules at one false positive per scan, compared with "
+            f"**{format_percent(blobs['value'])}** for {_BLOB_DETECTOR}",
             measure="nodules found at one false positive per scan, %",
             rows=[
                 ResultRow(experiment, estimate_in(network), extras={"cpm": network["cpm"]}),

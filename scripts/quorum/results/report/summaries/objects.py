@@ -6,7 +6,7 @@ from quorum.agreement.lesion_scores.summary import MAIN_OBJECT_MEASURES
 from quorum.metrics.bootstrap import Estimate
 from quorum.pages import charts
 from quorum.pages.figures import RenderedChart
-from quorum.pages.scores import score_name
+from quorum.pages.scores import score_name, state_estimate
 from quorum.results.evaluation.object_scores import ALL_CLASSES
 from quorum.results.report import SUMMARIES
 from quorum.results.report.summary import (
@@ -46,7 +46,7 @@ class ObjectSummary(Summary):
             experiment=experiment,
             question=f"How well does a model {verb} each object?",
             answer=f"{self.subject(experiment)} reaches {article} {measure} "
-            f"of **{first['value']:.2f}**",
+            f"of {state_estimate(estimate_in(first))}",
             measure=measure,
             rows=[ResultRow(experiment, estimate_in(first)), *others],
             figure=None if others else self._draw_distribution(experiment),

@@ -1,12 +1,12 @@
 """Masks: the Dice of a model beside that of a reader, both against the other readers."""
 
 import math
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 from dataclasses import replace
+from functools import partial
 
 import pandas as pd
 
-from quorum.agreement.consensus import single_reader
 from quorum.agreement.lesion_scores.summary import MAIN_LESION_MEASURES
 from quorum.agreement.presence import PRESENCE_MEASURES, SPECIFICITY
 from quorum.core.many_structures import MAX_LISTED, list_scores
@@ -22,9 +22,14 @@ from quorum.pages.failures import (
 )
 from quorum.pages.figures import RenderedChart
 from quorum.pages.formatting import Record, python_value
-from quorum.pages.scores import format_estimate, format_score, score_name
+from quorum.pages.scores import format_estimate, score_name, state_estimate
 from quorum.results.report import SUMMARIES
-from quorum.results.report.method_table import MAX_NAMED_STRUCTURES, method_table, shown_subsets
+from quorum.results.report.method_table import (
+    MAX_NAMED_STRUCTURES,
+    describe_reference,
+    method_table,
+    shown_subsets,
+)
 from quorum.results.report.summary import (
     MainResult,
     ResultRow,
@@ -35,6 +40,7 @@ from quorum.results.report.summary import (
 
 # The experiments that segment a nodule by a simple rule.
 _RULES = ("threshold", "ball")
+_AVERAGE_MASK = "The average training mask is a baseline: the same mask for every image."
 _ABSENT = (
     "These means leave out the images in which no reader marked anything. The test of whether "
     "the model is as good as a reader (the fifth-reader test) also counts false positives in "
@@ -70,17 +76,18 @@ class SegmentationSummary(Summary):
             result = replace(result, note=f"{result.note} {_ABSENT}")
         # Beside a reader, the rows have another reference than the baseline's Dice.
         if baseline and not result.is_beside_reader:
-            result = replace(result, rows=[result.rows[0], baseline, *result.rows[1:]])
+            result = replace(
+                result, rows=[result.rows[0], baseline, *result.rows[1:]], explanation=_AVERAGE_MASK
+            )
         others = [name for name in self.inputs.compared_methods if name != result.experiment]
         return replace(
             result,
+            answer=self._answer(result),
+            failures=" ".join(self._failures(result.experiment, by_measure)),
             second_answer=self._against_consensus(by_measure) if result.is_beside_reader else "",
-            remarks=[
-                *self._test_set_failures(result.experiment),
-                *self._comparison(result, baseline),
-            ],
+            remarks=self._comparison(result, baseline),
             weakness=self._weakness(result, by_measure),
-            methods=method_table(self.inputs, self._reference()),
+            methods=method_table(self.inputs),
             baseline=baseline or self._best_rule(result),
             by_structure=self._by_structure(all_subsets, result.experiment),
             other_measures=self._lesion_measures(result.experiment)
@@ -91,29 +98,51 @@ class SegmentationSummary(Summary):
             },
         )
 
-    def _dice_with_failures(self, dice: pd.Series, beside: str = "") -> str:
-        """Return the end of the answer, from a row of the summary."""
-        row = _record(dice)
-        value, *interval = format_score(row, digits=2).split(" ", 1)
-        text = " ".join([f"a Dice of **{value}**", *interval]) + beside
-        failures = failures_in(row)
-        return f"{text}; {describe_failures(failures, self.terms.patient)}" if failures else text
+    def _answer(self, result: MainResult) -> str:
+        """Return the model's Dice beside the second row's: a reader, the baseline or a rival."""
+        model, *others = result.rows
+        answer = f"{self.subject(result.experiment)} reaches a Dice of "
+        answer += state_estimate(model.estimate)
+        if not others:
+            return answer
+        rival = others[0].name
+        if rival in self.inputs.experiments:
+            rival = self.inputs.display_name(rival)
+        return f"{answer}, compared with **{others[0].value:.2f}** for {rival}"
 
     def _against_consensus(self, by_measure: pd.DataFrame) -> str:
         """Return a sentence on the Dice that papers report, from a model's rows against it."""
         if "dice" not in by_measure.index or pd.isna(by_measure.loc["dice", "value"]):
             return ""
-        dice = self._dice_with_failures(by_measure.loc["dice"])
-        return f"Against {self._reference()}, as papers report it, the model has {dice}."
+        dice = state_estimate(estimate_in(by_measure.loc["dice"]))
+        return (
+            f"Papers usually score against {describe_reference(self.inputs)}. That Dice is {dice}."
+        )
 
-    def _test_set_failures(self, experiment: str) -> list[str]:
-        """Return a sentence on its ensemble's failures, if the test set is open."""
-        return [
-            f"On the test set: {describe_failures(failures, self.terms.patient)}."
-            for row in self.inputs.test_set_dice
-            if (row["experiment"], row["subset"]) == (experiment, "whole")
-            and (failures := failures_in(row))
-        ]
+    def _failures(self, experiment: str, by_measure: pd.DataFrame) -> Iterator[str]:
+        """Yield the sentences on the folds, and on any test set whose pass doesn't have them."""
+        samples = self.inputs.samples
+        lesion = self.terms.sample if samples and not samples.is_whole else ""
+        describe = partial(describe_failures, patient=self.terms.patient, lesion=lesion)
+        if "dice" in by_measure.index and (
+            failures := failures_in(_record(by_measure.loc["dice"]))
+        ):
+            num_seeds = self._rows_of("scores", experiment, "seed").nunique()
+            is_worst = num_seeds > 1 and failures.num_failed
+            yield describe(
+                failures, subject=f"The worst of its {num_seeds} seeds" if is_worst else "It"
+            )
+        verdicts = set(self._rows_of("fifth_reader", experiment, "verdict"))
+        if verdicts - {"none"} == {"not_inferior"}:
+            return
+        for row in self.inputs.test_set_dice:
+            is_overall = (row["experiment"], row["subset"]) == (experiment, "whole")
+            if is_overall and (failures := failures_in(row)):
+                yield describe(failures, subject="In the test set, it")
+
+    def _rows_of(self, table: str, experiment: str, column: str) -> pd.Series:
+        rows = self.inputs.tables.get(table, pd.DataFrame(columns=["experiment", column]))
+        return rows.loc[rows["experiment"] == experiment, column]
 
     def _comparison(self, result: MainResult, baseline: ResultRow | None) -> list[str]:
         """Return a sentence on the best other experiment, or else on the baseline."""
@@ -193,20 +222,19 @@ class SegmentationSummary(Summary):
         model = by_measure.loc["dice"]
         human = estimate_in(by_measure.loc["reader_dice"])
         reader = self.terms.reader
-        beside = f", beside a {reader}’s **{human.value:.2f}**"
         return MainResult(
             experiment=experiment,
             question="How close does a model come to a human reader?",
-            answer=f"{self.subject(experiment)} reaches {self._dice_with_failures(model, beside)}",
+            answer="",
             measure="Dice with the other readers",
             rows=[
                 ResultRow(experiment, estimate_in(model)),
                 ResultRow(f"a {reader}", human, estimate_in(by_measure.loc["dice_difference"])),
                 *self._other_models(dice, experiment),
             ],
-            note=f"To compare them fairly, each {reader} is left out in turn. That {reader} and "
-            "the model are then both scored against the majority of the other readers. "
-            f"{self.verdict(experiment)}".strip(),
+            explanation=f"Each {reader} is left out in turn. That {reader} and the model are "
+            "then both scored against the majority of the other readers.",
+            note=self.verdict(experiment),
             num_samples=model["num_samples"],
             num_patients=model["num_patients"],
             is_beside_reader=True,
@@ -249,24 +277,14 @@ class SegmentationSummary(Summary):
         return MainResult(
             experiment=experiment,
             question=f"How well does a model segment {structures}?",
-            answer=f"{self.subject(experiment)} reaches {self._dice_with_failures(model)}",
+            answer="",
             measure="Dice with the reference",
             rows=[ResultRow(experiment, estimate_in(model)), *others],
-            note=f"The reference is {self._reference()}.",
+            note=f"The reference is {describe_reference(self.inputs)}.",
             num_samples=model["num_samples"],
             num_patients=model["num_patients"],
             figure=None if others else self._draw_distribution(experiment),
         )
-
-    def _reference(self) -> str:
-        """Return a phrase for the mask that the model's is compared with."""
-        samples = self.inputs.samples
-        consensus = str(self.inputs.study.consensus)
-        if samples is None or samples.num_readers.max() < 2:
-            return "the mask of one reader"
-        if single_reader(consensus):
-            return f"the mask of one reader ({consensus})"
-        return f"the consensus of the readers ({self.inputs.consensus_method.title})"
 
     def _draw_distribution(self, experiment: str) -> RenderedChart | None:
         results = self.inputs.tables.get("sample_results")

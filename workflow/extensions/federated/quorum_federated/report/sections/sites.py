@@ -21,7 +21,7 @@ class Sites(Section):
     """How well a network does at a site that it has or hasn't seen."""
 
     title = "Who trained on whom"
-    pages = {"index": 26, "models": 27}
+    pages = {"index": 26}
     required_tables = ("runs", "splits")
     optional_tables = ("by_group", *(measure.table for measure in _MEASURES))
 

@@ -18,10 +18,9 @@ class RestoredImages(Section):
     """Each version's error, PSNR and SSIM, and pictures of its difference from the target."""
 
     title = "Restored images"
-    pages = {"index": 11, "models": 11}
+    pages = {"index": 11}
     required_tables = ("restoration_summary", "restoration_pictures")
     optional_tables = ("restoration_scores",)
-    is_folded = False
 
     def build(self) -> Content:
         """Return the table of all measures, and the main experiment's pictures."""

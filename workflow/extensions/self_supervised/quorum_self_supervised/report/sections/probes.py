@@ -17,7 +17,7 @@ class LinearProbes(Section):
     """What a linear model can tell from each network's features."""
 
     title = "Learning without labels"
-    pages = {"index": 26, "models": 26}
+    pages = {"index": 26}
     required_tables = ("probe_summary",)
     optional_tables = ("runs",)
 
