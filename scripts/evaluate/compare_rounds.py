@@ -29,6 +29,7 @@ from quorum.data.splits.split import TEST_PART
 from quorum.results.evaluation.rounds.corrections import as_first_scores, find_changes
 from quorum.results.evaluation.rounds.gains import gain_over
 from quorum.results.evaluation.rounds.held_out import Round, image_digests
+from quorum.results.evaluation.rounds.structures import structure_rows
 from quorum.results.prediction.prediction_files import Predictions
 
 _FIRST_SCORES = Path("compare_rounds", "first_scores.csv")
@@ -49,6 +50,7 @@ def compare_rounds(
     out_first_scores: Path,
     out_gains: Path,
     out_changes: Path,
+    out_structures: Path | None = None,
 ) -> None:
     """Compare a study of your own images with its earlier runs, and with the study it fine-tunes.
 
@@ -69,6 +71,7 @@ def compare_rounds(
         out_first_scores: Table `first_scores`. It is read if it exists, and then updated.
         out_gains: Table `round_gains` to write.
         out_changes: Table `changed_labels` to write.
+        out_structures: Table `round_structures` to write.
     """
     parts = read_table(splits, "splits")
     locked = parts.loc[parts["part"] == TEST_PART, "patient_id"]
@@ -86,6 +89,11 @@ def compare_rounds(
 
     gains = [gain_over(start, present, experiment) for experiment, start in earlier.items()]
     write_table(list(filter(None, gains)), out_gains, "round_gains")
+    if out_structures:
+        rows = [
+            row for name, start in earlier.items() for row in structure_rows(start, present, name)
+        ]
+        write_table(rows, out_structures, "round_structures")
 
     first = _first_scores(out_first_scores, earlier_study, list(earlier.values()))
     changes, first = find_changes(first, present.cases(), set(present.image_digests.values()))

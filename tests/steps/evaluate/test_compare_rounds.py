@@ -85,9 +85,11 @@ def compare(results, earlier=None):
         out_first_scores=out / "first_scores.csv",
         out_gains=out / "gains.csv",
         out_changes=out / "changes.csv",
+        out_structures=out / "structures.csv",
     )
     tables = {
         "round_gains": read_table(out / "gains.csv", "round_gains"),
+        "round_structures": read_table(out / "structures.csv", "round_structures"),
         "changed_labels": read_table(out / "changes.csv", "changed_labels"),
     }
     return ReportInputs(tables=tables, predictions=[Predictions(predictions)])
@@ -110,7 +112,12 @@ def test_both_models_are_scored_on_todays_masks_of_renamed_cases(earlier, tmp_pa
     assert 0 < gain["low"] < gain["difference"] < gain["high"]
     (sentence,) = describe_gain(inputs, "unet")
     assert "The gain over the earlier model is 0.1" in sentence
-    assert "wins in 12 of 12" in sentence
+    assert "is better in 12 of 12" in sentence
+    means = inputs.tables["round_structures"].set_index("measure")["value"]
+    assert means["earlier_dice"] == pytest.approx(before, abs=1e-5)
+    assert means["dice"] == pytest.approx(dice_of_narrowed(1), abs=1e-5)
+    # The masks end 3.5 columns too early on average, and now one.
+    assert means["earlier_hd95_mm"] == pytest.approx(3.5 * means["hd95_mm"], rel=1e-4)
     # The earlier study has kept no record, as in Quorum 3.2.
     assert "2 of 12 held-out" in describe_flattery(inputs, "unet")
 

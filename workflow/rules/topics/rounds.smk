@@ -14,6 +14,7 @@ rule compare_rounds:
     output:
         gains="<results>/compare_rounds/gains.csv",
         changes="<results>/compare_rounds/changed_labels.csv",
+        structures="<results>/compare_rounds/structures.csv",
     log:
         "<logs>/compare_rounds/compare_rounds.log",
     benchmark:

@@ -13,6 +13,7 @@ import pandas as pd
 from quorum.agreement.model_differences import paired_difference
 from quorum.core.tables import Row
 from quorum.results.evaluation.rounds.held_out import ACCURACY, Round
+from quorum.results.prediction.prediction_files import Predictions
 
 EARLIER_MODEL = "the earlier model"
 
@@ -37,6 +38,28 @@ def gain_over(earlier: Round, present: Round, experiment: str) -> Row | None:
     return {"experiment": experiment} | {key: row[key] for key in row.keys() - {"name", "baseline"}}
 
 
+def shared_cases(
+    earlier: Round, present: Round, experiment: str
+) -> Iterator[tuple[Predictions, str, str]]:
+    """Yield each run's cases that the earlier one has masks of, with both of their names."""
+    (earlier_run,) = earlier.predictions
+    earlier_name_of = _earlier_names(earlier, present)
+    samples = present.samples
+    if earlier.samples.legend.object_kind != samples.legend.object_kind:
+        return
+    for run in (run for run in present.predictions if run.experiment == experiment):
+        for name in run.sample_id:
+            earlier_name, index = earlier_name_of.get(name, ""), samples.index_of[name]
+            if earlier_name not in earlier_run.row_of or samples.is_sparse[index]:
+                continue
+            grid = samples.native_geometry(index)
+            earlier_grid = earlier.samples.native_geometry(earlier.samples.index_of[earlier_name])
+            if grid.shape == earlier_grid.shape and np.allclose(
+                grid.direction, earlier_grid.direction
+            ):
+                yield run, name, earlier_name
+
+
 def _earlier_names(earlier: Round, present: Round) -> dict[str, str]:
     """Return the earlier name of each sample whose image is unchanged."""
     name_of = {digest: name for name, digest in earlier.image_digests.items()}
@@ -52,26 +75,14 @@ def _mask_pairs(
 ) -> Iterator[tuple[str, str, float, float]]:
     """Yield each run's cases, with both models' mean over the structures that both know."""
     (earlier_run,) = earlier.predictions
-    earlier_name_of = _earlier_names(earlier, present)
     samples = present.samples
-    if earlier.samples.legend.object_kind != samples.legend.object_kind:
-        return
-    for run in (run for run in present.predictions if run.experiment == experiment):
-        for name in run.sample_id:
-            earlier_name, index = earlier_name_of.get(name, ""), samples.index_of[name]
-            if earlier_name not in earlier_run.row_of or samples.is_sparse[index]:
-                continue
-            grid = samples.native_geometry(index)
-            earlier_grid = earlier.samples.native_geometry(earlier.samples.index_of[earlier_name])
-            if grid.shape != earlier_grid.shape or not np.allclose(
-                grid.direction, earlier_grid.direction
-            ):
-                continue
-            scores = present.scores_of(run, name, index)
-            if earlier_scores := present.scores_of(earlier_run, earlier_name, index):
-                mean = statistics.fmean(scores[structure] for structure in earlier_scores)
-                earlier_mean = statistics.fmean(earlier_scores.values())
-                yield name, str(samples.patient_id[index]), mean, earlier_mean
+    for run, name, earlier_name in shared_cases(earlier, present, experiment):
+        index = samples.index_of[name]
+        scores = present.scores_of(run, name, index)
+        if earlier_scores := present.scores_of(earlier_run, earlier_name, index):
+            mean = statistics.fmean(scores[structure] for structure in earlier_scores)
+            earlier_mean = statistics.fmean(earlier_scores.values())
+            yield name, str(samples.patient_id[index]), mean, earlier_mean
 
 
 def _class_pairs(

@@ -87,15 +87,13 @@ class Round:
 
         The run may be another study's. Its structures are matched with these by name.
         """
-        predicted: list[str] = run.structure[run.central].tolist()
-        own_name_of = match_names(predicted, self.samples.structures)
-        if len(predicted) == len(self.samples.structures) == 1:
-            own_name_of = {predicted[0]: self.samples.structures[0]}
+        names = self.own_names(run)
         if not self.samples.legend.object_kind:
-            names = [own_name_of.get(structure, "") for structure in predicted]
             return dice_by_structure(
                 run.label_map(name), names, self.samples, index, self.consensus
             )
+        pairs = zip(run.structure[run.central].tolist(), names, strict=True)
+        own_name_of = {structure: own_name for structure, own_name in pairs if own_name}
         objects = [
             replace(each, structure=own_name_of[each.structure])
             for each in run.objects(name) or ()
@@ -103,6 +101,14 @@ class Round:
         ]
         scores = f1_by_class(objects, self.samples, index)
         return {name: f1 for name, f1 in scores.items() if name in own_name_of.values()}
+
+    def own_names(self, run: Predictions) -> list[str]:
+        """Return what these samples call each of a run's structures; "" for those they lack."""
+        predicted: list[str] = run.structure[run.central].tolist()
+        if len(predicted) == len(self.samples.structures) == 1:
+            return list(self.samples.structures)
+        own_name_of = match_names(predicted, self.samples.structures)
+        return [own_name_of.get(structure, "") for structure in predicted]
 
     @property
     def mask_measure(self) -> str:
