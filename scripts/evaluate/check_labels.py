@@ -22,20 +22,25 @@ from quorum.core.errors import DiskError, InputError
 from quorum.core.files import atomic_file
 from quorum.core.logs import LOG, log_counts
 from quorum.core.provenance import current_provenance, step
-from quorum.core.tables import Row, read_table, write_table
+from quorum.core.tables import Row, make_table, read_table, write_table
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.learning.training.model_files import load_model
 from quorum.learning.training.run_spec import RunSpec
+from quorum.results.evaluation.rounds.held_out import image_digests
 from quorum.results.label_checks import MAX_PICTURES
 from quorum.results.label_checks.applying import (
     CaseSegmenter,
+    RunCases,
     assign_cases,
     check_classes,
 )
 from quorum.results.label_checks.mask_ranking import judge_masks
+from quorum.results.label_checks.memory import SuspectMemory
 from quorum.results.label_checks.suspicion import Suspicion
 from quorum.results.label_checks.widths import compare_widths
 from quorum.results.prediction.prediction_files import PredictionAttributes, PredictionsWriter
+
+_REMEMBERED = Path("check_labels", "remembered.csv")
 
 
 @step
@@ -45,6 +50,10 @@ def check_labels(
     splits: Path,
     shards: list[Path],
     features: Path | None = None,
+    listed: Path | None = None,
+    review: Path | None = None,
+    earlier_study: Path | None = None,
+    out_remembered: Path | None = None,
     out_suspects: Path,
     out_widths: Path,
     out_predictions: Path | None = None,
@@ -56,6 +65,8 @@ def check_labels(
     simple repair explains the difference, it is named as the cause. A class is judged by its
     predicted probability. No label and no score changes.
 
+    A suspect stays listed in later runs, until its labels change or you call them right.
+
     If the model can't be applied, the tables are empty and the log says why.
 
     Args:
@@ -63,6 +74,10 @@ def check_labels(
         splits: Table `splits`.
         shards: The samples, from make_samples.
         features: For a linear probe, the file of extract_features.
+        listed: Table `listed_samples`, by which a renamed image is recognised.
+        review: Table `reviewed_labels`.
+        earlier_study: The results folder that `start_from.study` names. Its suspects are kept.
+        out_remembered: Table `remembered_suspects`. It is read if it exists, and then updated.
         out_suspects: Table `suspects` to write.
         out_widths: Table `mask_widths` to write.
         out_predictions: For a segmenter, the HDF5 file to write, with its masks of the first
@@ -87,10 +102,18 @@ def check_labels(
         LOG.warning("warning: the labels weren't checked: %s", error.what)
         suspicions, widths = [], []
 
-    by_case = _worst_first(suspicions)
+    memory = SuspectMemory(
+        _remembered(out_remembered, earlier_study),
+        read_table(review, "reviewed_labels") if review else make_table([], "reviewed_labels"),
+        samples,
+        image_digests(listed) if listed else {},
+    )
+    by_case = _worst_first(memory.recall(suspicions))
+    if out_remembered:
+        write_table(memory.rows(), out_remembered, "remembered_suspects")
     study_columns = {"experiment": first_run.experiment.name, "data_kind": samples.data_kind}
     rows = [
-        {"rank": rank, **_case_row(case, samples), **study_columns}
+        {"rank": rank, **_case_row(case, samples, runs), **study_columns}
         for rank, case in enumerate(by_case, start=1)
     ]
     write_table(rows, out_suspects, "suspects")
@@ -113,6 +136,15 @@ def _judge_masks(
     return judge_masks(checks, samples.structures, num_axes), widths
 
 
+def _remembered(own: Path | None, earlier_study: Path | None) -> pd.DataFrame:
+    """Return the suspects of the earlier study, and then the study's own."""
+    paths = [earlier_study and earlier_study / _REMEMBERED, own]
+    tables = [read_table(path, "remembered_suspects") for path in paths if path and path.is_file()]
+    rows = pd.concat(tables) if tables else make_table([], "remembered_suspects")
+    key = ["image_digest", "reader", "labels_digest", "is_called_right"]
+    return rows.drop_duplicates(key, keep="last")
+
+
 def _worst_first(suspicions: Sequence[Suspicion]) -> list[list[Suspicion]]:
     """Return the suspicions of each case. Cases, and the suspicions of one, go by priority."""
     by_case = defaultdict(list)
@@ -121,10 +153,12 @@ def _worst_first(suspicions: Sequence[Suspicion]) -> list[list[Suspicion]]:
     return list(by_case.values())
 
 
-def _case_row(suspicions: Sequence[Suspicion], samples: SampleSet) -> Row:
+def _case_row(suspicions: Sequence[Suspicion], samples: SampleSet, runs: Sequence[RunCases]) -> Row:
     """Return a case's worst suspicion as a row. It names all readers who have the same fault."""
     worst = suspicions[0]
-    alike = [each for each in suspicions if worst.cause and each.cause == worst.cause] or [worst]
+    run = next(run.model.run for run in runs if worst.index in run.is_held_out)
+    with_cause = (each for each in suspicions if each.stands_out and each.cause)
+    alike = [each for each in with_cause if each.cause == worst.cause] or [worst]
     readers = sorted({each.reader for each in alike if each.reader is not None})
     has_several_readers = samples.reader_bits.max() > 1
     return {
@@ -140,6 +174,8 @@ def _case_row(suspicions: Sequence[Suspicion], samples: SampleSet) -> Row:
         "fit": worst.fit,
         "score": worst.score,
         "is_held_out": worst.is_held_out,
+        "is_called_right": worst.is_called_right,
+        "run_name": f"fold{run.fold}_seed{run.seed}",
     }
 
 

@@ -21,6 +21,7 @@ from quorum.core.command_line import json_flag, run_step
 
 import pandas as pd
 
+from quorum.cases.case import FolderCase
 from quorum.cases.data_set import StatedDataSet
 from quorum.cases.statement_file import write_statement
 from quorum.config.samples import SamplesConfig
@@ -59,6 +60,7 @@ def list_samples(
     out_names: Path,
     out_summary: Path | None = None,
     out_statement: Path | None = None,
+    out_review: Path | None = None,
     out_data_size: Path | None = None,
     source: Annotated[SourceConfig, json_flag(DATASETS.parse)],
     config: SamplesConfig,
@@ -84,6 +86,7 @@ def list_samples(
         out_names: Table `names` to write, which says whose each pseudonym is.
         out_summary: YAML to write: how your own files were understood.
         out_statement: JSON to write: each case of your own folder, with its files and grid.
+        out_review: Table `reviewed_labels` to write: your corrections and decisions.
         out_data_size: JSON to write: the data set's size, from which later jobs' requests follow.
         source: The configuration's block `source`.
         config: The samples' voxel size.
@@ -149,6 +152,8 @@ def list_samples(
     if out_statement:
         with as_private_as(PROJECT_KEY_FILE, out_statement) if name_rows else nullcontext():
             write_statement(_statement_of(source), out_statement)
+    if out_review:
+        write_table(_review_rows(_statement_of(source), listed), out_review, "reviewed_labels")
     if out_summary:
         summary = source.summary()
         with private_files() if has_identifiers(summary) else nullcontext():
@@ -158,6 +163,23 @@ def list_samples(
 def _statement_of(source: SourceConfig) -> StatedDataSet:
     """Return a folder's cases. Any other data set states its samples in its own class."""
     return source.data_set if isinstance(source, FolderSource) else StatedDataSet(Path(), ())
+
+
+def _review_rows(data_set: StatedDataSet, listed: Sequence[ListedSample]) -> list[Row]:
+    """Return the table `reviewed_labels`. A scan is named by the first of its cubes."""
+    if not data_set.review:
+        return []
+    sample_of = {each.recipe_as(FolderCase).name: each.sample_id for each in reversed(listed)}
+    has_readers = len(data_set.legend.readers) > 1
+    return [
+        {
+            "case": sample_of[each.case],
+            "reader": each.reader if each.reader and has_readers else None,
+            "state": each.state,
+            "knows_mask": each.knows_mask,
+        }
+        for each in data_set.review
+    ]
 
 
 def _require_unique_ids(listed: Sequence[ListedSample], source: SourceConfig) -> None:

@@ -105,6 +105,7 @@ def list_data_set(
         out_description=folder / "description.json",
         out_names=folder / "names.csv",
         out_statement=folder / "statement.json",
+        out_review=folder / "review.csv",
         source=DATASETS.parse(source),
         config=SamplesConfig(spacing_mm=spacing_mm, shape_vox=None),
     )

@@ -1,14 +1,16 @@
 """The step check_labels on small folders, up to the report and the console."""
 
+import shutil
 from dataclasses import replace
 
 import nrrd
 import numpy as np
 import pytest
 from few_cases import study_of, train_on_all
-from labelled_folders import save
+from labelled_folders import made, save
 from PIL import Image
-from sample_steps import list_data_set
+from reviews import decide, edit_mask, read_rows
+from sample_steps import list_data_set, make_data_set
 
 from quorum.cli.export_suspects import export_suspects
 from quorum.config.evaluation import ReportConfig
@@ -20,6 +22,7 @@ from quorum.images.label_map import LabelMap
 from quorum.images.mask import Mask
 from quorum.inference.segmenting import Segmentation
 from quorum.jobs.console import outcome_lines
+from quorum.results.label_checks.suspicion import Suspicion
 from quorum.results.prediction.predict import WholeImageSegmenter
 from scripts.evaluate.check_labels import check_labels
 from scripts.report.write_report import write_report
@@ -29,6 +32,14 @@ pytestmark = pytest.mark.slow
 ONE_STEP = {"max_steps": 1, "batch_size": 2, "schedule": {"warmup_steps": 0}}
 CASES = [f"meier{number:02}" for number in range(12)]
 SHIFTED, IN_TEST_SET = CASES[3], CASES[5]
+PLACES = {
+    "listed.parquet": "list_samples/samples.parquet",
+    "description.json": "list_samples/description.json",
+    "review.csv": "list_samples/review.csv",
+    "review.csv-metadata.json": "list_samples/review.csv-metadata.json",
+    "shards.csv": "plan_shards/shards.csv",
+    "shard00.h5": "make_samples/shard00.h5",
+}
 
 
 def save_folder(root, settings=""):
@@ -64,7 +75,7 @@ def trained_study(tmp_path, settings=""):
     return study
 
 
-def check_and_report(study, results):
+def check_and_report(study, results, **arguments):
     """Return the table of suspects, and the report's page about the data."""
     out = results / "check_labels"
     shards = [results / "shard00.h5"]
@@ -75,10 +86,11 @@ def check_and_report(study, results):
         out_suspects=out / "suspects.csv",
         out_widths=out / "mask_widths.csv",
         out_predictions=out / "predictions.h5",
+        **arguments,
     )
     write_report(
         study=study.config,
-        tables=[out, results / "samples.csv"],
+        tables=[out, results / "samples.csv", *results.glob("list_samples/review.csv")],
         shards=shards,
         suspect_masks=out / "predictions.h5",
         names=results / "names.csv",
@@ -121,11 +133,76 @@ def test_the_suspects_masks_are_exported_for_slicer_as_they_are(tmp_path):
     write_table(rows, tmp_path / "check_labels/suspects.csv", "suspects")
     export_suspects(results=tmp_path, out_folder=tmp_path / "out")
 
-    files = sorted(tmp_path.glob("out/*/*.seg.nrrd"))
+    files = sorted(tmp_path.glob("out/**/*.seg.nrrd"))
     assert files == [tmp_path / f"out/{reader}/{SHIFTED}.seg.nrrd" for reader in ("ann", "bob")]
     for path in files:
         original = Image.open(tmp_path / f"data/masks/{path.parent.name}/{SHIFTED}.png")
         assert (nrrd.read(str(path), index_order="C")[0].squeeze() == np.array(original)).all()
+
+
+def test_a_suspect_stays_listed_until_its_mask_changes_or_is_called_right(
+    tmp_path, monkeypatch, capsys
+):
+    study = trained_study(tmp_path)
+    review = tmp_path / "data/quorum_review"
+    remembered = tmp_path / "check_labels/remembered.csv"
+
+    def run_again(**arguments):
+        """Return the suspects with their causes, and the report."""
+        make_data_set(tmp_path, kind="folder", root=tmp_path / "data")
+        for name, place in PLACES.items():
+            shutil.copy(tmp_path / name, made(tmp_path / place))
+        arguments = {"out_remembered": remembered} | arguments
+        table, pages = check_and_report(
+            study,
+            tmp_path,
+            listed=tmp_path / "listed.parquet",
+            review=tmp_path / "review.csv",
+            **arguments,
+        )
+        suspects = table[table["stands_out"]]
+        return dict(zip(suspects["case"], suspects["cause"].fillna(""), strict=True)), pages
+
+    monkeypatch.setattr(WholeImageSegmenter, "segment", segment_what_is_bright)
+    assert run_again()[0] == {SHIFTED: "shifted"}
+    export_suspects(results=tmp_path, first=2)
+    assert str(review) in capsys.readouterr().out
+    rows = read_rows(review)
+    assert rows.loc[0, ["case", "reader"]].tolist() == [SHIFTED, "bob"]
+    assert rows["case"].nunique() == 2
+    # Only the first one's prediction was stored.
+    for case in set(rows["case"]):
+        model = nrrd.read(str(review / f"scenes/{case}_model.seg.nrrd"), index_order="C")[0]
+        assert (model[0] == np.array(Image.open(tmp_path / f"data/masks/ann/{case}.png"))).all()
+
+    def find_nothing(checks, *_):
+        """As after a model has learned the wrong mask."""
+        return [
+            Suspicion(each.index, 0, False, structure=name, reader=each.reader) for each in checks
+        ]
+
+    (name,) = read_table(tmp_path / "check_labels/suspects.csv", "suspects")["structure"].unique()
+    monkeypatch.setattr("scripts.evaluate.check_labels.judge_masks", find_nothing)
+    assert run_again(out_remembered=None)[0] == {SHIFTED: ""}, "its row is open"
+    table = (review / "decisions.csv").rename(tmp_path / "decisions.csv")
+    next_round = {"out_remembered": tmp_path / "round2.csv", "earlier_study": tmp_path}
+    assert run_again(**next_round)[0] == {SHIFTED: "shifted"}
+
+    table.rename(review / "decisions.csv")
+    decide(review, SHIFTED, "right", "bob")
+    assert run_again()[0] == {}
+    decide(review, SHIFTED, "", "bob")
+    edit_mask(review / f"bob/{SHIFTED}.seg.nrrd", lambda labels: np.roll(labels, -12, 2))
+    suspects, pages = run_again()
+    assert suspects == {}
+    assert "1 mask corrected" in pages
+    assert any("1 mask corrected" in line for line in outcome_lines(tmp_path))
+
+    # A row without a digest is for the corrected mask, and not for the original that comes back.
+    (review / "decisions.csv").write_text(f"case,decision\n{SHIFTED},right\n")
+    assert run_again()[0] == {}
+    (review / f"bob/{SHIFTED}.seg.nrrd").unlink()
+    assert run_again()[0] == {SHIFTED: "shifted"}
 
 
 def test_a_classifier_ranks_every_case_with_the_run_that_held_it_out(tmp_path):

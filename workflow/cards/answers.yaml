@@ -115,6 +115,10 @@ reference:
     {% elif facts.segmentations %}
     The reference standard was one mask of {{ facts.structures }} per {{ terms.sample }}.
     {% endif %}
+    {% if facts.review %}
+    The labels were reviewed, with this outcome: {{ facts.review }}.
+    {{ gap("say who reviewed them, and whether they saw a model's predictions") }}
+    {% endif %}
     {% if facts.classes %}The classes were {{ facts.classes|join(', ') }}.{% endif %}
     {% if facts.classes or not facts.segmentations %}
     {{ gap('state how the labels were established') }}

@@ -607,6 +607,14 @@ disagreements:
     kind: kind of disagreement
     detail: evidence
 
+reviewed:
+  caption: Labels that were corrected, called right or left out in a review
+  meanings_from: reviewed_labels
+  columns:
+    case: '{sample}'
+    reader:
+    state: outcome
+
 mask-widths:
   caption: How wide each reader or site draws
   columns:

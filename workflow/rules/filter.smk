@@ -214,6 +214,7 @@ rule list_samples:
         names="<results>/list_samples/names.csv",
         summary="<results>/list_samples/quorum.yaml",
         statement="<results>/list_samples/statement.json",
+        review=branch(SOURCE.kind == "folder", "<results>/list_samples/review.csv"),
         data_size="<results>/list_samples/size.json",
     log:
         "<logs>/list_samples/list_samples.log",

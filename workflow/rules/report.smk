@@ -86,6 +86,9 @@ if SCORES_MASKS and CONFIG.make_samples.shape_vox is None:
 if SCORES_MASKS and CONFIG.uses_folds and COHORT_TABLES:
     REPORT_TABLES += rules.describe_splits.output
 
+if SOURCE.kind == "folder":
+    REPORT_TABLES.append(rules.list_samples.output.review)
+
 if CHECK.is_possible:
     REPORT_TABLES += [rules.check_labels.output.suspects, rules.check_labels.output.widths]
 

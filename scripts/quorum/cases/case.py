@@ -18,12 +18,14 @@ from quorum.images.suffixes import IMAGE_SUFFIXES
 from quorum.names.findings import split_findings
 
 CaseLabel: TypeAlias = str | int | float
-Coding: TypeAlias = Literal["labels", "colours", "SEG", "RTSTRUCT", "boxes"]
+Coding: TypeAlias = Literal["labels", "colours", "SEG", "RTSTRUCT", "boxes", "correction"]
 BoxVox: TypeAlias = tuple[tuple[int, int], ...]
 """The start and the stop of a box along z, y and x."""
 
 ONLY_READER = "reader"
 """The name of a reader whom the files don't name."""
+IGNORED_SEGMENT = "ignored voxels"
+"""The segment of a correction that is neither a structure nor background."""
 NO_POINTS = "no points"
 """Why a scan is excluded that a table of points doesn't name."""
 
@@ -69,6 +71,11 @@ class MaskSource:
     def is_dicom(self) -> bool:
         """Whether it is in a SEG or RTSTRUCT file."""
         return self.coding in ("SEG", "RTSTRUCT")
+
+    @property
+    def is_correction(self) -> bool:
+        """Whether it replaces its reader's other sources of its structure; see `corrections`."""
+        return self.coding == "correction"
 
     @property
     def is_label_file(self) -> bool:
@@ -172,6 +179,11 @@ class FolderCase:
     def mask_files(self) -> list[str]:
         """The files of its masks, each once."""
         return list(dict.fromkeys(mask.path for mask in self.masks if mask.path))
+
+    @property
+    def readers(self) -> list[str]:
+        """Those who have a mask of it."""
+        return list(dict.fromkeys(mask.reader for mask in self.masks))
 
     @property
     def target_case(self) -> FolderCase:

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import NamedTuple, Self
+from typing import Literal, NamedTuple, Self
 
 import pandas as pd
 
@@ -26,6 +26,17 @@ class StatedImage(NamedTuple):
     shape_vox: tuple[int, ...]
     spacing_mm: tuple[float, ...]
     perceptual_hash: PerceptualHash | None = None
+
+
+class Reviewed(NamedTuple):
+    """What the user's review says of a reader's masks; see the table `reviewed_labels`."""
+
+    case: str
+    reader: str
+    """Empty for the whole case."""
+    state: Literal["corrected", "right", "left out", "open", "outdated"]
+    knows_mask: bool = True
+    """False for a decision that the user typed without the mask's digest."""
 
 
 @dataclass(frozen=True)
@@ -83,6 +94,8 @@ class StatedDataSet:
     """Columns of texts that divide the cases, indexed by the cases' names."""
     ratings: pd.DataFrame | None = None
     """Columns of texts, with a row for each `case`, `reader` and any `repeat`."""
+    review: tuple[Reviewed, ...] = ()
+    """The labels that the user has corrected or decided on. The cases are already changed so."""
     issues: Issues = field(default_factory=Issues)
     explanation: StatementBasis = field(default_factory=StatementBasis)
 

@@ -6,7 +6,7 @@ import math
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from itertools import chain, islice, zip_longest
+from itertools import chain, compress, islice, zip_longest
 from pathlib import Path
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
@@ -15,7 +15,7 @@ import numpy as np
 import pandas as pd
 import scipy  # Loads its parts on first use.
 
-from quorum.cases.case import FolderCase, MaskSource, UnusableMask
+from quorum.cases.case import IGNORED_SEGMENT, FolderCase, MaskSource, UnusableMask
 from quorum.cases.channel_registration import ChannelRegistration
 from quorum.cases.grids import (
     CaseGrid,
@@ -387,8 +387,9 @@ def read_masks(
     shape = grid.geometry.shape
     parts: dict[tuple[str, str], list[Mask]] = defaultdict(list)
     ignored_parts = []
-    for path in dict.fromkeys(source.path for source in case.masks):
-        sources = [source for source in case.masks if source.path == path]
+    in_use = _sources_in_use(case)
+    for path in dict.fromkeys(source.path for source in in_use):
+        sources = [source for source in in_use if source.path == path]
         try:
             if sources[0].is_dicom:
                 image = segmented_series(case, path, scans)
@@ -399,6 +400,9 @@ def read_masks(
                     masks = _read_dicom_file_2d(sources, image)
             elif sources[0].coding == "boxes":
                 masks = [_box_masks(source, shape) for source in sources]
+            elif sources[0].is_correction:
+                masks, ignored_part = _read_correction(sources, grid)
+                ignored_parts.append(ignored_part)
             else:
                 masks, ignored_part = _read_label_file(sources, case.legend, grid)
                 ignored_parts.append(ignored_part)
@@ -456,6 +460,31 @@ def require_known_labels(path: str, labels: Sequence[int], legend: Legend) -> No
             f"the mask {path} has the labels [{listed}], but the known labels are [{expected}] "
             f"({names})",
         )
+
+
+def _sources_in_use(case: FolderCase) -> list[MaskSource]:
+    corrected = {(mask.reader, mask.structure) for mask in case.masks if mask.is_correction}
+    return [
+        mask
+        for mask in case.masks
+        if mask.is_correction or (mask.reader, mask.structure) not in corrected
+    ]
+
+
+def _read_correction(
+    sources: Sequence[MaskSource], grid: CaseGrid
+) -> tuple[list[list[Mask]], Mask]:
+    """Do `_read_label_file` for a file whose labels have nothing to do with the legend's."""
+    layers, _ = labels_on_grid(read_labels(sources[0]), sources[0].path, grid)
+    segments = {
+        (layer, label): mask
+        for layer, labels in enumerate(layers)
+        for label, mask in split_labels(labels, {0}).items()
+    }
+    keys = ([(source.layer, label) for label in source.values or ()] for source in sources)
+    masks = [[segments[key] for key in each if key in segments] for each in keys]
+    ignored = compress(masks, (source.structure == IGNORED_SEGMENT for source in sources))
+    return masks, Mask.merge(grid.geometry.shape, chain.from_iterable(ignored))
 
 
 def _instances(

@@ -130,6 +130,8 @@ class FolderSettings(_FolderSettingsBase):
     """
     files: str | None = None
     """A table instead of patterns: as `quorum inspect` writes it, or with an image per row."""
+    review: str | None = None
+    """The folder of your corrections and decisions, if it isn't `quorum_review` in this one."""
     patient: _Regex | None = None
     """Regular expression that finds the patient in a case's name; for DICOM, in a file's path.
 

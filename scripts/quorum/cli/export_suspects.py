@@ -1,91 +1,183 @@
 """The step of the command `quorum export suspects`."""
 
+import functools
+import json
+from collections.abc import Iterator, Sequence
 from pathlib import Path
+from typing import NamedTuple
 
 from quorum.cases.case import FolderCase
-from quorum.cases.loading import load_case
-from quorum.cases.reading import CaseMasks
-from quorum.cases.slicer_files import grid_in_slicer
-from quorum.cases.writing import MaskWriter, NewMask
+from quorum.cases.corrections import Corrections
+from quorum.cases.reading import read_masks
+from quorum.cases.review_folder import SCENES, is_review_folder, review_folder
+from quorum.cases.settings import SETTINGS_FILE, FolderSettings, read_settings
+from quorum.core import advice
 from quorum.core.errors import Dropped, InputError, reading
-from quorum.core.files import safe_file_name
-from quorum.core.logs import LOG, log_counts, progress
-from quorum.core.output_folders import fill_folder
+from quorum.core.logs import progress
+from quorum.core.output_folders import MANIFEST_NAME, Manifest, open_output
 from quorum.core.provenance import step
-from quorum.core.tables import read_table
+from quorum.core.terminal import say
+from quorum.core.walking import list_data_files
 from quorum.data.samples.description import read_description
-from quorum.data.samples.listing import read_listing
-from quorum.images.suffixes import SLICER_SUFFIX
+from quorum.pages.formatting import format_count
 from quorum.results.export.case_masks import has_local_files
+from quorum.results.export.review_cases import ModelMasks, ReviewCase, choose_cases
+from quorum.results.export.review_files import ReviewFiles
+from quorum.spreadsheets.decisions import DECISIONS_FILE, Decision, add_rows, read_decisions
+from quorum.spreadsheets.reading import StatedEncoding
+
+_MAX_NAMED = 20
+
+
+class _Seen(NamedTuple):
+    """A chosen case with today's corrections, and the digests of the labels that are in doubt."""
+
+    chosen: ReviewCase
+    case: FolderCase
+    digests: dict[str, str]
 
 
 @step
-def export_suspects(*, out_folder: Path, results: Path = Path("results")) -> None:
-    """Write the masks that stand out in check_labels as `.seg.nrrd`, to correct them in 3D Slicer.
+def export_suspects(
+    *,
+    results: Path = Path("results"),
+    first: int | None = None,
+    cases: Sequence[str] = (),
+    out_folder: Path | None = None,
+) -> None:
+    """Prepare a round of corrections, by default of all cases that stand out in check_labels.
 
-    Each is a copy of your own mask, with the structures' names and colours. With several readers,
-    each has a subfolder. A mask with ignored voxels is left out, since the copy would lose them.
+    Each case gets a copy of its mask, a scene that opens it in 3D Slicer with the image and the
+    model's mask, and a row in the table of decisions. A copy that you edit and save is used by the
+    next training. Your original files, your corrections and your decisions are never replaced.
 
     Args:
-        out_folder: The folder to write.
-        results: The results folder of a study of your own masks.
+        results: The results folder of a study of your own images.
+        first: Take this many cases from the top of the ranking, whether they stand out or not.
+            Those that you have corrected or decided on since the training are skipped.
+        cases: Take these cases, by their names in your folder or in the results.
+        out_folder: The folder to write, if not `quorum_review` in your data folder.
 
     Raises:
-        InputError: If the study has no plain masks on this machine, or hasn't checked them.
+        InputError: If the study has no files on this machine, or hasn't checked its labels.
     """
-    table = results / "check_labels" / "suspects.csv"
-    if not table.is_file():
+    if first is not None and (cases or first < 1):
+        what = "--first and --cases are both given" if cases else f"--first is {first}"
+        raise InputError(what, "a number from 1 on, or else names", "give one of these")
+    description = results / "list_samples" / "description.json"
+    if not description.is_file():
+        what = f"{results} isn't the results folder of a study"
+        raise InputError(what, "a folder such as results/studies/<name>", "pass it as --results")
+    source = read_description(description).source
+    is_own = isinstance(source, FolderSettings)
+    if not (has_local_files(source) and (is_own or out_folder)):
         raise InputError(
-            f"{results} has no check_labels/suspects.csv, so its labels haven't been checked",
-            "the results folder of a finished study of whole images",
-            "pass that folder as --results, or run your training command again",
+            f"the study in {results} is of a published data set, and not of a folder of yours",
+            "a study that was trained with --data",
+            "see check_labels/suspects.csv for the labels that stand out",
         )
-    source = read_description(results / "list_samples" / "description.json").source
-    listed = {
-        each.sample_id: each for each in read_listing(results / "list_samples/samples.parquet")
-    }
-    if not has_local_files(source):
-        raise _no_masks_error(results)
-    suspects = read_table(table, "suspects").query("stands_out")["case"]
-    dropped = []
-    with fill_folder(out_folder) as folder:
-        for name in progress(suspects, "suspects"):
-            if name not in listed:
-                dropped.append("no longer in the study")
-                continue
-            case = listed[name].recipe_as(FolderCase)
-            if case.legend.object_kind or not case.masks:
-                raise _no_masks_error(results)
-            with reading(name, "the files that were checked", "put them back", Dropped):
-                masks = load_case(case, source.root_folder or Path()).masks
-            if masks.ignored is None:
-                _write_masks(case, masks, folder)
-            else:
-                LOG.warning("warning: %s has ignored voxels, so correct its own file", name)
-                dropped.append("has ignored voxels")
-    num_written = len(suspects) - len(dropped)
-    log_counts("suspects", came_in=len(suspects), dropped=dropped, went_out=num_written)
+    candidates = choose_cases(results, cases, only_suspects=first is None)
+    root = source.root_folder or Path()
+    settings = read_settings(root, source if isinstance(source, FolderSettings) else None)
+    encoding = StatedEncoding.of_folder(settings.encoding)
+    in_use = review_folder(root, settings)
+    folder = out_folder or in_use
+    _refuse_folder_of_data(folder, root)
+
+    corrections = Corrections(in_use, functools.partial(read_masks, root=root))
+    decisions = [] if cases else read_decisions(in_use, encoding)
+    model = ModelMasks(results)
+    rows = []
+    lines = []
+    with open_output(folder) as output:
+        listed = {(row.case, row.reader, row.mask) for row in read_decisions(folder, encoding)}
+        files = ReviewFiles(output, corrections, root)
+        for chosen in progress(candidates, "cases"):
+            with reading(chosen.name, "the files that were checked", "train again", Dropped):
+                seen = _as_it_is_now(chosen, corrections)
+                if not cases and _is_settled(seen, decisions):
+                    continue
+                if _has_masks(seen):
+                    files.add(chosen._replace(case=seen.case), model)
+            rows += [row for row in _rows(seen) if _row_key(row) not in listed]
+            lines.append(f"  {chosen.name}: {chosen.issue}" if chosen.issue else f"  {chosen.name}")
+            if len(lines) == first:
+                break
+        if not is_review_folder(folder):
+            output.check_staged()
+        add_rows(folder, rows, encoding)
+        files.commit()
+    say(*_closing_lines(lines, folder, in_use if is_own else None))
 
 
-def _write_masks(case: FolderCase, masks: CaseMasks, folder: Path) -> None:
-    """Write a file for each reader, with the structures that this reader has labelled."""
-    grid = grid_in_slicer(case.images[0], masks.geometry)
-    writer = MaskWriter(case.name, case.legend, grid, SLICER_SUFFIX)
-    readers = {reader for by_reader in masks.by_structure.values() for reader in by_reader}
-    for reader in sorted(readers):
-        drawn = [
-            NewMask.of(structure, masks.by_structure[structure.name][reader])
-            for structure in case.legend.structures
-            if reader in masks.by_structure[structure.name]
-        ]
-        subfolder = safe_file_name(reader) if len(case.legend.readers) > 1 else ""
-        writer.write_masks(folder / subfolder, drawn, "a reader's mask")
+def _as_it_is_now(chosen: ReviewCase, corrections: Corrections) -> _Seen:
+    case = corrections.apply(chosen.case)
+    digests = corrections.digests(case)
+    return _Seen(chosen, case, {reader: digests[reader] for reader in chosen.readers})
 
 
-def _no_masks_error(results: Path) -> InputError:
-    return InputError(
-        f"the study in {results} has no masks of your own to correct, but classes, objects or a "
-        "downloaded collection",
-        "a study of a folder with plain masks",
-        "correct the labels in your own files; check_labels/suspects.csv says which",
-    )
+def _is_settled(seen: _Seen, decisions: Sequence[Decision]) -> bool:
+    """Return whether the user has corrected a case, or decided on it, since the training."""
+    own = [row for row in decisions if row.verdict and row.case == seen.case.name]
+    decided = {row.mask for row in own}
+    is_decided = "" in decided or decided >= set(seen.digests.values())
+    was_corrected = {mask.reader for mask in seen.chosen.case.masks if mask.is_correction}
+    is_corrected = {mask.reader for mask in seen.case.masks if mask.is_correction}
+    return is_decided or is_corrected - was_corrected >= seen.digests.keys()
+
+
+def _has_masks(seen: _Seen) -> bool:
+    """Return whether masks are in doubt. Classes and boxes are corrected in their own files."""
+    return "" not in seen.digests and seen.case.legend.object_kind != "boxes"
+
+
+def _rows(seen: _Seen) -> Iterator[dict[str, str]]:
+    chosen, case, digests = seen
+    for reader, digest in digests.items():
+        yield {
+            "case": case.name,
+            "reader": reader if len(case.legend.readers) > 1 else "",
+            "note": "" if chosen.name == case.name else f"{chosen.name} in the results",
+            "issue": chosen.issue,
+            "mask": digest,
+        }
+
+
+def _row_key(row: dict[str, str]) -> tuple[str, str, str]:
+    return row["case"], row["reader"], row["mask"]
+
+
+def _refuse_folder_of_data(folder: Path, root: Path) -> None:
+    """Refuse a folder with files of the data set, which would no longer be read as such."""
+    is_inside = folder.resolve().is_relative_to(root.resolve())
+    if not (is_inside and folder.is_dir()) or is_review_folder(folder):
+        return
+    names = list_data_files(folder).keys() - Manifest.read(folder / MANIFEST_NAME).digests.keys()
+    if any(not name.startswith("decisions.") for name in names):
+        raise InputError(
+            f"{folder} holds files of your data folder",
+            "a folder of its own for the corrections",
+            "leave out --out-folder, or name a new folder",
+        )
+
+
+def _closing_lines(case_lines: Sequence[str], folder: Path, in_use: Path | None) -> list[str]:
+    if not case_lines:
+        return ["no label is left to check; to look at more cases, add --first 10"]
+    lines = [f"{format_count(len(case_lines), 'case')} to check, in {folder.resolve()}"]
+    lines += case_lines[:_MAX_NAMED]
+    lines += ["  ..."] if case_lines[_MAX_NAMED:] else []
+    if any((folder / SCENES).glob("*.mrml")):
+        mend = f"open each {SCENES}/<case>.mrml in 3D Slicer, and correct and save its mask"
+    else:
+        mend = "correct the labels in your own files"
+    lines.append(f"next: {mend}; or write `right` or `leave out` into {DECISIONS_FILE}")
+    again = f"run `{advice.command('train', '...')}` again"
+    if in_use is None:
+        return lines
+    if in_use.resolve() == folder.resolve():
+        return [*lines, f"then {again}"]
+    if in_use.exists():
+        return [*lines, f"then move your corrections and decisions to {in_use}, and {again}"]
+    setting = f"review: {json.dumps(str(folder.resolve()), ensure_ascii=False)}"
+    return [*lines, f"then add `{setting}` to {SETTINGS_FILE} in your data folder, and {again}"]

@@ -22,6 +22,7 @@ from quorum.folders.file_table import FileTable
 from quorum.folders.issues import checks
 from quorum.folders.issues.acquisition import with_acquisition
 from quorum.folders.masks import channels
+from quorum.folders.review import Review
 from quorum.folders.voxels.survey import (
     CaseSurvey,
 )
@@ -72,6 +73,8 @@ class FolderDescription:
     origins: Mapping[str, str]
     """Where each fact comes from, by `cases`, `patients`, `readers`, `structures`, `lesions`,
     `ignore`, `missing`, `spacing`, and `channel <name>`."""
+    review: Review = field(default_factory=Review)
+    """The user's corrections and decisions, which the cases have already."""
     models: Mapping[str, tuple[Fact, ...]] = field(default_factory=dict)
     """The readers that `add_reader` added, each with how its masks were read."""
     object_counts: Mapping[str, int] = field(default_factory=dict)
@@ -256,6 +259,7 @@ class FolderDescription:
             },
             settings=self.settings,
             is_private=self.is_private,
+            review=self.review.labels,
         )
 
 

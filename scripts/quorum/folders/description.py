@@ -114,6 +114,7 @@ def _describe(query: FolderQuery, images: ImageSurveyor, threads: int) -> Folder
         annotations.refuse_foreign_format(query)
     seeks_skipped_slices = not query.settings.empty_slices
     draft.decide(threads, seeks_skipped_slices=seeks_skipped_slices)
+    draft.apply_review()
     # No line can be offered for this, so it mustn't stop the trials of other questions' answers.
     require_all_axes({case.name: draft.surveys[case.name] for case in draft.cases})
     draft.decide_lesions()

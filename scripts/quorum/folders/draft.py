@@ -32,6 +32,7 @@ from quorum.folders.masks import boxes, channels, numbered_lesions, readers, seg
 from quorum.folders.masks.binary_instances import mark_binary_masks
 from quorum.folders.masks.lesion_structures import find_lesion_structures
 from quorum.folders.parsers.declarations import Declaration, read_declaration
+from quorum.folders.review import Review, apply_review
 from quorum.folders.voxels import spacing
 from quorum.folders.voxels.survey import (
     CaseSurvey,
@@ -74,6 +75,7 @@ class FolderDraft:
         self.surveys: dict[str, CaseSurvey] = {}
         self.unused_segments: Counter[str] = Counter()
         self.is_missing_absent = True
+        self.review = Review()
 
         declared = Declaration() if self.table.has_boxes else read_declaration(query.root)
         self.rules = self.settings.structures or dict(declared.structures)
@@ -356,6 +358,14 @@ class FolderDraft:
         elif target_brightness.may_be_lost(self.legend.channels, described):
             self._keep_brightness(training, surveys)
 
+    def apply_review(self) -> None:
+        """Use the user's corrections, and exclude what they have left out."""
+        cases, self.review = apply_review(
+            self.described_cases(), self.excluded, self.query, self.read_masks
+        )
+        self.cases = [case for case in cases if not case.dropped]
+        self.excluded += [replace(case, legend=Legend()) for case in cases if case.dropped]
+
     def decide_skipped_slices(self) -> None:
         """Mark the cases whose masks are on every few slices only."""
         self.cases = list(self.described_cases())
@@ -411,6 +421,7 @@ class FolderDraft:
             negatives=frozenset(case.name for case in self.cases if self._is_negative(case)),
             is_private=self.has_dicom,
             origins=self.origins,
+            review=self.review,
         )
 
     def _state_of_targets(self, **facts: object) -> None:

@@ -14,6 +14,7 @@ import pandas as pd
 
 from quorum.cases.case import CaseLabel, Coding
 from quorum.cases.patterns import WILDCARDS, Pattern, parse_pattern
+from quorum.cases.review_folder import is_review_folder, review_folder
 from quorum.cases.settings import SETTINGS_FILE, FolderSettings, OpenQuestionError
 from quorum.core.data_kinds import DataKind
 from quorum.core.errors import InputError, check_name
@@ -134,8 +135,9 @@ class FolderQuery:
             f"{folder}/"
             for folder in folders
             if os.path.lexists(self.root / folder / _STUDY_MARKER)
+            or is_review_folder(self.root / folder)
         )
-        for folder in self.skipped_folders:
+        for folder in (*self.skipped_folders, review_folder(self.root, self.settings)):
             skipped += (f"{os.path.relpath(folder.resolve(), self.root.resolve())}/",)
         return [by_path[path] for path in visible if not path.startswith(skipped)]
 

@@ -91,6 +91,7 @@ def list_facts(
     if reasons := Counter(case.dropped.reason for case in description.excluded if case.dropped):
         facts.append(Fact("excluded", counted(reasons), "`quorum inspect` lists them"))
     facts += _left_out_facts(description)
+    facts += map(discreet, description.review.facts)
     facts += _unused_facts(description)
     if description.files.unused_boxes and description.settings.boxes is None:
         text = (

@@ -13,12 +13,12 @@ from quorum.core.output_folders import updated_at
 from quorum.core.pseudonyms import key_id
 from quorum.core.walking import UNREADABLE, UnusedFile, unreadable_warning
 from quorum.data.samples.sample import WHOLE_SCAN
+from quorum.jobs.label_lines import review_lines, suspect_lines
 from quorum.jobs.study import Study
 from quorum.pages.shared_folder import sharing_line
 from quorum.results.report import ASSETS, FIT_LINES, NO_SCORE_LINES, RESULT_LINES, TWO_READERS_LINES
 
 _MAX_NAMED_JOBS = 5
-_MAX_NAMED_SUSPECTS = 3
 _DESCRIPTION = Path("list_samples", "quorum.yaml")
 
 
@@ -93,7 +93,8 @@ def _read_description(results: Path) -> tuple[str, str]:
 def _data_lines(results: Path) -> list[str]:
     """Return what a study used of its data, and what it left out."""
     lines = _unreadable_lines(results) + _missing_nodule_lines(results)
-    return lines + _case_lines(results) + _extension_lines(results)
+    lines += _case_lines(results) + _extension_lines(results)
+    return lines + review_lines(_read_rows(results / "list_samples" / "review.csv"))
 
 
 def _unreadable_lines(results: Path) -> list[str]:
@@ -252,19 +253,7 @@ def _suspect_lines(results: Path) -> list[str]:
     cases = _read_rows(table)
     if not cases or _trained_since(table, results, cases[0]["experiment"]):
         return []
-    lines = []
-    if suspects := [row for row in cases if row["stands_out"] == "True"]:
-        lines.append(f"labels to check: {len(suspects)} of {len(cases)} stand out; see {table}")
-    for row in suspects[:_MAX_NAMED_SUSPECTS]:
-        reader = f", by {row['reader']}" if row["reader"] else ""
-        other_case = f", {row['other_case']}" if row["other_case"] else ""
-        lines.append(f"  {row['case']}{reader}: {row['detail']}{other_case}")
-    for row in _read_rows(table.with_name("mask_widths.csv")):
-        if row["stands_out"] == "True":
-            difference = float(row["size_difference"])
-            size = f"{100 * abs(difference):.0f} % {'larger' if difference > 0 else 'smaller'}"
-            lines.append(f"the masks of {row['kind']} {row['name']} are {size} than the others'")
-    return lines
+    return suspect_lines(cases, _read_rows(table.with_name("mask_widths.csv")), table)
 
 
 def _result_lines(results: Path) -> list[str]:

@@ -14,6 +14,8 @@ rule check_labels:
         splits=rules.split_patients.output.splits,
         features=CHECK.of_experiment(RUNS.features),
         shards=SHARD_FILES,
+        listed=rules.list_samples.output.samples,
+        review=rules.list_samples.output.review,
     output:
         suspects="<results>/check_labels/suspects.csv",
         widths="<results>/check_labels/mask_widths.csv",
@@ -35,6 +37,10 @@ rule check_labels:
         code=step_code("check_labels"),
         plugins=CHECK.of_experiment(RUNS.plugins_code),
         python=python,
+        # It isn't declared as an output, because Snakemake deletes those before each job.
+        remembered=resolve("<results>/check_labels/remembered.csv"),
+        settings=as_flags(**CHECK.earlier_flags()),
     shell:
         "{params.python} {params.scripts:q}/evaluate/check_labels.py {params.files}"
-        " --threads {threads} > {log:q} 2>&1"
+        " --out-remembered {params.remembered:q} {params.settings} --threads {threads}"
+        " > {log:q} 2>&1"

@@ -4,7 +4,7 @@ meaning: "one row per labelled case outside the test set, those whose labels are
 columns:
   - {name: rank, dtype: integer, meaning: "from 1. The cases with a cause come first, and then the score decides"}
   - case
-  - {name: stands_out, dtype: boolean, meaning: "whether it has a cause, or a score of at least 1"}
+  - {name: stands_out, dtype: boolean, meaning: "whether it has a cause, or a score of at least 1, or had in an earlier run with the same labels; false if you have called it right"}
   - {name: cause, dtype: string, nullable: true, meaning: "swapped, shifted, mirrored, missing, skipped_slices, other_case or other_class; empty if no simple repair explains the difference"}
   - {name: detail, dtype: string, nullable: true, meaning: "the evidence in words, such as the size of a shift"}
   - {name: reader, dtype: string, nullable: true, meaning: "whose mask it is, if the study has several readers; several with the same fault are separated by semicolons"}
@@ -15,3 +15,5 @@ columns:
   - {name: is_held_out, dtype: boolean, meaning: "whether the model was trained without this case"}
   - experiment
   - data_kind
+  - {name: is_called_right, dtype: boolean, nullable: true, may_be_absent: true, meaning: "whether you have decided so. These cases come last"}
+  - {name: run_name, dtype: string, nullable: true, may_be_absent: true, meaning: "the model's folder, such as fold0_seed0"}

@@ -15,6 +15,7 @@ from typing import TypeAlias
 import numpy as np
 
 from quorum.cases.case import FolderCase, MaskSource
+from quorum.cases.corrections import without_corrections
 from quorum.cases.outlines import has_outlines, read_outlines, shape_kinds
 from quorum.cases.reading import CaseMasks
 from quorum.cases.settings import OpenQuestionError
@@ -528,7 +529,7 @@ def _merged_readings(cases: Sequence[FolderCase], read_masks: ReadMasks) -> Iter
 def _merged_files(case: FolderCase) -> tuple[MaskSource, MaskSource] | None:
     """Return two files that are parts of one reader's mask of a structure, if there are such."""
     first_of: dict[tuple[str, str], MaskSource] = {}
-    for source in case.masks:
+    for source in without_corrections(case).masks:
         first = first_of.setdefault((source.reader, source.structure), source)
         if first.path != source.path:
             return first, source

@@ -42,6 +42,11 @@ class LabelCheckInputs:
             for fold in self._study.folds_of(self.experiment)
         ]
 
+    def earlier_flags(self) -> dict[str, object]:
+        """Return the value that names the study whose suspects are kept; none without one."""
+        earlier = self._study.earlier
+        return {"earlier_study": str(earlier.results)} if earlier else {}
+
     def of_experiment[**ParamsT, ResultT](
         self, function: Callable[Concatenate[Wildcards, ParamsT], ResultT]
     ) -> Callable[Concatenate[Wildcards, ParamsT], ResultT]:

@@ -18,6 +18,7 @@ from quorum.core.logs import progress
 from quorum.data.datasets.folder import CaseSource
 from quorum.data.samples.description import read_description
 from quorum.data.samples.listing import read_listing
+from quorum.data.samples.shards import SampleSet
 from quorum.data.samples.source import SourceConfig
 from quorum.images.dicom_masks.sources import series_headers
 from quorum.images.geometry import Geometry
@@ -142,16 +143,19 @@ def export_stored(
             writer.write_masks(folder / name, masks, methods[name])
 
 
-def _resampled(
-    run: RunMasks, sample_id: str, structures: Sequence[Structure], scored: LabelMap, grid: Geometry
-) -> Iterator[NewMask]:
+def on_grid(samples: SampleSet, index: int, scored: LabelMap, grid: Geometry) -> LabelMap:
     """Return masks that are on a sample's `prediction_grid` on a parallel grid with any axes."""
-    samples = run.cubes
-    scored_grid = samples.prediction_grid(run.index_of[sample_id])
+    scored_grid = samples.prediction_grid(index)
     orientation = orientation_to(grid, scored_grid)
     reoriented = nominal_geometry(orientation.apply_to_geometry(grid), samples.legend)
     upright = scored.resampled(scored_grid, as_stored(reoriented, scored_grid))
-    masks = LabelMap(orientation.undo(upright.values), upright.table)
+    return LabelMap(orientation.undo(upright.values), upright.table)
+
+
+def _resampled(
+    run: RunMasks, sample_id: str, structures: Sequence[Structure], scored: LabelMap, grid: Geometry
+) -> Iterator[NewMask]:
+    masks = on_grid(run.cubes, run.index_of[sample_id], scored, grid)
     return (NewMask.of(structure, masks.mask(k)) for k, structure in enumerate(structures))
 
 

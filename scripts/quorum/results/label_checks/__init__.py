@@ -13,7 +13,8 @@ These numbers are then judged against those of all other cases:
     other_cases.py   masks that belong to another image
     widths.py        readers and sites that draw wider than the others
 
-classes.py does all this for a classifier's labels.
+classes.py does all this for a classifier's labels. memory.py adds the earlier suspects, and the
+user's decisions.
 """
 
 MAX_PICTURES = 12

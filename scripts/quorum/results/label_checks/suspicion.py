@@ -39,6 +39,8 @@ class Suspicion:
         fit: Its Dice with the model's mask, or the probability of the given class.
         reader: Counted from 0; None for a class.
         other_index: The sample to which the masks belong.
+        is_remembered: Whether the evidence is that of an earlier run, against the same labels.
+        is_called_right: Whether the user has decided so.
     """
 
     index: int
@@ -50,16 +52,19 @@ class Suspicion:
     fit: float | None = None
     reader: int | None = None
     other_index: int | None = None
+    is_remembered: bool = False
+    is_called_right: bool = False
 
     @property
     def stands_out(self) -> bool:
         """Whether it is worth a user's look."""
-        return self.cause is not None or self.score >= 1
+        is_in_doubt = self.cause is not None or self.score >= 1 or self.is_remembered
+        return is_in_doubt and not self.is_called_right
 
     @property
-    def priority(self) -> tuple[bool, float]:
+    def priority(self) -> tuple[bool, bool, bool, float]:
         """Higher ones come first. A known cause rules out that the model has merely failed."""
-        return self.cause is not None, self.score
+        return not self.is_called_right, self.stands_out, self.cause is not None, self.score
 
 
 def median_and_spread(values: FloatArray) -> tuple[FloatArray, FloatArray]:

@@ -13,6 +13,7 @@ from quorum.config.training import TrainingConfig
 from quorum.core.data_kinds import DataLabel, label_of
 from quorum.core.errors import InputError
 from quorum.core.many_structures import MAX_LISTED, name_structures
+from quorum.core.review_counts import count_review
 from quorum.data.samples.shards import NODULE
 from quorum.data.splits.split import TEST_PART
 from quorum.learning.training.records import RunRecord, load_record
@@ -327,6 +328,12 @@ class StudyFacts:
     def exclusions(self) -> Counter[str]:
         """How many samples couldn't be made, by reason."""
         return Counter(row["reason"] for row in self._rows("dropped_samples"))
+
+    @property
+    def review(self) -> str:
+        """What the user's review has changed in the labels, as a phrase; empty if nothing."""
+        rows = self._rows("reviewed_labels")
+        return count_review((row["state"], row["reader"]) for row in rows)
 
     @property
     def num_series(self) -> Counter[str]:

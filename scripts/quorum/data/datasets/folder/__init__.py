@@ -185,11 +185,14 @@ class FolderSource(FolderSettings, CaseSource):
         )
 
     def watched_folders(self) -> list[Path]:
-        """Return the folder, any splits_final.json or table of files, and what that names."""
+        """Return the folder, any splits_final.json, review or table of files, and its files."""
+        root = self.require_root()
+        settings = read_settings(root, self)
         splits = [self.splits_file.path] if self.splits_file else []
-        files = read_settings(self.require_root(), self).files
-        tables = [self.require_root() / os.path.expanduser(files)] if files else []
-        return [*super().watched_folders(), *splits, *tables, *map(Path, self._files.elsewhere)]
+        named = [
+            root / os.path.expanduser(path) for path in (settings.files, settings.review) if path
+        ]
+        return [*super().watched_folders(), *splits, *named, *map(Path, self._files.elsewhere)]
 
     def folder_size(self) -> FolderSize:
         """Return the number and the size of the files of images and masks."""

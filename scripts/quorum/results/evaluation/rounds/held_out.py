@@ -1,6 +1,5 @@
 """A study's held-out cases, each with a digest of its labels and one score for each run."""
 
-import hashlib
 import statistics
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -10,12 +9,12 @@ import numpy as np
 import pandas as pd
 
 from quorum.agreement.voting import reader_indices
+from quorum.cases.label_digests import voxels_digest
 from quorum.config.types import Consensus
 from quorum.core.files import sha256_text
 from quorum.core.tables import Row, read_table
 from quorum.data.samples.listing import read_listing
 from quorum.data.samples.shards import SampleSet, open_shards
-from quorum.images.mask import Mask
 from quorum.names.labels import match_names
 from quorum.results.evaluation.structure_scores import dice_by_structure, f1_by_class
 from quorum.results.prediction.prediction_files import Predictions
@@ -173,20 +172,14 @@ def _masks_digest(samples: SampleSet, index: int) -> str:
     """Return a digest of a sample's masks that depends neither on their format nor their order."""
     native = samples.native_masks(index)
     parts = [
-        f"{name} {_mask_digest(native.masks.mask(number, reader))}"
+        f"{name} {voxels_digest(native.masks.mask(number, reader))}"
         for number, name in enumerate(samples.structures)
         for reader in reader_indices(native.drawn_by[number])
         if native.masks.mask(number, reader).num_voxels
     ]
     parts += [
-        f"{each.structure} {_mask_digest(each.mask)}"
+        f"{each.structure} {voxels_digest(each.mask)}"
         for objects in native.instances.values()
         for each in objects
     ]
     return sha256_text("\n".join(sorted(parts)))
-
-
-def _mask_digest(mask: Mask) -> str:
-    tight = mask.tightened()
-    box = [(int(side.start), int(side.stop)) for side in tight.box]
-    return f"{box} {hashlib.sha256(np.packbits(tight.inside).tobytes()).hexdigest()}"

@@ -17,7 +17,7 @@ class DataSources(Section):
     title = "Sources, licences and exclusions"
     pages = {"data": 10}
     required_tables = ("dropped_samples",)
-    optional_tables = ("series", "issues", "samples")
+    optional_tables = ("series", "issues", "samples", "reviewed_labels")
 
     def build(self) -> Content:
         """Return the dropped and repaired samples.
@@ -32,6 +32,10 @@ class DataSources(Section):
             tables.append(self.table("issues", not_accepted))
         dropped = self.tables["dropped_samples"]
         tables.append(self.table("dropped", dropped))
+        if "reviewed_labels" in self.tables:
+            reviewed = self.tables["reviewed_labels"]
+            counting = reviewed[~reviewed["state"].isin(["open", "outdated"])]
+            tables.append(self.table("reviewed", counting.dropna(axis=1, how="all")))
         if "samples" in self.tables and self.tables["samples"]["repairs"].notna().any():
             tables.append(self.table("repaired", self.tables["samples"].dropna(subset="repairs")))
         return Content(

@@ -7,6 +7,7 @@ import pandas as pd
 from markupsafe import Markup
 
 from quorum.agreement.voting import reader_indices
+from quorum.core.review_counts import count_review
 from quorum.inference.lesion_errors import describe_colors
 from quorum.pages.formatting import Record, python_rows
 from quorum.results.label_checks import MAX_PICTURES
@@ -32,7 +33,7 @@ class SuspectLabels(Section):
     title = "Labels to check"
     pages = {"data": 21}
     required_tables = ("suspects",)
-    optional_tables = ("mask_widths",)
+    optional_tables = ("mask_widths", "reviewed_labels")
 
     def build(self) -> Content | None:
         """Return the cases that stand out, the first of them as pictures."""
@@ -41,7 +42,9 @@ class SuspectLabels(Section):
             return None
         suspects = cases[cases["stands_out"]]
         widths = self.tables.get("mask_widths", pd.DataFrame(columns=["stands_out"]))
-        has_findings = not suspects.empty or widths["stands_out"].any()
+        reviewed = self.tables.get("reviewed_labels", pd.DataFrame(columns=["state", "reader"]))
+        review = count_review((row["state"], row["reader"]) for row in python_rows(reviewed))
+        has_findings = review or not suspects.empty or widths["stands_out"].any()
         tables = [self.table("suspects", suspects.head(_NUM_ROWS).dropna(axis=1, how="all"))]
         if not widths.empty:
             percent = 100 * widths["size_difference"]
@@ -54,6 +57,7 @@ class SuspectLabels(Section):
                 "suspects": [_Suspect(self._draw(row), row) for row in pictured],
                 "num_suspects": len(suspects),
                 "num_cases": len(cases),
+                "review": review,
                 "has_masks": self.inputs.suspect_masks is not None,
                 "object_colors": describe_colors(kind) if (kind := self.terms.object_kind) else "",
                 "model": self.inputs.display_name(cases["experiment"].iloc[0]),
