@@ -54,7 +54,7 @@ def write_scene(
         center_vox: The voxel (z, y, x) through which the views go.
         seen_from: The folder that the scene will be in. Its paths are relative to that.
     """
-    scene = ElementTree.Element("MRML", version="Slicer 5.0.0")
+    scene = ElementTree.Element("MRML", version="Slicer5.0.0")
 
     def add_file(kind: str, storage: str, file: Path, name: str, **display: str) -> str:
         number = len(scene)
