@@ -6,6 +6,7 @@ import nibabel
 import nrrd
 import numpy as np
 import pytest
+import slicerio
 from labelled_folders import (
     CORE,
     LABELS,
@@ -79,6 +80,17 @@ def test_a_segmentation_has_the_names_colours_labels_and_grid(tmp_path):
     assert listed == [("Leber [portal]", "1"), ("red", "2"), ("absent", "7")]
     assert header["Segment1_Color"] == "1 0 0"
     assert header["Segment0_Extent"] == "0 39 0 35 0 7"
+
+
+def test_a_segmentation_has_its_grid_as_the_reference_geometry_so_that_slicer_keeps_it(tmp_path):
+    saved = slicerio.read_segmentation(write(tmp_path, ".seg.nrrd", {Structure("a"): LESION}))
+    (parameter,) = saved["conversionParameters"]
+    assert parameter["name"] == "Reference image geometry"
+    numbers = np.float64(parameter["value"].split(";")[:-1])
+    index_to_ras = [[-0.7, 0, 0, -10], [0, -0.5, 0, 20], [0, 0, 3, 30], [0, 0, 0, 1]]
+    assert np.allclose(numbers[:16].reshape(4, 4), index_to_ras)
+    assert numbers[16:].tolist() == [0, 39, 0, 35, 0, 7]
+    assert np.array_equal(saved["voxels"].T, LESION)
 
 
 def test_segments_that_overlap_get_a_list_of_layers(tmp_path):

@@ -8,6 +8,7 @@ import numpy as np
 
 from quorum.cases.label_files import LabelFile
 from quorum.cases.outlines import has_outlines
+from quorum.cases.slicer_files import grid_in_slicer
 from quorum.core.arrays import Array, FloatArray, IntArray, paste
 from quorum.core.errors import Dropped
 from quorum.images.geometry import Geometry, flip_array
@@ -89,12 +90,15 @@ def labels_on_grid(
     """
     layers, geometry = file.layers, by_same_form(file.geometry, grid.stored)
     placement: Placement = "as stored"
+    background = 0 if file.is_segmentation else background
     if path.lower().endswith(SLICER_SUFFIX) and geometry.shape == (1, 1, 1) and not layers.any():
         # This is how 3D Slicer saves segments that are all empty. The header means nothing.
         return np.zeros((len(layers), *grid.geometry.shape), layers.dtype), placement
     if grid.scan and _is_on_stored_slices(geometry, grid.scan, grid.geometry):
         stored = from_canonical(to_canonical(layers, geometry), grid.geometry)
         return _from_stored_slices(stored, grid.scan, background), placement
+    if (start := _start_on_raster(path, geometry, grid)) is not None:
+        return _pasted(layers, start, grid.geometry.shape, background, path, grid), "cropped"
     if _is_stored_alike(path, geometry, grid):
         if geometry.shape == grid.geometry.shape:
             return layers, placement
@@ -110,9 +114,7 @@ def labels_on_grid(
         layers = resample_labels(layers, source, target, background, path, grid)
     elif placement == "cropped" or source.shape != target.shape:
         start = np.rint(_corners(source, target)[0]).astype(int)
-        pasted = np.stack([paste(layer, start, target.shape, background) for layer in layers])
-        _require_inside(layers, pasted, background, path, grid)
-        layers = pasted
+        layers = _pasted(layers, start, target.shape, background, path, grid)
     return from_canonical(layers, grid.geometry), placement
 
 
@@ -233,6 +235,29 @@ def _from_stored_slices(layers: Array, scan: Scan, background: int) -> Array:
     even = np.stack([upright[index] for index in slices.nearest], axis=1)
     even[:, ~slices.is_covered] = background
     return even
+
+
+def _start_on_raster(path: str, geometry: Geometry, grid: CaseGrid) -> IntArray | None:
+    """Return where a segmentation that 3D Slicer has cropped starts on an image such as a PNG."""
+    is_on_raster = path.lower().endswith(SLICER_SUFFIX) and _has_no_position(grid.path)
+    if not is_on_raster or geometry.shape == grid.stored.shape:
+        return None
+    shown = grid_in_slicer(grid.path, grid.in_file or grid.stored)
+    start: IntArray = np.rint(_corners(geometry, shown)[0]).astype(int)
+    return start if _is_on_lattice(geometry, shown) else None
+
+
+def _pasted(
+    layers: Array,
+    start: IntArray,
+    shape: tuple[int, ...],
+    background: int,
+    path: str,
+    grid: CaseGrid,
+) -> Array:
+    pasted = np.stack([paste(layer, start, shape, background) for layer in layers])
+    _require_inside(layers, pasted, background, path, grid)
+    return pasted
 
 
 def _is_stored_alike(path: str, geometry: Geometry, grid: CaseGrid) -> bool:

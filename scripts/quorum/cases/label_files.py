@@ -1,19 +1,22 @@
-"""Read and write masks in image files: label maps, palettes, colours, and 3D Slicer's segments."""
+"""Read and write masks in image files: label maps, palettes, colours, and named segments."""
 
-import re
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field, replace
-from itertools import count
 from pathlib import Path
 
 import numpy as np
 import scipy  # Loads its parts on first use.
-from PIL import ImageColor
 
 from quorum.cases.case import MaskSource
 from quorum.cases.instance_files import read_instance_classes
-from quorum.cases.mask_pixels import read_mask_pixels
+from quorum.cases.mask_pixels import MaskPixels, read_mask_pixels
 from quorum.cases.outlines import IGNORED, NamedLabel, has_outlines, read_outlines
+from quorum.cases.segment_headers import (
+    SegmentHeader,
+    label_table_xml,
+    read_segment_header,
+    slicer_fields,
+)
 from quorum.cases.soft_masks import WHITE, SoftMaskThreshold, SoftValues, are_soft
 from quorum.core.arrays import Array, distinct_values
 from quorum.core.errors import Dropped
@@ -24,8 +27,6 @@ from quorum.images.legend import FIRST_COLOUR, label_name
 from quorum.images.lengths import UNKNOWN_STEPS
 from quorum.images.suffixes import LOSSY_SUFFIXES, NRRD_SUFFIXES, RASTER_SUFFIXES
 from quorum.images.usable_files import read_usable_image
-from quorum.images.volume_files import is_nifti, read_fields, read_nifti_extensions
-from quorum.pages.pictures import structure_color
 
 OWN_NOTE = "segmented by Quorum"
 """The description in the header of each volume of `write_labels`."""
@@ -46,14 +47,6 @@ _MAX_TINT = 16
 _MAX_COLOURS = 64
 # ASSUME: more colours than this that form no area are blends at the edges (choice).
 _MAX_THIN_COLOURS = 8
-_TABLE_ENTRY = re.compile(
-    r'<Label Key="(\d{1,9})"[^<>]*>\s*(?:<!\[CDATA\[(.{1,1000}?)\]\]>|([^<]+))'
-)
-_SLICER_FIELDS = {
-    "Segmentation_ContainedRepresentationNames": "Binary labelmap|",
-    "Segmentation_MasterRepresentation": "Binary labelmap",
-    "Segmentation_ReferenceImageExtentOffset": "0 0 0",
-}
 
 
 @dataclass(frozen=True, eq=False)
@@ -68,6 +61,10 @@ class LabelFile:
     """If the labels are a palette's indices: the colour of each that occurs, as a label."""
     ignored: tuple[int, ...] = ()
     """The labels that its format reserves for voxels to ignore."""
+    covered: tuple[str, ...] = ()
+    """See `SegmentHeader`."""
+    is_segmentation: bool = False
+    """See `SegmentHeader`."""
 
 
 class NeedsThreshold(Dropped):
@@ -104,18 +101,103 @@ def read_labels(
 
     Raises:
         Dropped: If it is damaged, or isn't a mask; `NeedsThreshold` if its values are soft.
+        InputError: If the name of a segment isn't in UTF-8.
     """
     path = source.path
     if has_outlines(path):
         layers, segments = read_outlines(path, shape, is_numbered=source.is_numbered)
         geometry = Geometry.regular((1, *layers.shape[1:]), UNKNOWN_STEPS)
         return LabelFile(layers[:, None], geometry, segments, ignored=(IGNORED,))
-    values, geometry, indices, alpha = read_mask_pixels(path)
-    values = _round_if_whole(values)
-    segments = _slicer_segments(Path(path), len(values)) or _label_table(Path(path))
-    if segments and values.dtype.kind != "f":
-        return LabelFile(values, geometry, segments + _unnamed_labels(values, segments))
+    pixels = read_mask_pixels(path)
+    pixels = pixels._replace(values=_round_if_whole(pixels.values))
+    header = read_segment_header(Path(path))
+    if header.segments and pixels.values.dtype.kind != "f":
+        file = _with_segments(pixels, header, path)
+        # A paint program keeps a PNG's names even if it changes the colours, or softens the edges.
+        if file.segments == header.segments or not path.lower().endswith(RASTER_SUFFIXES):
+            return file
+    if header.covered and pixels.indices is not None:
+        # Quorum's palette only makes the labels visible.
+        return LabelFile(pixels.indices[None, None], pixels.geometry, covered=header.covered)
+    return replace(_without_names(pixels, source, known), covered=header.covered)
 
+
+def channel_segment(index: int, label: int) -> NamedLabel:
+    """Return the segment that is one channel of a mask file."""
+    return NamedLabel(f"channel {index}", index, label)
+
+
+def write_labels(
+    path: Path,
+    labels: Array,
+    geometry: Geometry,
+    segments: Sequence[NamedLabel] = (),
+    colors: Sequence[str] = (),
+    covered: Sequence[str] = (),
+) -> None:
+    """Write a label map (z, y, x) in the format of the path's suffix, with its colours if any.
+
+    NRRD, NIfTI and PNG files keep the names of its `segments`, and those of the structures that it
+    has `covered` completely. NRRD also keeps the segments' `colors` (#rrggbb; by default those of
+    the pages), and may have several layers (z, y, x, layer).
+    """
+    is_raster = path.name.lower().endswith(RASTER_SUFFIXES)
+    if is_raster and int(labels.max()) >= FIRST_COLOUR:
+        red_green_blue = labels[..., None] >> np.array([16, 8, 0]) & WHITE
+        is_colour = labels[..., None] >= FIRST_COLOUR
+        labels = np.where(is_colour, red_green_blue, labels[..., None])
+    if labels.min() >= 0:
+        labels = labels.astype(np.min_scalar_type(int(labels.max())))
+    table = label_table_xml(segments, covered)
+    if is_raster:
+        write_raster(path, labels, geometry, table if path.suffix.lower() == ".png" else "")
+    else:
+        is_nrrd = path.name.lower().endswith(NRRD_SUFFIXES)
+        fields = slicer_fields(segments, colors, covered, geometry) if is_nrrd else {}
+        write_volume(path, labels, geometry, OWN_NOTE, fields, table)
+
+
+def looks_like_mask(path: Path) -> bool:
+    """Return whether an image file has labels, or hardly any grey values."""
+    try:
+        image, _ = read_usable_image(path)
+    except Dropped:
+        return False
+    values = _round_if_whole(image)
+    levels = distinct_values(values)
+    if len(levels) <= _MAX_PLAIN_VALUES:
+        return True
+    if levels[0] == 0 and levels[-1] in (1, WHITE):
+        is_grey = np.abs(values / levels[-1] - 0.5) < 0.4
+        if is_grey.mean() < _MAX_GREY_SHARE:
+            return True
+    is_marked = values[..., 1:] != 0
+    changes = np.count_nonzero(is_marked & (values[..., 1:] != values[..., :-1]))
+    has_areas = changes <= _MAX_CHANGING_SHARE * np.count_nonzero(is_marked)
+    return bool(levels[0] == 0 and len(values) == 1 and has_areas and not are_soft(values[0]))
+
+
+def _with_segments(pixels: MaskPixels, header: SegmentHeader, path: str) -> LabelFile:
+    layers = pixels.values
+    if pixels.indices is not None:
+        layers = pixels.indices[None, None]
+    elif path.lower().endswith(RASTER_SUFFIXES) and len(layers) > 1:
+        layers = _colour_labels(layers)[None]
+    if lost := [each.name for each in header.segments if each.layer >= len(layers)]:
+        detail = f"{path} lacks the layer of its segment {lost[0]}; save the segmentation again"
+        raise Dropped("unreadable", detail)
+    return LabelFile(
+        layers,
+        pixels.geometry,
+        header.segments + _unnamed_labels(layers, header.segments),
+        covered=header.covered,
+        is_segmentation=header.is_segmentation,
+    )
+
+
+def _without_names(pixels: MaskPixels, source: MaskSource, known: Collection[int]) -> LabelFile:
+    path = source.path
+    values, geometry, indices, alpha = pixels
     if indices is not None and source.coding == "labels" and not source.cut:
         may_be_soft = _is_one_channel(values, path) and not source.is_numbered
         if not (may_be_soft and are_soft(values[0], known)):
@@ -142,120 +224,10 @@ def read_labels(
     return LabelFile(values, geometry)
 
 
-def channel_segment(index: int, label: int) -> NamedLabel:
-    """Return the segment that is one channel of a mask file."""
-    return NamedLabel(f"channel {index}", index, label)
-
-
-def write_labels(
-    path: Path,
-    labels: Array,
-    geometry: Geometry,
-    segments: Sequence[NamedLabel] = (),
-    colors: Sequence[str] = (),
-) -> None:
-    """Write a label map (z, y, x) in the format of the path's suffix, with its colours if any.
-
-    NRRD and NIfTI files keep the names of its `segments`, as 3D Slicer and TotalSegmentator do.
-    NRRD also keeps their `colors` (#rrggbb; by default those of the pages), and may have several
-    layers (z, y, x, layer).
-    """
-    is_raster = path.name.lower().endswith(RASTER_SUFFIXES)
-    if is_raster and int(labels.max()) >= FIRST_COLOUR:
-        red_green_blue = labels[..., None] >> np.array([16, 8, 0]) & WHITE
-        is_colour = labels[..., None] >= FIRST_COLOUR
-        labels = np.where(is_colour, red_green_blue, labels[..., None])
-    if labels.min() >= 0:
-        labels = labels.astype(np.min_scalar_type(int(labels.max())))
-    if not is_raster:
-        fields = _slicer_fields(segments, colors, labels.shape[:3])
-        write_volume(path, labels, geometry, OWN_NOTE, fields, _label_table_xml(segments))
-        return
-    write_raster(path, labels, geometry)
-
-
-def looks_like_mask(path: Path) -> bool:
-    """Return whether an image file has labels, or hardly any grey values."""
-    try:
-        image, _ = read_usable_image(path)
-    except Dropped:
-        return False
-    values = _round_if_whole(image)
-    levels = distinct_values(values)
-    if len(levels) <= _MAX_PLAIN_VALUES:
-        return True
-    if levels[0] == 0 and levels[-1] in (1, WHITE):
-        is_grey = np.abs(values / levels[-1] - 0.5) < 0.4
-        if is_grey.mean() < _MAX_GREY_SHARE:
-            return True
-    is_marked = values[..., 1:] != 0
-    changes = np.count_nonzero(is_marked & (values[..., 1:] != values[..., :-1]))
-    has_areas = changes <= _MAX_CHANGING_SHARE * np.count_nonzero(is_marked)
-    return bool(levels[0] == 0 and len(values) == 1 and has_areas and not are_soft(values[0]))
-
-
-def _slicer_segments(path: Path, num_layers: int) -> tuple[NamedLabel, ...]:
-    if not path.name.lower().endswith(NRRD_SUFFIXES):
-        return ()
-    fields = read_fields(path)
-    segments = []
-    for index in count():
-        name = fields.get(f"Segment{index}_Name")
-        if name is None:
-            break
-        # Before 3D Slicer 4.11, each segment had a layer of its own.
-        layer = fields.get(f"Segment{index}_Layer", str(index))
-        value = fields.get(f"Segment{index}_LabelValue", "1")
-        if not (layer.isdecimal() and value.isdecimal() and int(layer) < num_layers):
-            raise Dropped(
-                "unreadable",
-                f"{path}: its segment {name} has no layer or label in the file's header; save the "
-                "segmentation again in 3D Slicer",
-            )
-        segments.append(NamedLabel(name, int(layer), int(value)))
-    return tuple(segments)
-
-
-def _slicer_fields(
-    segments: Sequence[NamedLabel], colors: Sequence[str], shape: Sequence[int]
-) -> dict[str, str]:
-    fields = dict(_SLICER_FIELDS) if segments else {}
-    for index, segment in enumerate(segments):
-        levels = ImageColor.getrgb(colors[index] if colors else structure_color(index))
-        fields |= {
-            f"Segment{index}_ID": f"Segment_{index + 1}",
-            f"Segment{index}_Name": segment.name,
-            f"Segment{index}_NameAutoGenerated": "0",
-            f"Segment{index}_Color": " ".join(f"{level / WHITE:.6g}" for level in levels),
-            f"Segment{index}_ColorAutoGenerated": "0",
-            f"Segment{index}_LabelValue": str(segment.value),
-            f"Segment{index}_Layer": str(segment.layer),
-            f"Segment{index}_Extent": " ".join(f"0 {length - 1}" for length in reversed(shape)),
-        }
-    return fields
-
-
-def _label_table_xml(segments: Sequence[NamedLabel]) -> str:
-    if not segments:
-        return ""
-    entries = (f'<Label Key="{each.value}"><![CDATA[{each.name}]]></Label>' for each in segments)
-    table = f"<LabelTable>{''.join(entries)}</LabelTable>"
-    volume = f'<VolumeInformation Index="0">{table}</VolumeInformation>'
-    return f"<CaretExtension>{volume}</CaretExtension>"
-
-
-def _label_table(path: Path) -> tuple[NamedLabel, ...]:
-    """Return the names in a NIfTI file's extension, as TotalSegmentator and Workbench write it."""
-    entries = _TABLE_ENTRY.findall(read_nifti_extensions(path)) if is_nifti(path) else []
-    return tuple(
-        NamedLabel(quoted or plain, 0, int(key)) for key, quoted, plain in entries if int(key)
-    )
-
-
 def _unnamed_labels(layers: Array, segments: Collection[NamedLabel]) -> tuple[NamedLabel, ...]:
     named = {(segment.layer, segment.value) for segment in segments}
     return tuple(
-        NamedLabel(f"label {value}", layer, value)
+        NamedLabel(label_name(value), layer, value)
         for layer, labels in enumerate(layers)
         for value in map(int, distinct_values(labels)[:WHITE])
         if value and (layer, value) not in named

@@ -599,9 +599,12 @@ def _read_label_file(
     # A further background label of the readers may be the foreground of a model's binary mask.
     background = legend.background[:1] if first.is_model else legend.background
     by_label = [split_labels(layer, set(background) - used_labels) for layer in layers]
-    ignored = () if first.is_model else (*legend.ignored, *file.ignored)
+    ignored = set() if first.is_model else {*legend.ignored, *file.ignored}
+    if first.segment:
+        # A segment's name counts, whatever its number. Quorum's own segmentations leave no gaps.
+        ignored -= used_labels | ({0} if file.covered and file.is_segmentation else set())
     has_listed_labels = all(source.values is not None for source in sources)
-    if has_listed_labels and not (file.segments or first.is_model):
+    if has_listed_labels and not (file.segments or first.segment or first.is_model):
         require_known_labels(first.path, sorted(by_label[0].keys() - used_labels), legend)
 
     def select(layer: int, labels: Collection[int]) -> list[Mask]:
@@ -612,7 +615,10 @@ def _read_label_file(
     for source in sources:
         labels = by_label[0].keys() - ignored if source.values is None else source.values
         masks.append(select(source.layer, labels))
-    return masks, Mask.merge(grid.geometry.shape, select(0, ignored))
+    unknown = select(0, ignored)
+    for name, layer, label in file.segments:
+        unknown += select(layer, [label]) if name == IGNORED_SEGMENT and not first.is_model else []
+    return masks, Mask.merge(grid.geometry.shape, unknown)
 
 
 def split_labels(labels: Array, background: Collection[int]) -> dict[int, Mask]:

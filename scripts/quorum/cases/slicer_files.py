@@ -4,7 +4,7 @@ Source: "Segmentation labelmap file format", in the developer guide of 3D Slicer
 """
 
 import contextlib
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -42,10 +42,13 @@ class SlicerSegment(NamedTuple):
         return SlicerSegment(structure.name, mask, label, color)
 
 
-def write_segmentation(path: Path, segments: Iterable[SlicerSegment], geometry: Geometry) -> None:
+def write_segmentation(
+    path: Path, segments: Iterable[SlicerSegment], geometry: Geometry, covered: Sequence[str] = ()
+) -> None:
     """Write segments on a grid. Those that overlap or share a label get different layers.
 
-    An empty segment is listed too, so that it counts as absent, and can be drawn.
+    An empty segment is listed too, so that it counts as absent, and can be drawn. The file says
+    that it is complete for the `covered` structures; by default, those that the segments name.
     """
     layers = [_Layer(geometry)]
     named = []
@@ -59,7 +62,8 @@ def write_segmentation(path: Path, segments: Iterable[SlicerSegment], geometry: 
         named.append(NamedLabel(segment.name, layers.index(layer), segment.label))
         colors.append(segment.color)
     stacked = np.stack([layer.values for layer in layers], axis=-1)
-    write_labels(path, stacked if layers[1:] else stacked[..., 0], geometry, named, colors)
+    covered = covered or list(dict.fromkeys(segment.name for segment in named))
+    write_labels(path, stacked if layers[1:] else stacked[..., 0], geometry, named, colors, covered)
 
 
 def grid_in_slicer(image_path: str, geometry: Geometry) -> Geometry:

@@ -1,6 +1,7 @@
 """Write new masks of a case on its grid, in the format of the masks that it has."""
 
 from collections.abc import Iterable, Sequence
+from itertools import chain, count
 from pathlib import Path
 from typing import Literal, NamedTuple
 
@@ -96,8 +97,8 @@ class MaskWriter:
     def write_masks(self, folder: Path, masks: Iterable[NewMask], method: str) -> None:
         """Write one file or, for structures without labels in a label map, a file each.
 
-        Every format but the raster images keeps the structures' names. `method` says in a few
-        words how the masks were made.
+        DICOM, NRRD, NIfTI and PNG keep the structures' names. `method` says in a few words how the
+        masks were made.
         """
         if self._format in _DICOM_FORMATS:
             self._write_dicom(self._path(folder, ".dcm"), masks, method)
@@ -105,15 +106,12 @@ class MaskWriter:
             segments = map(self._slicer_segment, masks)
             write_segmentation(self._path(folder, self._format), segments, self._geometry)
         elif all(structure.values for structure in self._structures):
+            labels, covered = self._label_map(masks)
             path = self._path(folder, self._format)
-            write_labels(path, self._label_map(masks), self._geometry, self._label_names())
+            write_labels(path, labels, self._geometry, self._label_names(), covered=covered)
         else:
-            inside = np.uint8(WHITE if self._format in RASTER_SUFFIXES else 1)
             for new in masks:
-                labels = paste(inside * new.mask, new.start, self._geometry.shape)
-                path = self._path(folder, self._format, new.structure)
-                names = [NamedLabel(new.structure.name, 0, 1)] if new.structure.has_own_name else []
-                write_labels(path, labels, self._geometry, names)
+                self._write_binary(self._path(folder, self._format, new.structure), new)
 
     def write_probabilities(self, folder: Path, masks: Sequence[NewMask], method: str) -> None:
         """Write a file per structure: from 0 to 1 in volumes, and from 0 to 255 in raster images.
@@ -138,7 +136,19 @@ class MaskWriter:
         # A PNG holds at most 16 bits.
         needs_tiff = self._format == ".png" and numbers.max() > np.iinfo(np.uint16).max
         path = self._path(folder, ".tif" if needs_tiff else self._format, structure)
-        write_labels(path, numbers, self._geometry)
+        covered = [each.name for each in ([structure] if structure else self._structures)]
+        write_labels(path, numbers, self._geometry, covered=covered)
+
+    def _write_binary(self, path: Path, new: NewMask) -> None:
+        reserved = {*self._legend.background, *self._legend.ignored}
+        usual = WHITE if self._format in RASTER_SUFFIXES else 1
+        inside = next(label for label in chain([usual], count()) if label not in reserved)
+        is_inside = paste(new.mask, new.start, self._geometry.shape)
+        labels = np.full(is_inside.shape, self._background, _label_type([inside, self._background]))
+        labels[is_inside] = inside
+        name = new.structure.name
+        names = [NamedLabel(name, 0, inside)] if new.structure.has_own_name else []
+        write_labels(path, labels, self._geometry, names, covered=[name])
 
     def _path(self, folder: Path, suffix: str, structure: Structure | None = None) -> Path:
         path = folder / f"{self._name}{suffix}"
@@ -147,22 +157,26 @@ class MaskWriter:
         path.parent.mkdir(parents=True, exist_ok=True)
         return path
 
-    def _label_map(self, masks: Iterable[NewMask]) -> Array:
-        """Return one label per voxel: the most probable, or the innermost of nested regions."""
+    def _label_map(self, masks: Iterable[NewMask]) -> tuple[Array, list[str]]:
+        """Return a label per voxel, and the names of the masks' structures.
+
+        The label is the most probable one, or that of the innermost of nested regions.
+        """
         values = [value for structure in self._structures for value in structure.values]
         are_nested = len(set(values)) < len(values)
         written = [self._background, *(structure.label for structure in self._structures)]
-        is_bytes = all(0 <= label <= WHITE for label in written)
-        labels = np.full(self._geometry.shape, self._background, np.uint8 if is_bytes else np.int32)
+        labels = np.full(self._geometry.shape, self._background, _label_type(written))
         highest = np.zeros(self._geometry.shape, np.float32)
         if are_nested:
             masks = sorted(masks, key=lambda new: -len(new.structure.values))
+        names = []
         for new in masks:
+            names.append(new.structure.name)
             box = tuple(map(slice, new.start, new.start + new.mask.shape))
             wins = new.mask if are_nested else new.mask & (new.probability > highest[box])
             labels[box][wins] = new.structure.label
             highest[box][wins] = new.probability[wins]
-        return labels
+        return labels, names
 
     def _label_names(self) -> list[NamedLabel]:
         """Return the names of the labels in `_label_map`; none if the user named no structure.
@@ -206,6 +220,10 @@ class MaskWriter:
             named.append(NamedMask(new.structure.name, values, box, algorithm_type))
         write = write_seg if is_soft or self._format == "SEG" else write_rtstruct
         write(path, named, self._headers, method)
+
+
+def _label_type(labels: Iterable[int]) -> type[np.integer]:
+    return np.uint8 if all(0 <= label <= WHITE for label in labels) else np.int32
 
 
 def _require_highdicom() -> None:

@@ -33,7 +33,6 @@ from quorum.core.logs import LOG
 from quorum.core.walking import warn_of_unreadable
 from quorum.folders import model_objects
 from quorum.folders.described import FolderDescription
-from quorum.folders.draft import split_segments
 from quorum.folders.file_table import FolderQuery, match_patterns, unsupported_format_error
 from quorum.folders.files import trials
 from quorum.folders.files.dicom_index import index_folder
@@ -44,7 +43,9 @@ from quorum.folders.files.grouping import mask_source
 from quorum.folders.issues.checks import check_instances
 from quorum.folders.masks import boxes
 from quorum.folders.masks.binary_instances import mark_binary_masks
+from quorum.folders.masks.label_tables import find_label_tables
 from quorum.folders.masks.mask_facts import conflict_warnings, preprocessing_facts
+from quorum.folders.masks.meaning import split_segments
 from quorum.folders.masks.segments import fill_absent, match_segment
 from quorum.folders.parsers.declarations import read_declaration
 from quorum.folders.voxels.survey import MaskSurveyor, MaskValues
@@ -176,6 +177,10 @@ class ModelMasks:
         for surveyed in surveyor.survey(model_cases, grids):
             self.cases[surveyed.case.name] = surveyed.case
             self.files |= surveyed.files
+        plain = [path for path, file in self.files.items() if not file.segments]
+        for path, table in find_label_tables(FolderQuery(self.folder), plain).items():
+            file = self.files[path]
+            self.files[path] = replace(file, segments=table.segments_of(file.labels))
         self._require_a_mask()
 
     def read_boxes(self, cases: Sequence[FolderCase]) -> None:

@@ -149,7 +149,8 @@ def _describe(query: FolderQuery, images: ImageSurveyor, threads: int) -> Folder
         warnings += checks.check_object_counts(draft.surveys)
     else:
         if draft.is_missing_absent and not query.settings.missing:
-            warnings += checks.check_partial_labels(cases, draft.surveys, asks=draft.needs_images)
+            whole = list(filter(draft.has_whole_masks, cases))
+            warnings += checks.check_partial_labels(whole, draft.surveys, asks=draft.needs_images)
         if query.settings.instances is None:
             warnings += checks.check_outlines(cases, read)
         if not query.settings.background:

@@ -2,24 +2,22 @@
 
 import contextlib
 import functools
-import os
 import statistics
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 
 from quorum.cases import targets
 from quorum.cases.case import FolderCase, MaskSource
-from quorum.cases.outlines import has_outlines, is_yolo
+from quorum.cases.outlines import has_outlines
 from quorum.cases.patterns import reusable_patterns
 from quorum.cases.reading import CaseMasks, grid_file, possible_grid_files, read_grid, read_masks
-from quorum.cases.settings import OpenQuestionError, StructureRule, UnclearRolesError
+from quorum.cases.settings import OpenQuestionError, StructureRule
 from quorum.core.errors import Dropped, DropReason, InputError
 from quorum.core.terminal import printable
 from quorum.folders import target_brightness
 from quorum.folders.described import FolderDescription
 from quorum.folders.file_table import FolderQuery
-from quorum.folders.files.formats import case_table
 from quorum.folders.files.formats.annotated_images import AnnotatedImages
 from quorum.folders.files.grouping import NO_MASK, to_cases
 from quorum.folders.files.listing import list_files
@@ -31,6 +29,7 @@ from quorum.folders.issues.unlabelled_slices import find_skipping_cases, with_sk
 from quorum.folders.masks import boxes, channels, numbered_lesions, readers, segments, structures
 from quorum.folders.masks.binary_instances import mark_binary_masks
 from quorum.folders.masks.lesion_structures import find_lesion_structures
+from quorum.folders.masks.meaning import MaskMeaning
 from quorum.folders.parsers.declarations import Declaration, read_declaration
 from quorum.folders.review import Review, apply_review
 from quorum.folders.voxels import spacing
@@ -38,12 +37,11 @@ from quorum.folders.voxels.survey import (
     CaseSurvey,
     ImageSurveyor,
     MaskSurveyor,
-    MaskValues,
     mask_values,
     survey_cases,
 )
 from quorum.images.channel_names import common_names, require_names
-from quorum.images.legend import UNNAMED_STRUCTURE, Channel, Legend, Structure, label_name
+from quorum.images.legend import Channel, Legend, Structure, label_name
 from quorum.images.orientation import find_planes
 from quorum.names.files import natural_order
 
@@ -76,6 +74,7 @@ class FolderDraft:
         self.unused_segments: Counter[str] = Counter()
         self.is_missing_absent = True
         self.review = Review()
+        self._label_maps: set[str] = set()
 
         declared = Declaration() if self.table.has_boxes else read_declaration(query.root)
         self.rules = self.settings.structures or dict(declared.structures)
@@ -139,6 +138,10 @@ class FolderDraft:
     def described_cases(self) -> tuple[FolderCase, ...]:
         """Return the usable cases, with what has been decided so far."""
         return tuple(replace(case, legend=self.legend) for case in self.cases)
+
+    def has_whole_masks(self, case: FolderCase) -> bool:
+        """Return whether a case has only label maps or outlines, which hold all structures."""
+        return all(has_outlines(path) or path in self._label_maps for path in case.mask_files)
 
     def read_masks(self, case: FolderCase) -> CaseMasks:
         """Return the masks of a surveyed case, without opening its image again."""
@@ -240,7 +243,15 @@ class FolderDraft:
         if not any(case.masks for case in self.cases):
             return
         files = mask_values(self.surveys[case.name] for case in self.cases)
-        self._split_into_segments(files)
+        meaning = MaskMeaning(self.query, files, self.legend, self.rules)
+        self.cases = meaning.split(self.cases, self.annotated)
+        files = meaning.files
+        self.surveys |= {
+            name: replace(
+                survey, masks={path: files.get(path, old) for path, old in survey.masks.items()}
+            )
+            for name, survey in self.surveys.items()
+        }
         # The segments' names may have added readers.
         self.cases = readers.join_spellings(self.cases, self.settings)
         if self.legend.object_kind == "instances":
@@ -248,8 +259,14 @@ class FolderDraft:
                 structures.refuse_void_label(files.values(), self.legend)
             if not self.rules:
                 self.cases = numbered_lesions.name_classes(self.cases, files)
-        self._decide_structures(files)
-        self._refine(functools.partial(self._assign_structures, files=files))
+        sources = (source for case in self.cases for source in case.masks)
+        self._label_maps = {source.path for source in sources if not source.structure}
+        meaning.decide(self.cases, self.class_order, is_guessed=self.table.is_guessed)
+        self.legend = meaning.legend
+        self._refine(meaning.assign)
+        self.unused_segments = meaning.unused
+        self.origins["structures"] = meaning.origin or self.origins["structures"]
+        self._note_missing(is_always_absent=meaning.is_missing_absent)
         if self.settings.missing == "not_drawn":
             self._refine(self._without_blank_readings)
         self.origins["readers"] = self.table.reader_origin or self.table.origin
@@ -259,7 +276,7 @@ class FolderDraft:
             self.cases = mark_binary_masks(self.cases, files, outside)
             if not all(source.is_numbered for case in self.cases for source in case.masks):
                 self.origins["structures"] += "; in binary masks, each connected component is one"
-        if self.is_missing_absent:
+        if meaning.is_missing_absent:
             self.cases = [segments.fill_absent(case, self.legend.structures) for case in self.cases]
         names = {source.reader for case in self.cases for source in case.masks}
         in_order = tuple(sorted(names, key=natural_order))
@@ -461,138 +478,22 @@ class FolderDraft:
         image = self.images.survey(case)
         return case.images.index(grid_file(case, image.scans, image.headers))
 
-    def _split_into_segments(self, files: Mapping[str, MaskValues]) -> None:
-        """Replace each label file that names its segments by these."""
-
-        def split(source: MaskSource) -> Iterator[MaskSource]:
-            file = files.get(source.path)
-            if file is None or not file.segments:
-                yield source
-                return
-            relative = os.path.relpath(source.path, self.query.root)
-            names = self.annotated.yolo_names(relative) if is_yolo(relative) else {}
-            for part in split_segments(source, file):
-                name = names.get(part.structure, part.structure)
-                stated = names.get(source.structure, source.structure)
-                values = readers.match_segment_name(name, self.settings.segments)
-                if values is not None and source.segment in ("", part.structure):
-                    yield replace(
-                        part,
-                        segment=part.structure,
-                        structure=stated or values.get("structure", name),
-                        reader=values.get("reader", part.reader),
-                        repeat=values.get("repeat", part.repeat),
-                    )
-
-        cases = readers.change_masks(self.cases, split)
-        are_labels_declared = any(isinstance(rule, tuple) for rule in self.rules.values())
-        # Declared labels count if the files only have other names, such as Segment_1.
-        if not are_labels_declared or self._matches_a_rule(cases):
-            self.cases = cases
-
-    def _matches_a_rule(self, cases: list[FolderCase]) -> bool:
-        sources = (source for case in cases for source in case.masks)
-        return any(segments.match_segment(source, self.rules) for source in sources)
-
-    def _decide_structures(self, files: Mapping[str, MaskValues]) -> None:
-        # The structures are those of the readers who have no labels or names of their own.
-        cases = readers.change_masks(
-            self.cases, lambda mask: [] if self._reader_rules(mask) else [mask]
-        )
-        cases = cases if any(case.masks for case in cases) else self.cases
-        sources = [source for case in cases for source in case.masks]
-        named = [source for source in sources if source.structure]
-        label_maps = {mask.path: files[mask.path] for mask in sources if not mask.structure}
-        are_labels_declared = any(isinstance(rule, tuple) for rule in self.rules.values())
-        if not (are_labels_declared or self.settings.background):
-            structures.require_zero_background(label_maps, self.legend.ignored)
-
-        may_be_numbered = self.settings.instances is None and not self.legend.object_kind
-        if named and not are_labels_declared:
-            if not self.rules:
-                if may_be_numbered:
-                    numbered_lesions.refuse_numbered_files(cases)
-                self.rules = dict.fromkeys(segments.choose_names(cases))
-                segments.refuse_synonyms(cases, list(self.rules))
-                if not self.legend.object_kind:
-                    self._require_binary_files(named, files)
-                self.origins["structures"] = "the masks' names"
-            decided = segments.named_structures(named, self.rules)
-        elif self.rules:
-            decided = structures.declared_structures(self.rules, self.class_order)
-        elif self.legend.object_kind:
-            decided = (Structure(UNNAMED_STRUCTURE),)
-            self.origins["structures"] = "the objects have no classes"
-        else:
-            if may_be_numbered:
-                described = [replace(case, legend=self.legend) for case in cases if case.masks]
-                numbered_lesions.refuse_numbered_labels(described, label_maps, self.query.root)
-            decided = structures.find_structures(label_maps, self.legend)
-            case_table.refuse_chosen_labels(self.cases, decided)
-            if len(decided) > 1:
-                structures.require_shared_labels(sources, label_maps, self.legend)
-                if not self.settings.missing:
-                    structures.require_complete_readers(cases, files, self.legend)
-            self.origins["structures"] = f"the values in all {len(label_maps)} masks"
-        self.legend = replace(self.legend, structures=decided)
-
-        # Annotation tools leave out the categories that an image doesn't show.
-        may_be_partial = not all(has_outlines(source.path) for source in named)
-        missing = self.settings.missing or ("not_drawn" if may_be_partial else "absent")
-        # Whoever marked an image's objects has looked for all classes.
-        self.is_missing_absent = missing == "absent" or bool(self.legend.object_kind)
+    def _note_missing(self, *, is_always_absent: bool) -> None:
+        self.is_missing_absent = is_always_absent
         self.origins["missing"] = _SETTINGS if self.settings.missing else "assumed"
-
-    def _require_binary_files(
-        self, named: Sequence[MaskSource], files: Mapping[str, MaskValues]
-    ) -> None:
-        try:
-            structures.require_binary_files(named, files, self.legend)
-        except OpenQuestionError as question:
-            if not self.table.is_guessed:
-                raise
-            raise UnclearRolesError(f"{question.what}, so it isn't one structure") from None
-
-    def _assign_structures(self, case: FolderCase, files: Mapping[str, MaskValues]) -> FolderCase:
-        masks = []
-        unused = set()
-        for source in case.masks:
-            if not source.structure:
-                file = files[source.path]
-                legend = structures.with_reader_labels(self.legend, self._reader_rules(source))
-                try:
-                    structures.require_declared_labels(source.path, file, legend)
-                    masks += structures.split_label_map(
-                        source, file, legend, is_missing_absent=self.is_missing_absent
-                    )
-                except Dropped as fault:
-                    case = case.without_file(source.path, fault)
-            elif matches := segments.match_segment(source, self.rules | self._reader_rules(source)):
-                masks += matches
-            else:
-                unused.add(source.structure)
-        self.unused_segments.update(unused)
-        case = segments.name_unusable(replace(case, masks=tuple(masks)), self.rules)
-        if case.unusable:
-            return case
-        if unused and not masks and not case.category:
-            names = ", ".join(sorted(unused))
-            raise Dropped(
-                "no mask",
-                f"the case's masks are called {names}, but the structures to use are "
-                f"{', '.join(self.rules)}; to use other names too, list them under `structures` "
-                "in the file quorum.yaml in your data folder",
-            )
-        if not masks and self.settings.segments and not case.category:
-            raise Dropped(
-                "no mask",
-                "the pattern in the setting `segments` matches none of the segment names in this "
-                "case's masks",
-            )
-        return case
+        if not (is_always_absent or self.settings.missing):
+            self.is_missing_absent = any(map(self.has_whole_masks, self.cases))
+            if self.is_missing_absent and not all(map(self.has_whole_masks, self.cases)):
+                self.origins["missing"] += "; unlabelled in other programs' files of named segments"
 
     def _without_blank_readings(self, case: FolderCase) -> FolderCase:
-        marking = {source.reading for source in case.masks if self._has_marks(case, source)}
+        files = self.surveys[case.name].masks
+        marking = {
+            source.reading
+            for source in case.masks
+            if self._has_marks(case, source)
+            or (source.path in files and files[source.path].covered)
+        }
         masks = [source for source in case.masks if source.reading in marking]
         if not self.is_missing_absent:
             # With a file per class, an empty one says nothing of the other classes.
@@ -622,9 +523,6 @@ class FolderDraft:
                 return any(mask.num_voxels for mask in masks.structures_of(source.reader))
         return bool(source.boxes or source.values)
 
-    def _reader_rules(self, source: MaskSource) -> dict[str, StructureRule]:
-        return (self.settings.structures_of or {}).get(source.reader, {})
-
     def _refine(self, refine: Callable[[FolderCase], FolderCase]) -> None:
         """Replace each case by what a function makes of it; exclude it if that raises `Dropped`."""
 
@@ -639,16 +537,6 @@ class FolderDraft:
         cases = list(map(attempt, self.cases))
         self.cases = [case for case in cases if not case.dropped]
         self.excluded += [case for case in cases if case.dropped]
-
-
-def split_segments(source: MaskSource, file: MaskValues | None) -> list[MaskSource]:
-    """Return a source for each segment that a file names or, if there is none, the source."""
-    if file is None or not file.segments:
-        return [source]
-    return [
-        replace(source, structure=name, layer=layer, values=(value,))
-        for name, layer, value in file.segments
-    ]
 
 
 def _as_segments(rule: StructureRule) -> StructureRule:

@@ -19,12 +19,13 @@ from quorum.cases.settings import SETTINGS_FILE, FolderSettings, OpenQuestionErr
 from quorum.core.data_kinds import DataKind
 from quorum.core.errors import InputError, check_name
 from quorum.core.facts import Fact
+from quorum.core.files import sha256_file
 from quorum.core.output_folders import MANIFEST_NAME, Manifest
 from quorum.core.tables import csv_text
 from quorum.core.walking import UNREADABLE, UnusedFile, is_hidden, unreadable_among, walk
 from quorum.images.dicom.images_2d import frame_path
 from quorum.images.local_files import FileIndex, read_index
-from quorum.images.suffixes import IMAGE_SUFFIXES
+from quorum.images.suffixes import IMAGE_SUFFIXES, SLICER_SUFFIX
 from quorum.names.files import UNSUPPORTED_SUFFIXES, group_similar_paths
 from quorum.spreadsheets.reading import Spreadsheet, StatedEncoding, find_spreadsheets
 
@@ -126,11 +127,11 @@ class FolderQuery:
         visible = [path for path in by_path if not is_hidden(path)]
         folders = _with_parents({path.rpartition("/")[0] for path in visible} - {""})
         outputs = {
-            f"{folder}/{name}"
+            f"{folder}/{name}": digest
             for folder in folders
-            for name in Manifest.read(self.root / folder / MANIFEST_NAME).digests
+            for name, digest in Manifest.read(self.root / folder / MANIFEST_NAME).digests.items()
         }
-        visible = [path for path in visible if path not in outputs]
+        visible = _without_outputs(self.root, visible, outputs)
         skipped = tuple(
             f"{folder}/"
             for folder in folders
@@ -290,9 +291,12 @@ def match_patterns(
         # macOS writes letters and their accents apart.
         matches = pattern.match_each([unicodedata.normalize("NFC", path) for path in remaining])
         for path, values in zip(remaining, matches, strict=True):
-            if values is None:
+            is_segmentation = path.lower().endswith(SLICER_SUFFIX)
+            if values is None or (is_segmentation and role == "image"):
                 unmatched.append(path)
                 continue
+            if is_segmentation:
+                values = {name: value.removesuffix(".seg") for name, value in values.items()}
             values["category"] = values.pop("class", "")
             rows.append(FileRow(path, role, merge=pattern.merges, **values))  # type: ignore[arg-type]
         if strict and len(unmatched) == len(remaining):
@@ -312,6 +316,19 @@ def to_csv(rows: Sequence[FileRow]) -> str:
         standard = [cells[name] if name in cells else getattr(row, name) for name in COLUMNS]
         lines.append([*standard, *((row.cells or {}).get(name, "") for name in label_names)])
     return csv_text(pd.DataFrame(lines, columns=[*COLUMNS, *label_names], dtype=object))
+
+
+def _without_outputs(root: Path, paths: Sequence[str], digests: Mapping[str, str]) -> list[str]:
+    """Leave out what Quorum wrote, except a mask that was corrected among the user's own files."""
+    others = (path for path in paths if path not in digests) if digests else ()
+    shared = {os.path.dirname(path) for path in others if path.lower().endswith(IMAGE_SUFFIXES)}
+
+    def is_corrected(path: str) -> bool:
+        is_among_own = os.path.dirname(path) in shared and path.lower().endswith(IMAGE_SUFFIXES)
+        is_readable = is_among_own and os.access(root / path, os.R_OK)
+        return is_readable and sha256_file(root / path) != digests[path]
+
+    return [path for path in paths if path not in digests or is_corrected(path)]
 
 
 def _with_parents(folders: set[str]) -> set[str]:

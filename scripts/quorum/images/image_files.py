@@ -55,6 +55,7 @@ _PNG_METADATA = (b"eXIf", b"tEXt", b"zTXt", b"iTXt")
 # The key of a text with the size along y and x. PNG's own chunks for it can't be trusted: most
 # programs write a screen's resolution into pHYs, and ITK writes mm into sCAL, but calls them m.
 _PNG_PIXEL_SIZE = "Pixel size in mm (height, width)"
+_PNG_NOTE = "Description"
 _PNG_SIGNATURE_BYTES = 8
 _PNG_CHECKSUM_BYTES = 4
 # The field `descrip` of a NIfTI header.
@@ -112,6 +113,14 @@ def exif_orientation(path: Path) -> int | None:
         return None
     with _reading(path), _open_raster_image(path) as (image, _):
         return image.getexif().get(_ORIENTATION)
+
+
+def read_png_note(path: Path) -> str:
+    """Return the note that `write_raster` left in a PNG, if any; raises BadFile."""
+    if path.suffix.lower() != ".png":
+        return ""
+    with unreadable(), _within_pillows_limit(), Image.open(path, formats=_RASTER_FORMATS) as image:
+        return str(image.info.get(_PNG_NOTE, ""))
 
 
 def write_volume(
@@ -176,7 +185,7 @@ def write_raster_image(
     """
     texts = PngImagePlugin.PngInfo()
     if note:
-        texts.add_text("Description", note)
+        texts.add_text(_PNG_NOTE, note)
     if geometry and geometry.has_spacing:
         texts.add_text(_PNG_PIXEL_SIZE, " ".join(map(str, geometry.spacing_mm[1:])))
     content = io.BytesIO()

@@ -24,7 +24,7 @@ from quorum.core.files import safe_file_name
 from quorum.core.tables import Row
 from quorum.core.yaml_files import Block
 from quorum.images.geometry import Geometry
-from quorum.images.image_files import write_raster_image
+from quorum.images.image_files import read_png_note, write_raster_image
 from quorum.images.instances import PredictedObject
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend, Structure
@@ -228,7 +228,7 @@ class SegmentedImage(ImageResult):
             self._write_objects_for_slicer(folder / _SLICER, name, slicer_grid)
 
         labels = [structure.label for structure in self.legend.structures]
-        is_dark = min(labels) < WHITE / 2 and max(labels) <= WHITE
+        is_dark = 0 < min(labels) < WHITE / 2 and max(labels) <= WHITE
         if image.suffix == ".png" and self._has_labels and is_dark:
             path = folder / "masks" / f"{safe_file_name(name)}.png"
             _add_palette(path, labels, image.original.geometry)
@@ -313,7 +313,8 @@ class SegmentedImage(ImageResult):
             if not each.is_dropped
         )
         folder.mkdir(exist_ok=True)
-        write_segmentation(folder / f"{safe_file_name(name)}{SLICER_SUFFIX}", segments, grid)
+        path = folder / f"{safe_file_name(name)}{SLICER_SUFFIX}"
+        write_segmentation(path, segments, grid, covered=names)
 
     def _write_uncertainty(self, folder: Path, name: str) -> None:
         """Write the map as a probability is written, and keep it for the pictures."""
@@ -577,4 +578,4 @@ def _add_palette(path: Path, labels: Sequence[int], geometry: Geometry) -> None:
     with Image.open(path) as stored:
         png = stored.copy()
     png.putpalette(palette.tobytes())
-    write_raster_image(path, png, geometry)
+    write_raster_image(path, png, geometry, read_png_note(path))

@@ -1,5 +1,6 @@
 """Decide which names mean the same label, for `compare`, `evaluate` and fine-tuning alike."""
 
+import functools
 import re
 from collections.abc import Callable, Collection, Hashable
 
@@ -24,7 +25,7 @@ def spellings_of(name: str, names: Collection[str], rivals: Collection[str] = ()
         rivals: The labels that `name` comes with. If only its spelling or word order
             distinguishes it from one of them, that has to match too.
     """
-    keys: list[Callable[[str], Hashable]] = [str, spelling_key, _word_key]
+    keys: list[Callable[[str], Hashable]] = [str, spelling_key, label_key]
     others = [rival for rival in rivals if rival != name]
     keys = [key for key in keys if key(name) not in map(key, others)]
     return [other for other in names if any(key(other) == key(name) for key in keys)]
@@ -52,5 +53,7 @@ def sides_of(name: str) -> set[str]:
     return set(_SIDES.values()).intersection(words_of(name))
 
 
-def _word_key(name: str) -> Hashable:
+@functools.lru_cache(maxsize=4096)
+def label_key(name: str) -> Hashable:
+    """Return what a label's spellings share, whatever their case, separators and word order."""
     return tuple(sorted(words_of(name))) or name, tuple(re.findall(r"\d+", name))

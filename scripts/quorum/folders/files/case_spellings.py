@@ -3,7 +3,9 @@
 from collections import defaultdict
 from collections.abc import Sequence
 
+from quorum.core.files import safe_file_name
 from quorum.folders.file_table import FileRow
+from quorum.names.files import plain_name
 from quorum.names.spellings import person_key, usual_spellings
 
 
@@ -13,10 +15,23 @@ def unify_spellings(images: Sequence[FileRow], others: Sequence[FileRow]) -> Non
     Two spellings stay two names if both have an image, or a mask of one reader and structure.
     """
     for field in ("case", "patient"):
-        spelling_of = _shared_spellings(images, others, field)
-        for row in others:
-            name = getattr(row, field)
-            setattr(row, field, spelling_of.get(name, name))
+        for find_spellings in (_written_spellings, _shared_spellings):
+            spelling_of = find_spellings(images, others, field)
+            for row in others:
+                name = getattr(row, field)
+                setattr(row, field, spelling_of.get(name, name))
+
+
+def _written_spellings(
+    images: Sequence[FileRow], others: Sequence[FileRow], field: str
+) -> dict[str, str]:
+    """Return the images' names by what Quorum calls its masks: `benign_3` for `benign (3)`."""
+    of_images: set[str] = {getattr(row, field) for row in images} - {""}
+    unknown = {getattr(row, field) for row in others} - of_images - {""}
+    owners = defaultdict(list)
+    for name in of_images if unknown else ():
+        owners[safe_file_name(plain_name(name))].append(name)
+    return {name: owners[name][0] for name in unknown if len(owners[name]) == 1}
 
 
 def _shared_spellings(

@@ -16,6 +16,7 @@ from quorum.folders.files.case_spellings import unify_spellings
 from quorum.folders.files.channel_order import in_declared_order
 from quorum.folders.files.mask_images import stated_mask_image
 from quorum.folders.files.series_channels import UNCLEAR_CHANNELS, why_not_overlaid
+from quorum.folders.files.written_masks import require_one_version
 from quorum.folders.parsers.declarations import read_declaration
 from quorum.folders.sides import are_opposite
 from quorum.names.files import published_part, stems_or_paths, unique_plain_names
@@ -35,7 +36,7 @@ _Identity: TypeAlias = tuple[str, ...]
 _identity = attrgetter(*CASE_FIELDS)
 
 
-def assign_cases(table: FileTable) -> RowsByCase:
+def assign_cases(table: FileTable, root: Path) -> RowsByCase:
     """Give each row with a role the unique name of its case, and return the rows by that name.
 
     A mask belongs to the image that has the same values in all `CASE_FIELDS` that both have.
@@ -53,6 +54,7 @@ def assign_cases(table: FileTable) -> RowsByCase:
 
     rows_by_case = dict(zip(_unique_names(groups), groups.values(), strict=True))
     for name, rows in rows_by_case.items():
+        require_one_version(name, rows, root)
         _require_distinct_roles(name, rows, table)
     return rows_by_case
 

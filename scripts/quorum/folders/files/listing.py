@@ -21,6 +21,7 @@ from quorum.folders.file_table import (
 from quorum.folders.files import grouping, layouts, patients
 from quorum.folders.files.formats import (
     annotated_images,
+    annotations,
     bids,
     case_table,
     datalist,
@@ -34,6 +35,7 @@ from quorum.folders.files.formats import (
 )
 from quorum.folders.files.formats.annotated_images import AnnotatedImages
 from quorum.folders.files.target_names import with_image_patterns
+from quorum.folders.files.written_masks import add_written_masks
 from quorum.images.suffixes import IMAGE_SUFFIXES
 from quorum.names.files import UNSUPPORTED_SUFFIXES
 
@@ -144,7 +146,11 @@ def _group_labelled_images(table: FileTable, query: FolderQuery) -> None:
         # Either answer says what several mask files of one case are.
         for row in table.with_role("mask"):
             row.merge = True
-    rows_by_case = grouping.assign_cases(table)
+    if table.patterns:
+        masks, images = ([row.path for row in table.with_role(role)] for role in ("mask", "image"))
+        annotations.refuse_task_numbers(masks, images)
+    rows_by_case = grouping.assign_cases(table, query.root)
+    add_written_masks(rows_by_case, table, query)
     patients.assign_patients(rows_by_case, table, query)
     grouping.mark_incomplete(rows_by_case, table, query)
     patients.separate_parts(rows_by_case, table, query.settings)
@@ -155,7 +161,7 @@ def _group_new_images(table: FileTable, query: FolderQuery) -> None:
     if table.needs_names:
         unlabelled.name_cases(table, query)
         return
-    for name, rows in grouping.assign_cases(table).items():
+    for name, rows in grouping.assign_cases(table, query.root).items():
         for row in rows:
             row.case = name
 
@@ -240,6 +246,7 @@ def _unsupported_paths(query: FolderQuery) -> list[str]:
 def _no_layout_error(query: FolderQuery) -> InputError:
     others = _unsupported_paths(query)
     if query.image_paths:
+        annotations.refuse_task_numbers(query.image_paths, query.image_paths)
         what = f"it is unclear which files in {query.root} are images or masks"
         if len(others) >= len(query.image_paths):
             what += f", and it has {Path(others[0]).suffix} files, which Quorum doesn't read"

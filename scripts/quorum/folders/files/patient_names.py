@@ -25,6 +25,8 @@ _SHORT_ID = r"(?:case|pt?|id)[_-]?\d+"
 _WITH_VIEW = re.compile(rf"^(.*?\d)(?:[_ -]?(?:{_VIEW})[_ -]?\d*){{1,3}}$", re.I)
 # Roboflow names an image's augmented copies like this.
 _AUGMENTED = re.compile(r"^(.+)\.rf\.[0-9a-f]{32}$")
+# QuPath's TileExporter names a tile `slide [d=2,x=0,y=160,w=192,h=160]`.
+_TILE = re.compile(r"^(.+?)[ _]\[?(?:d[=_][\d.]+[,_])?x[=_]\d+[,_]y[=_]\d+[,_]w[=_]\d+[,_]h[=_]\d")
 # What the names of one patient's images share, and from how many patients on it counts.
 _MIN_PATIENTS_BY_PATTERN = {
     re.compile(f"({PERSON})", re.I): 1,
@@ -33,6 +35,7 @@ _MIN_PATIENTS_BY_PATTERN = {
     re.compile(rf"^(?:{_VIEW}|{_IMAGE})[_-]?\d*[_ -]({_SHORT_ID})$", re.I): 2,
     re.compile(rf"^(?:{_SIDE})[_ -](.*\d)$", re.I): 2,
     _AUGMENTED: 2,
+    _TILE: 1,
     re.compile(rf"^{_NO_GROUP}(.*\d)[_ -]\d+$", re.I): MIN_UNNAMED_PATIENTS,
     re.compile(rf"^{_NO_GROUP}(.*?\d)[_ -]{_DATE}(?!\d)", re.I): MIN_UNNAMED_PATIENTS,
     re.compile(

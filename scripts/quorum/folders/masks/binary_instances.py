@@ -1,7 +1,7 @@
 """Find the masks that don't number their objects, although they are read as instances."""
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -17,7 +17,8 @@ def mark_binary_masks(
 ) -> list[FolderCase]:
     """Return cases whose binary masks lack `is_numbered`, so that their components are objects.
 
-    A reader's masks are binary if none has several labels, segments or files for one class.
+    A reader's masks are binary if none has several labels, segments or files for one class. Their
+    label maps, their files of segments, and the masks that Quorum wrote are judged separately.
     Among numbered masks, one with a single label is a single object, unless that label is white.
 
     Args:
@@ -33,15 +34,21 @@ def mark_binary_masks(
             labels = present if source.values is None else labels & present
         return labels
 
-    num_parts: Counter[tuple[str, str, str]] = Counter()
+    def is_own(source: MaskSource) -> bool:
+        return source.path in files and bool(files[source.path].covered)
+
+    def kind_of(source: MaskSource) -> tuple[str, bool, bool]:
+        return source.reader, bool(source.segment), is_own(source)
+
+    num_parts: Counter[tuple[Hashable, str, str]] = Counter()
     for case in cases:
         for source in case.masks:
-            num_parts[source.reader, case.name, source.structure] += len(labels_of(source))
-    who_numbers = {reader for (reader, *_), count in num_parts.items() if count > 1}
+            num_parts[kind_of(source), case.name, source.structure] += len(labels_of(source))
+    numbering = {kind for (kind, *_), count in num_parts.items() if count > 1}
 
     def marked(case: FolderCase, source: MaskSource) -> MaskSource:
-        is_alone = num_parts[source.reader, case.name, source.structure] == 1
-        is_binary = source.reader not in who_numbers or (is_alone and labels_of(source) == {WHITE})
+        is_alone = num_parts[kind_of(source), case.name, source.structure] == 1
+        is_binary = kind_of(source) not in numbering or (is_alone and labels_of(source) == {WHITE})
         if is_binary and not _lists_objects(source.path):
             return replace(source, is_numbered=False)
         return source

@@ -81,10 +81,15 @@ def name_classes(cases: Sequence[FolderCase], files: Mapping[str, MaskValues]) -
         return list(cases)
 
     def rename(source: MaskSource) -> list[MaskSource]:
-        match = _NUMBERED_NAME.fullmatch(source.structure)
-        return [replace(source, structure=match[1] or UNNAMED_STRUCTURE) if match else source]
+        return [replace(source, structure=class_of(source.structure))]
 
     return change_masks(cases, rename)
+
+
+def class_of(name: str) -> str:
+    """Return an object's name without a number at its end: `Nodule` for `Nodule 2`."""
+    match = _NUMBERED_NAME.fullmatch(name)
+    return match[1] or UNNAMED_STRUCTURE if match else name
 
 
 def refuse_numbered_files(cases: Sequence[FolderCase]) -> None:

@@ -4,6 +4,7 @@ import json
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
+from itertools import count
 from pathlib import Path
 
 from quorum.cases.case import ONLY_READER, FolderCase, MaskSource
@@ -44,11 +45,11 @@ def require_zero_background(files: Mapping[str, MaskValues], ignored: Collection
     # A mask with one label may be a crop inside a structure. Skip these, unless there is no other.
     varied = [file for file in files.values() if len(file.labels) > 1] or files.values()
     corners = Counter(file.corner_label for file in varied)
-    for label, count in corners.items():
-        if label and 2 * count > corners.total():
+    for label, num_masks in corners.items():
+        if label and 2 * num_masks > corners.total():
             raise OpenQuestionError(
-                f"{count} of {len(files)} masks have {format_label(label)} in all their corners, "
-                "so this label may be their background",
+                f"{num_masks} of {len(files)} masks have {format_label(label)} in all their "
+                "corners, so this label may be their background",
                 "0 as the background, or to be told which label is the background (and which "
                 "label, if any, marks unlabelled voxels to ignore)",
                 *_ignore_line_if_scribbled(label, varied),
@@ -92,7 +93,7 @@ def find_structures(files: Mapping[str, MaskValues], legend: Legend) -> tuple[St
     Raises:
         InputError: If a label may mean "unknown", or there are too many.
     """
-    labels_of = {path: _foreground(file, legend) for path, file in files.items()}
+    labels_of = {path: foreground(file, legend) for path, file in files.items()}
     labels = sorted(set().union(*labels_of.values()))
     are_binary = all(len(in_file) <= 1 for in_file in labels_of.values())
     if len(labels) <= 1 or (are_binary and set(labels) <= BINARY_LABELS):
@@ -135,7 +136,7 @@ def refuse_void_label(files: Collection[MaskValues], legend: Legend) -> None:
     Raises:
         InputError: If one is far from all others, as 255 is where it marks voxels to ignore.
     """
-    numbered = [in_file for file in files if len(in_file := _foreground(file, legend)) > 1]
+    numbered = [in_file for file in files if len(in_file := foreground(file, legend)) > 1]
     labels = sorted(set().union(*numbered))
     if labels and (labels[0] < 0 or (labels[-1] in FULL_VALUES and 2 * labels[-2] < labels[-1])):
         void = labels[0] if labels[0] < 0 else labels[-1]
@@ -159,7 +160,7 @@ def require_shared_labels(
     """
     labels_of: dict[str, set[int]] = defaultdict(set)
     for source in sources:
-        labels_of[source.reader] |= _foreground(files[source.path], legend)
+        labels_of[source.reader] |= foreground(files[source.path], legend)
     labels = sorted(set().union(*labels_of.values()))
     used = list(filter(None, labels_of.values()))
     if len(used) > 1 and (
@@ -186,14 +187,14 @@ def require_complete_readers(
     num_chances: Counter[tuple[str, int]] = Counter()
     for case in cases:
         for source in case.masks:
-            used[source.reader].update(_foreground(files[source.path], legend))
-        labels = {label for mask in case.masks for label in _foreground(files[mask.path], legend)}
+            used[source.reader].update(foreground(files[source.path], legend))
+        labels = {label for mask in case.masks for label in foreground(files[mask.path], legend)}
         num_chances.update({(source.reader, label) for source in case.masks for label in labels})
-    for (reader, label), count in sorted(num_chances.items()):
-        if label not in used[reader] and count >= _MIN_SYSTEMATIC_CASES:
+    for (reader, label), num_cases in sorted(num_chances.items()):
+        if label not in used[reader] and num_cases >= _MIN_SYSTEMATIC_CASES:
             raise OpenQuestionError(
                 f"the reader {reader} never uses {label_name(label)}, although other readers use "
-                f"it in {count} of the same cases",
+                f"it in {num_cases} of the same cases",
                 "to be told whether this reader wasn't labelling that structure (not_drawn), or "
                 "looked for it and found it absent (absent)",
                 "missing: not_drawn",
@@ -210,7 +211,7 @@ def require_binary_files(
         InputError: If one has several, which would be merged.
     """
     for source in named:
-        labels = sorted(_foreground(files[source.path], legend)) if source.values is None else []
+        labels = sorted(foreground(files[source.path], legend)) if source.values is None else []
         if len(labels) > 1:
             merged = ", ".join(dict.fromkeys(f"{mask.structure}: null" for mask in named))
             answers = [f"structures: {{{merged}}}", f"ignore: {yaml_label(labels[-1])}"]
@@ -238,10 +239,12 @@ def declared_structures(
     that no smaller region has.
     """
     regions = {name: rule if isinstance(rule, tuple) else () for name, rule in rules.items()}
+    taken = set().union(*regions.values())
+    free = (label for label in count(1) if label not in taken)
     structures = []
     for index, (name, values) in enumerate(regions.items()):
         inner = {value for other in regions.values() if len(other) < len(values) for value in other}
-        exclusive = [value for value in values if value not in inner] or values or [index + 1]
+        exclusive = [value for value in values if value not in inner] or values or [next(free)]
         structures.append(
             Structure(name, values, class_order[index] if class_order else exclusive[0])
         )
@@ -282,17 +285,18 @@ def require_declared_labels(path: str, file: MaskValues, legend: Legend) -> None
 def split_label_map(
     source: MaskSource, file: MaskValues, legend: Legend, *, is_missing_absent: bool = True
 ) -> list[MaskSource]:
-    """Return a source for each structure in a label map.
+    """Return a source for each structure in a label map. It says nothing of one without labels.
 
     Raises:
         Dropped: If the legend doesn't say what its labels mean.
     """
-    labels = _foreground(file, legend)
+    labels = foreground(file, legend)
     first, *others = legend.structures
     is_binary = len(labels) == 1 and labels <= BINARY_LABELS
     if not others and (is_binary or not first.values):
         return [replace(source, structure=first.name)]
-    if labels and not all(structure.values for structure in legend.structures):
+    numbered = [structure for structure in legend.structures if structure.values]
+    if labels and not numbered:
         detail = (
             f"{source.path} doesn't name its labels; say which label is which structure, with a "
             "line such as `structures: {liver: 1, tumour: 2}` in the file quorum.yaml in your "
@@ -302,9 +306,14 @@ def split_label_map(
     require_known_labels(source.path, file.labels, legend)
     return [
         replace(source, structure=structure.name, values=structure.values)
-        for structure in legend.structures
+        for structure in numbered or legend.structures
         if is_missing_absent or not labels or labels.intersection(structure.values)
     ]
+
+
+def foreground(file: MaskValues, legend: Legend) -> set[int]:
+    """Return a file's labels, except the background and those to ignore."""
+    return set(file.labels) - {*legend.background, *legend.ignored}
 
 
 def yaml_label(label: int) -> str:
@@ -322,7 +331,3 @@ def _settling_lines(labels: Sequence[int]) -> tuple[str, str]:
 
 def _are_greys(labels: Sequence[int]) -> bool:
     return labels[0] >= _MIN_GREY and labels[-1] == WHITE
-
-
-def _foreground(file: MaskValues, legend: Legend) -> set[int]:
-    return set(file.labels) - {*legend.background, *legend.ignored}

@@ -56,6 +56,7 @@ class MaskValues:
     filling_labels: frozenset[int]
     """The labels other than 0 that fill whole slices of a volume, with other slices in between."""
     segments: tuple[NamedLabel, ...]
+    covered: tuple[str, ...]
     palette: dict[int, int]
     placement: Placement
     num_frames: int
@@ -79,6 +80,7 @@ class MaskValues:
             corner_label=corners.pop() if len(corners) == 1 else None,
             filling_labels=_filling_labels(placed[0]),
             segments=file.segments,
+            covered=file.covered,
             palette=file.palette,
             placement=placement,
             num_frames=len(file.layers) if _are_frames(file.layers, path) else 0,

@@ -20,6 +20,8 @@ _NUM_OPENED_FILES = 20
 _NUM_SEARCHED_FILES = 300
 _LABELME = re.compile(r'"shapes"\s*:\s*\[')
 _COCO = re.compile(r'"(?:file_name|category_id|supercategory|licenses)"\s*:')
+_STUDIO_MASK = re.compile(r"(?:^|/)task-\d+-annotation-\d+-by-[^/]*$")
+_FROM_STUDIO = "export polygons from Label Studio as 'COCO', and brushes as 'Brush labels to COCO'"
 _TO_COCO = "convert it to COCO, for example with Datumaro"
 
 
@@ -43,7 +45,7 @@ FOREIGN_FORMATS = (
         "Label Studio's JSON",
         (".json",),
         r'"from_name"|"(?:polygon|brush|rectangle)labels"',
-        "export polygons from Label Studio as 'COCO', and brush strokes as 'Brush labels to PNG'",
+        _FROM_STUDIO,
     ),
     ForeignFormat("MIT LabelMe's XML", (".xml",), r"<annotation>.*<(?:pt|nrows)>", _TO_COCO),
     ForeignFormat(
@@ -181,6 +183,17 @@ def refuse_foreign_format(query: FolderQuery) -> None:
             "masks as images, SEG or RTSTRUCT; COCO, labelme, YOLO or VOC; or a CSV of boxes",
             f"{known.fix}; or, if the folder also has ordinary mask files, say where the images "
             "and masks are, as in --images 'images/{case}.png' --masks 'masks/{case}.png'",
+        )
+
+
+def refuse_task_numbers(masks: Iterable[str], images: Iterable[str]) -> None:
+    """Raise an `InputError` if only the numbers of Label Studio's tasks pair masks with images."""
+    mask = next(filter(_STUDIO_MASK.search, masks), None)
+    if mask and any("task" not in os.path.basename(image) for image in images):
+        raise InputError(
+            f"{mask} is named after a task of Label Studio, whose number isn't that of its image",
+            "an export that says which image each mask belongs to",
+            f"{_FROM_STUDIO}; or pair the files in a table with the columns `image` and `mask`",
         )
 
 

@@ -36,6 +36,8 @@ def list_files(query: FolderQuery) -> FileTable | None:
             f"pass {root.parent} instead, as your data folder",
         )
     ending = read_declaration(query.root).file_ending or ".*"
+    masks = [path for path in query.image_paths if path.startswith(f"{parent}labelsTr")]
+    mask_ending = ending if any(path.endswith(ending) for path in masks) else ".*"
     # Next to labelsTr itself, labelsTr_old is more likely a backup than a reader.
     reader = "" if "labelsTr" in folders else "_{reader}"
     patterns = FolderSettings.with_patterns(
@@ -44,7 +46,7 @@ def list_files(query: FolderQuery) -> FileTable | None:
             for suffix, part in _PARTS.items()
         ],
         masks=[
-            {"pattern": f"{parent}labels{suffix}{reader}/{{case}}{ending}", "part": part}
+            {"pattern": f"{parent}labels{suffix}{reader}/{{case}}{mask_ending}", "part": part}
             for suffix, part in _PARTS.items()
         ],
     )
