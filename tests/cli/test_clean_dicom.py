@@ -79,6 +79,13 @@ HEAD, TRUNK = [150] * 8, [330] * 8
         (TRUNK + HEAD, {"BodyPartExamined": "CHEST"}, True),
         (TRUNK + HEAD[:3], {"BodyPartExamined": "CHEST"}, False),
         (HEAD, {"BodyPartExamined": "KNEE"}, False),
+        (TRUNK, {"BodyPartExamined": "PROSTATE", "SeriesDescription": "[WB_CTAC] Body"}, True),
+        (TRUNK, {"BodyPartExamined": "BREAST", "StudyDescription": "HUP5 PROTOCOLS^NECK"}, True),
+        (TRUNK, {"BodyPartExamined": "KNEE", "ProtocolName": "RoutineHead"}, True),
+        (HEAD, {"BodyPartExamined": "BREAST"}, True),
+        (TRUNK + HEAD, {"BodyPartExamined": "EXTREMITY"}, True),
+        (HEAD + TRUNK, {"BodyPartExamined": "BLADDER"}, False),
+        (TRUNK, {"BodyPartExamined": "HIP", "SeriesDescription": "femoral neck"}, False),
         (HEAD, {"BodyPartExamined": "HEAD", "RecognizableVisualFeatures": "NO"}, False),
         (HEAD[:2], {"BodyPartExamined": "HEAD"}, False),
     ],
@@ -89,6 +96,15 @@ def test_what_may_show_a_face_is_held_back(tmp_path, caplog, widths_mm, tags, is
     assert len(held_back) == len(widths_mm) * is_held_back
     assert len(list((tmp_path / "clean").rglob("*.dcm"))) == len(widths_mm) - len(held_back)
     assert ("--allow-faces" in caplog.text) == is_held_back
+
+
+@pytest.mark.parametrize(("body_part", "is_held_back"), [("PROSTATE", False), ("", True)])
+def test_an_organ_explains_a_narrow_field_of_view(tmp_path, body_part, is_held_back):
+    tissue = np.full((8, 18, 18), 1040, np.int16)
+    tags = {"BodyPartExamined": body_part, "PixelSpacing": [10, 10]}
+    write_series(tmp_path / "scan", range(0, 80, 10), tissue, **tags)
+    _, held_back = run_clean_dicom(tmp_path / "scan", tmp_path)
+    assert len(held_back) == 8 * is_held_back
 
 
 def test_an_allowed_face_keeps_its_mark(tmp_path):

@@ -181,7 +181,7 @@ def _why_face(regions: Set[Region], copies: Path) -> str:
     """Return why a volume may show a face, given its headers' regions and its folder; or ""."""
     if "head" in regions:
         return "its header names the head"
-    if "unknown" in regions and has_shape_of_head(map(read_dicom, copies.iterdir())):
+    if regions != {"no face"} and has_shape_of_head(map(read_dicom, copies.iterdir()), regions):
         return "a part of the body in its series is as narrow as a head"
     return ""
 

@@ -4,7 +4,7 @@ Source: Schwarz et al. 2019, doi 10.1056/NEJMc1908881 (faces from MR can be reco
 """
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Set
 from typing import Literal, TypeAlias
 
 import numpy as np
@@ -14,24 +14,36 @@ from pydicom.dataset import Dataset
 from quorum.core.arrays import FloatArray
 from quorum.images.dicom.elements import FrameElements
 
-Region: TypeAlias = Literal["head", "no face", "unknown"]
-"""What a header says. It may name the chest although the scan includes the head."""
+Region: TypeAlias = Literal["head", "limb", "organ", "no face", "unknown"]
+"""What a header says. It may name the chest, or an organ, although the scan includes the head."""
 
 MIN_FRAMES = 8
 """Fewer frames, such as a radiograph or a localizer, give no surface."""
 
-_DESCRIPTIONS = ("BodyPartExamined", "StudyDescription", "SeriesDescription", "ProtocolName")
+_DESCRIPTIONS = (
+    "BodyPartExamined",
+    "StudyDescription",
+    "SeriesDescription",
+    "ProtocolName",
+    "PerformedProcedureStepDescription",
+    "RequestedProcedureDescription",
+)
+# The first words are also glued to others, as in RoutineHead. The last are too short for prefixes.
 _HEAD = re.compile(
-    r"(?<![a-z])(head|brain|skull|crani|cerebr|face|facial|orbit|sinus|jaw|maxill|mandib|dental"
-    r"|neck|whole.?body|total.?body|kopf|sch(ä|ae)del)",
+    r"(?<!over)(?<!(?:femoral|humeral).)(head|neck)|brain|skull|pharyn|laryn"
+    r"|(?<![a-z])(crani|cerebr|face|facial|orbit|optic|sinus|jaw|maxill|mandib|dental|pituitar"
+    r"|thyroid|vertex|c.?spine|cervical.?spine|spine.?cervical|whole.?body|total.?body|full.?body"
+    r"|kopf|hals|sch(ä|ae)del|ganzk)"
+    r"|(?<![a-z])(wb|eyes?|ears?|iac|cr[aâ]ne)(?![a-z])",
     re.IGNORECASE,
 )
 _WITHOUT_SKIN = ("SEG", "RTDOSE")
-# These are scanned in a small field of view, which is as narrow as a head.
-_NARROW_PART = re.compile(
+_LIMB = re.compile(
     r"EXTREMITY|ARM|SHOULDER|ELBOW|FOREARM|WRIST|HAND|FINGER|HIP|LEG|THIGH|FEMUR|KNEE|CALF|ANKLE"
-    r"|FOOT|HEART|BREAST|PROSTATE|RECTUM|UTERUS|CERVIX|BLADDER|[TLS]+SPINE"
+    r"|FOOT"
 )
+# These are often scanned in a small field of view, which is as narrow as a head.
+_ORGAN = re.compile(r"HEART|BREAST|PROSTATE|RECTUM|UTERUS|CERVIX|BLADDER|[TLS]+SPINE")
 
 _CELL_MM = 10
 _SAMPLING_MM = 3
@@ -45,36 +57,56 @@ _MIN_BODY_DEPTH_MM = 40
 
 
 def stated_region(header: Dataset) -> Region:
-    """Return what a file's header says about a face."""
+    """Return what a file's header says about a face. Any mention of the head outweighs the rest."""
     if header.get("RecognizableVisualFeatures") == "NO" or header.get("Modality") in _WITHOUT_SKIN:
         return "no face"
-    if _NARROW_PART.fullmatch(str(header.get("BodyPartExamined", ""))):
-        return "no face"
     texts = [header.get(keyword, "") for keyword in _DESCRIPTIONS]
-    texts += [code.get("CodeMeaning", "") for code in header.get("AnatomicRegionSequence") or ()]
-    return "head" if any(_HEAD.search(str(text)) for text in texts) else "unknown"
+    # An enhanced file has its regions inside its functional groups.
+    regions = (each.value for each in header.iterall() if each.keyword == "AnatomicRegionSequence")
+    texts += [code.get("CodeMeaning", "") for codes in regions for code in codes]
+    if any(_HEAD.search(str(text)) for text in texts):
+        return "head"
+    body_part = str(header.get("BodyPartExamined", ""))
+    if _LIMB.fullmatch(body_part):
+        return "limb"
+    return "organ" if _ORGAN.fullmatch(body_part) else "unknown"
 
 
-def has_shape_of_head(files: Iterable[Dataset]) -> bool:
+def has_shape_of_head(files: Iterable[Dataset], regions: Set[Region]) -> bool:
     """Return whether a part of the body in a series is as wide as a head, in any orientation.
 
-    Frames without a position in the patient don't count.
+    Frames without a position in the patient don't count. If the headers' `regions` are limbs or
+    organs, neither does a narrow part that these explain.
     """
     frames: list[pd.Series] = []
-    is_ct = False
+    modality = ""
     for file in files:
         frames += _cell_means(file)
-        is_ct = file.get("Modality") == "CT"
+        modality = file.get("Modality", "")
     if len(frames) < MIN_FRAMES:
         return False
     means = pd.concat(frames).groupby(level=["z", "x", "y"]).mean()
-    body = means[means > (_SKIN_HU if is_ct else means.mean() / 2)].index.to_frame(index=False)
+    is_body = means > (_SKIN_HU if modality == "CT" else means.mean() / 2)
 
-    ends = body.groupby(["z", "x"])["y"].agg(["min", "max"])
+    ends = means[is_body].index.to_frame(index=False).groupby(["z", "x"])["y"].agg(["min", "max"])
     depths_mm = (ends["max"] - ends["min"] + 1) * _CELL_MM
     columns = depths_mm[depths_mm >= _MIN_BODY_DEPTH_MM].index.to_frame(index=False)
-    widths_mm = columns.groupby("z")["x"].agg(_longest_run) * _CELL_MM
+    by_height = columns.groupby("z")["x"]
+    widths_mm = by_height.agg(_longest_run) * _CELL_MM
     is_head = widths_mm.between(*_HEAD_WIDTH_MM)
+    if "unknown" not in regions:
+        left, right = by_height.min(), by_height.max()
+        if modality == "MR":
+            # A coil may show two breasts, but not the chest between them.
+            widths_mm = (right - left + 1) * _CELL_MM
+        is_trunk = widths_mm > _HEAD_WIDTH_MM[1]
+        if is_trunk.any():
+            is_head &= widths_mm.index > widths_mm.index[is_trunk].max()
+        else:
+            # A small field of view cuts the trunk off, whereas a head has air on both sides.
+            field = means.index.to_frame(index=False).groupby("z")["x"].agg(["min", "max"])
+            field = field.loc[widths_mm.index]
+            is_head &= (left > field["min"]) & (right < field["max"]) & ("organ" in regions)
     return bool(
         is_head.any() and (is_head.all() or is_head.sum() * _CELL_MM >= _MIN_HEAD_HEIGHT_MM)
     )
