@@ -12,10 +12,11 @@ import SimpleITK as sitk
 import tifffile
 from dicom_factory import write_series
 from failing_disk import limited_file_size
-from heads import FLAT_GRID, GRID, bend, head, motion, tissues
+from heads import FLAT_GRID, GRID, bend, error_mm, head, motion, tissues
 from image_folders import make_seg
 from PIL import Image
 from plain_dice import dice
+from scipy import ndimage
 
 from quorum.cases.case import MaskSource
 from quorum.cases.label_files import read_labels, write_labels
@@ -99,6 +100,40 @@ def test_a_dicom_series_is_warped_with_its_seg(pair, tmp_path):
     out = tmp_path / "out"
     register_images(pair[0], tmp_path / "series", masks=(tmp_path / "seg.dcm",), out_folder=out)
     assert dice(read(out / "masks/seg/grey.nii.gz") > 0, tissues(GRID, TRUE).values == 2) > 0.8
+
+
+def write_scan(folder: Path, values: np.ndarray, **changes) -> Path:
+    header = {"PixelSpacing": [2, 2], "SliceThickness": 4, "FrameOfReferenceUID": "1.2.4"}
+    write_series(folder, (5 + 4 * np.arange(20)).tolist(), values, (-30, 10), **header | changes)
+    return folder
+
+
+@pytest.mark.parametrize(
+    "changes", [{}, {"FrameOfReferenceUID": "1.2.5"}, {"PatientID": "another"}], ids=str
+)
+def test_a_scan_with_few_edges_keeps_its_position_only_in_its_own_frame(tmp_path, capsys, changes):
+    noise = np.random.default_rng(5).normal(size=GRID.shape)
+    uptake = np.int16((tissues().values > 0) * (500 + 2000 * ndimage.gaussian_filter(noise, 2)))
+    fixed = write_scan(tmp_path / "ct", head("T1").values)
+    moving = write_scan(tmp_path / "uptake", uptake, **changes)
+    if changes:
+        with pytest.raises(InputError, match="don't seem to show the same thing"):
+            register_images(fixed, moving, out_folder=tmp_path / "out")
+        return
+    register_images(fixed, moving, out_folder=tmp_path / "out")
+    transform = sitk.ReadTransform(tmp_path / "out/transform.h5")
+    assert transform.TransformPoint((9, 50, 40)) == pytest.approx((9, 50, 40))
+    assert "share a frame of reference" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("method", ["rigid", "deformable"])
+def test_a_motion_within_one_frame_is_still_undone(tmp_path, method):
+    true = bend() if method == "deformable" else sitk.TranslationTransform(3, (2, -2, 0))
+    fixed = write_scan(tmp_path / "t2", head("T2", GRID, true).values)
+    moving = write_scan(tmp_path / "t1", head("T1").values)
+    register_images(fixed, moving, method=method, out_folder=tmp_path / "out")
+    found = sitk.ReadTransform(tmp_path / "out/transform.h5")
+    assert error_mm(found, true) < error_mm(sitk.Transform(), true) / 2
 
 
 def test_bad_input_gets_an_error_and_no_output(pair, tmp_path):

@@ -38,7 +38,8 @@ def register_images(
     """Align a moving image with a fixed one, and warp its masks along.
 
     Both are volumes, or both are 2D images. Their modalities may differ. Nothing is trained, and an
-    alignment that fits no better than a false one is refused.
+    alignment that fits no better than a false one is refused. DICOM series in one frame of
+    reference stay where the scanner placed them, unless another alignment fits clearly better.
 
     Args:
         fixed: The image that stays: NIfTI, NRRD, MetaImage, PNG, TIFF, JPEG, or a DICOM series.
@@ -72,7 +73,13 @@ def register_images(
     warnings += guide_warnings
 
     volumes = fixed_image.as_volume(), moving_image.as_volume()
-    registration = register(*volumes, method, guide=guide, trusts_positions=not ignore_positions)
+    registration = register(
+        *volumes,
+        method,
+        guide=guide,
+        trusts_positions=not ignore_positions,
+        shares_frame=fixed_image.shares_frame_with(moving_image),
+    )
     transform, grid = registration.after.transform, fixed_image.geometry
     warped = warp(moving_image.values, moving_image.geometry, grid, transform)
     warped_masks = [

@@ -21,6 +21,8 @@ from quorum.core.files import safe_file_name
 from quorum.folders.door import state
 from quorum.folders.purposes.registration import EXPECTED_IMAGE, ForRegistration, ForWarping
 from quorum.images.alignment.volumes import Volume, mean_of_channels
+from quorum.images.dicom.files import read_identity
+from quorum.images.dicom.series_info import SeriesInfo, count_patients, series_info
 from quorum.images.dicom_masks.reading import list_segments, read_segments
 from quorum.images.geometry import Geometry
 from quorum.images.legend import Legend
@@ -60,11 +62,13 @@ class InputImage:
         values: (channel, z, y, x), as stored.
         grid: Its file or series, with the geometry.
         itk_frame: Where ITK puts the same voxels.
+        series: What a DICOM header says; empty for other files.
     """
 
     values: Array
     grid: CaseGrid
     itk_frame: ItkFrame
+    series: SeriesInfo
 
     @property
     def geometry(self) -> Geometry:
@@ -79,6 +83,18 @@ class InputImage:
     def as_volume(self) -> Volume:
         """Return what is compared of it."""
         return mean_of_channels(self.values, self.geometry)
+
+    def shares_frame_with(self, other: InputImage) -> bool:
+        """Return whether both are DICOM series of one patient, in one frame of reference.
+
+        Anonymisers may give everybody the same UID, so the patient and the day must agree too.
+        """
+        first, second = self.series, other.series
+        return (
+            first.frame_of_reference_uid == second.frame_of_reference_uid != ""
+            and len({first.study_date, second.study_date} - {None}) <= 1
+            and count_patients([first, second]) == 1
+        )
 
 
 def read_input(location: Path) -> InputImage:
@@ -95,9 +111,12 @@ def read_input(location: Path) -> InputImage:
             raise Dropped(*case.dropped)
         loaded = load_case(case, data_set.root)
         values, _, geometry = loaded.image
+        series = SeriesInfo()
+        if case.is_series:
+            series = series_info(read_identity(data_set.root / case.series_files[0][0]))
     scan = loaded.scans[0] if loaded.scans else None
     frame = itk_frame(location, geometry, is_series=scan is not None)
-    return InputImage(values, CaseGrid(str(location), geometry, geometry, scan), frame)
+    return InputImage(values, CaseGrid(str(location), geometry, geometry, scan), frame, series)
 
 
 def read_mask_files(locations: Sequence[Path], image: InputImage) -> list[MovingMask]:

@@ -39,6 +39,11 @@ _MEASURES_NOTE = (
 def describe(registration: Registration, grid: Geometry, *, has_spacing: bool) -> list[str]:
     """Return the result in a few sentences, the most important first."""
     before, after = registration.before, registration.after
+    if registration.keeps_scanner_position:
+        return [
+            "The images share a frame of reference, and no alignment fits clearly better than the "
+            "scanner's, so the transform moves nothing."
+        ]
     if after is before:
         return ["The images were aligned already, so the transform moves nothing."]
     unit = "mm" if has_spacing else "pixels"

@@ -54,6 +54,9 @@ _MIN_GAIN_OF_BENDING = 0.12
 _SAME_MODALITY_CORRELATION = 0.7
 _MIN_GAIN_OF_OUTLINES = 0.01
 _SAME_PATIENT_FIT = 0.45
+# ASSUME: an alignment is clearly better than the scanner's if its fit is higher by this much
+# (choice).
+_MIN_GAIN_OVER_SCANNER = 0.05
 _MAX_TRIAL_VOXELS = 20_000
 _ALIGNED_CORRELATION = 0.85
 """Volumes whose inner edges correlate so well need only a deformation."""
@@ -102,11 +105,14 @@ class Registration:
         before: The images as their headers place them.
         after: The last stage that improved the match; `before` if they were aligned already.
         fit: By how much the linear alignment leads the best false one; see `fit.fit_of`.
+        keeps_scanner_position: Whether nothing fits clearly better than the images' shared frame
+            of reference, so that `after` is `before`.
     """
 
     before: Stage
     after: Stage
     fit: float
+    keeps_scanner_position: bool = False
 
 
 def register(
@@ -116,6 +122,7 @@ def register(
     *,
     guide: Guide | None = None,
     trusts_positions: bool = True,
+    shares_frame: bool = False,
 ) -> Registration:
     """Find the transform that aligns a moving image with a fixed one. Their modalities may differ.
 
@@ -127,12 +134,16 @@ def register(
         method: The most flexible kind of transform.
         guide: Masks of both images, which guide a deformation.
         trusts_positions: Whether images that their headers place apart show different regions.
+        shares_frame: Whether one scanner placed both in one frame of reference, as in a PET/CT.
+            Their position is then kept, unless another alignment fits clearly better.
 
     Raises:
         InputError: If an image is blank or too small, the images don't overlap, or no alignment
             fits clearly better than a false one.
     """
     alignment = Alignment(fixed, moving, method, trusts_positions=trusts_positions)
+    if shares_frame and (unmoved := alignment.as_scanned(guide)):
+        return unmoved
     if error := alignment.refusal():
         raise error
     return alignment.finished(guide)
@@ -173,7 +184,7 @@ class Alignment:
         if self._fixed.is_2d:
             beyond_chance = fit_beyond_chance(self._fixed, self._moving, self._linear.matrix)
             return beyond_chance >= _MIN_WEAK_FIT
-        return self._method == "deformable" and self._differs_only_in_shape()
+        return self._differs_only_in_shape
 
     def refusal(self) -> InputError | None:
         """Return why the alignment can't be handed over, with the likely cause; None if it can."""
@@ -189,13 +200,41 @@ class Alignment:
         before, result = (self._restaged(each, shared) for each in (self._before, self._linear))
         if self._method == "deformable":
             result = self._deformed(result, shared, guide and Guide(*self._flattened(*guide)))
-        unflattenings = [np.linalg.inv(matrix) for matrix in self._flattenings]
-        before = before.in_coordinates(*unflattenings)
-        after = before if result.name == "none" else result.in_coordinates(*unflattenings)
+        before = self._unflattened(before)
+        after = before if result.name == "none" else self._unflattened(result)
         return Registration(before, after, self.fit)
 
+    def as_scanned(self, guide: Guide | None = None) -> Registration | None:
+        """Return the images where their headers place them; None if they clearly belong elsewhere.
+
+        Raises:
+            InputError: If they fit clearly better when one is mirrored or turned.
+        """
+        if self._before.similarity.overlap < _MIN_OVERLAP:
+            return None
+        fit = fit_of(self._fixed, self._moving, np.eye(4))
+        if self.fits and (guide or self._leads(fit)):
+            return None
+        if error := find_refusal(self._fixed, self._moving, np.eye(4), fit, is_enough=True):
+            raise error
+        before = self._unflattened(self._before)
+        return Registration(before, before, fit, keeps_scanner_position=True)
+
+    def _leads(self, scanner_fit: float) -> bool:
+        """Return whether the result will be better than the scanner's position, which has a fit."""
+        # In images that are this alike, even a small motion is measured well.
+        are_alike = (
+            self.fit >= _SAME_PATIENT_FIT
+            or self._inner(self._linear).values > _SAME_MODALITY_CORRELATION
+        )
+        has_moved = self.fit >= scanner_fit + _MIN_GAIN_OVER_SCANNER
+        return are_alike or has_moved or self._differs_only_in_shape
+
+    @functools.cached_property
     def _differs_only_in_shape(self) -> bool:
-        """Return whether a deformation raises a weak fit by more than it would a false one."""
+        """Whether a deformation is allowed, and raises a weak fit by more than a false one."""
+        if self._method != "deformable":
+            return False
         grid = limited_grid(self._whole.fixed.geometry, _MAX_TRIAL_VOXELS)
         bent = self._linear._replace(deformation=self._whole.deformation(self._linear.matrix, grid))
         gain = bent_fit_of(self._fixed, self._moving, bent.transform) - self.fit
@@ -287,6 +326,9 @@ class Alignment:
     def _flattened(self, fixed: Volume, moving: Volume) -> list[Volume]:
         pairs = zip((fixed, moving), self._flattenings, strict=True)
         return [Volume(image.values, moved(image.geometry, matrix)) for image, matrix in pairs]
+
+    def _unflattened(self, stage: Stage) -> Stage:
+        return stage.in_coordinates(*map(np.linalg.inv, self._flattenings))
 
 
 def mean_distance_mm(first: Stage, second: Stage, grid: Geometry) -> float:
