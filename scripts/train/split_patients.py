@@ -6,7 +6,7 @@ Example:
         --out-splits out/splits.csv
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from quorum.core.command_line import run_step
@@ -34,18 +34,20 @@ from quorum.data.splits.checks import (
 from quorum.data.splits.dividing import divide_patients
 from quorum.data.splits.earlier_parts import (
     find_seen_patients,
+    has_few_new_patients,
     inherited_folds,
     inherited_test_set,
     read_imported_parts,
     with_parts_of_others,
 )
 from quorum.data.splits.keyed_digests import restored_patients
-from quorum.data.splits.split import TRAINING_PART
+from quorum.data.splits.split import TRAINING_PART, fold_name
 from quorum.data.splits.stratification import (
     count_strata,
     patient_sites,
 )
-from quorum.learning.training.records import load_record
+from quorum.learning.training.lineage import find_lineage, study_of
+from quorum.learning.training.records import RunRecord, load_record
 
 
 @step
@@ -73,7 +75,8 @@ def split_patients(
 
     Patients keep the parts that earlier runs gave them, and only new patients join the test set.
     If a patient has to move all the same, a warning says so. The test set of a study that is
-    fine-tuned stays locked, and the patients whom its model held out keep their fold.
+    fine-tuned stays locked, and the patients whom its model held out keep their fold. They are
+    recognised by their IDs or their images, in any file format.
 
     Source: Sechidis et al. 2011, doi 10.1007/978-3-642-23808-6_10 (iterative stratification).
 
@@ -90,8 +93,8 @@ def split_patients(
         out_assignments: JSON with the parts that earlier runs gave. It is read if it exists, and
             then updated.
         needs_folds: Whether a run holds out a fold. If not, the patients may be too few for folds.
-        holds_out_only_earlier: Whether the patients whom the fine-tuned models held out form the
-            only fold, so that all new patients are trained on.
+        holds_out_only_earlier: Whether the patients whom the fine-tuned models held out get the
+            first fold. It is the only one if few patients are new, who are then all trained on.
         config: Sizes of the parts.
 
     Raises:
@@ -110,6 +113,7 @@ def split_patients(
     binding = recorded.binding_under(config)
     ancestors = Assignments.read(earlier_assignments).lineage if earlier_assignments else []
     records = {path: load_record(path) for path in earlier_records}
+    ancestors = _with_resaved_images(ancestors, records, samples)
     learned = {
         digest
         for path, record in records.items()
@@ -119,15 +123,19 @@ def split_patients(
     held_out = inherited_folds(
         listed, ancestors, [each.run.fold for each in records.values()], seen
     )
+    if holds_out_only_earlier:
+        held_out = {patient_id: {fold_name(0)} for patient_id in held_out}
     imported_parts = read_imported_parts(listed, config)
     others = [Assignments.read(path) for path in other_assignments]
-    own_parts = inherited_test_set(listed, learned, ancestors) | binding.parts_of(listed)
+    locked = inherited_test_set(listed, learned, ancestors)
+    own_parts = locked | binding.parts_of(listed)
     own_parts |= {
         patient_id: folds
         for patient_id, folds in held_out.items()
         if own_parts.get(patient_id, {TRAINING_PART}) == {TRAINING_PART}
     }
-    lone_fold = set(held_out) if holds_out_only_earlier else set()
+    has_few_new = has_few_new_patients(listed, {*seen, *locked, *held_out})
+    lone_fold = set(held_out) if holds_out_only_earlier and has_few_new else set()
     earlier_parts = with_parts_of_others(own_parts, others, listed, seen, config) | imported_parts
 
     # Keep those parts and the published ones, and balance the new patients over the parts.
@@ -172,6 +180,22 @@ def split_patients(
     if out_nnunet_splits:
         write_splits_file(out_nnunet_splits, listed, part_of, num_folds)
     write_table(splits.sort_values("patient_id"), out_splits, "splits")
+
+
+def _with_resaved_images(
+    ancestors: Sequence[Assignments], records: Mapping[Path, RunRecord], samples: Path
+) -> Sequence[Assignments]:
+    """Return the earlier splits' records, with the listed files that have their images."""
+    studies = []
+    for path, record in records.items():
+        if results := study_of(path.parent):
+            studies += [results, *find_lineage(path.parent, record.run.settings.start_from).learned]
+    if not (studies and ancestors):
+        return ancestors
+    # Only a fine-tuning reads images here.
+    from quorum.data.splits.known_images import with_resaved_images
+
+    return with_resaved_images(ancestors, dict.fromkeys(studies), samples)
 
 
 def _sites(listed: Sequence[ListedSample], column: str) -> pd.Series:

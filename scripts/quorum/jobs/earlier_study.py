@@ -14,7 +14,9 @@ from quorum.config.task import DownsamplingTaskConfig
 from quorum.config.training import selects_other_plugin
 from quorum.config.types import expand_path
 from quorum.core.errors import InputError, reading
+from quorum.core.logs import collecting_warnings
 from quorum.core.pseudonyms import patient_digest
+from quorum.core.saved_listings import saved_for_jobs
 from quorum.core.yaml_files import Block, merge
 from quorum.data.datasets.folder import FolderSource
 from quorum.data.samples.source import SourceConfig
@@ -104,7 +106,7 @@ class EarlierStudy:
         if isinstance(source, FolderSource):
             channels = [dataclasses.asdict(channel) for channel in run.legend.channels]
             defaults["source"] = {"inherited_channels": channels}
-            learned, locked, held_out = self._patients
+            learned, locked, held_out = self._patients_in(source)
             if self.has_only_own_to_hold_out(source):
                 defaults |= {"run_folds": [0], "cross_validates_probes": False}
             elif source.has_too_few_new_patients(learned | locked | held_out):
@@ -119,15 +121,60 @@ class EarlierStudy:
         """Return whether a folder has its held-out patients, and too few new ones for folds."""
         if not (isinstance(source, FolderSource) and self._shares_held_out(source)):
             return False
-        learned, locked, held_out = self._patients
+        learned, locked, held_out = self._patients_in(source)
         return source.has_too_few_new_patients(learned | locked | held_out)
+
+    def may_have_renamed_held_out(self, source: SourceConfig) -> bool:
+        """Return whether only the split can tell if a folder has its held-out patients.
+
+        That is so if it has many unknown names, whose images would take too long to read here.
+        """
+        learned, locked, held_out = self._patients
+        if not (isinstance(source, FolderSource) and held_out):
+            return False
+        known = learned | locked | held_out
+        return not (self._shares_held_out(source) or source.has_too_few_new_patients(known))
 
     def _shares_held_out(self, source: FolderSource) -> bool:
         """Return whether a folder has some of its held-out patients, and others to train on."""
-        _, locked, held_out = self._patients
+        _, locked, held_out = self._patients_in(source)
         if not held_out:
             return False
         return 0 < source.count_new_patients(locked | held_out) < source.count_new_patients(locked)
+
+    def _patients_in(self, source: FolderSource) -> _EarlierPatients:
+        """Return its patients, with the new names that a small folder has for the held-out ones."""
+        from quorum.data.datasets.folder.study import cached_for_folder
+
+        learned, locked, held_out = patients = self._patients
+        if not held_out or not source.has_too_few_new_patients(learned | locked | held_out):
+            return patients
+        if source.count_new_patients(locked | held_out) < source.count_new_patients(locked):
+            return patients
+        key = f"held out {self.results} {sorted(held_out)}"
+        renamed = saved_for_jobs(
+            f"{key} {source!r}",
+            lambda: cached_for_folder(
+                source.require_root(), source, key, lambda: self._recognise_held_out(source)
+            ),
+        )
+        return patients._replace(held_out=held_out.union(renamed))
+
+    def _recognise_held_out(self, source: FolderSource) -> list[str]:
+        """Return the `patient_digest` of a folder's patients who have a held-out image."""
+        from quorum.data.splits.known_images import NewImages, StudyImages, recognise_images
+
+        known = StudyImages(self.results, self._patients.held_out)
+        if not known.is_listed:
+            return []
+        try:
+            with collecting_warnings():
+                cases = {case.name: case for case in source.data_set.cases}
+        except InputError:
+            # The rule list_samples reports that, and asks its questions.
+            return []
+        originals = recognise_images(NewImages(cases, source.require_root()), known).originals
+        return sorted({patient_digest(cases[name].patient) for name in originals})
 
     @functools.cached_property
     def _patients(self) -> _EarlierPatients:

@@ -132,13 +132,16 @@ class Study:
 
     @property
     def holds_out_only_earlier(self) -> bool:
-        """Whether its only fold is that of the patients whom the earlier study's model held out."""
+        """Whether the patients whom the earlier study's model held out may be its only fold."""
         needs_other_folds = self.config.train_nnunet.schedules or any(
             experiment.settings.has_validation_fold for experiment in self.experiments()
         )
         if not self.earlier or self.config.run_folds != (0,) or needs_other_folds:
             return False
-        return self.earlier.has_only_own_to_hold_out(self.config.source)
+        if self.earlier.has_only_own_to_hold_out(self.config.source):
+            return True
+        has_one_fold = all(self.folds_of(name) == (0,) for name in self.config.experiment_names())
+        return has_one_fold and self.earlier.may_have_renamed_held_out(self.config.source)
 
     def folds_of(self, name: str) -> tuple[int, ...]:
         """Return an experiment's `trained_folds`. A linear probe may have more than the others."""

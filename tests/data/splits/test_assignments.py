@@ -15,6 +15,8 @@ from quorum.data.samples.project_key import project_pseudonyms
 from quorum.data.samples.pseudonyms import pseudonymize
 from quorum.data.samples.sample import ListedSample
 from quorum.data.splits.assignments import Assignments
+from quorum.data.splits.earlier_parts import reassigned_digests
+from quorum.data.splits.seen_patients import find_seen
 from scripts.train.split_patients import split_patients
 
 
@@ -230,6 +232,32 @@ def test_fine_tuning_keeps_the_earlier_test_set_locked(tmp_path, earlier):
     folder, parts = earlier
     tuned = split(tmp_path, cases(range(20)), needs_folds=False, earlier=folder, test_fraction=0)
     assert locked(tuned) == locked(parts)
+
+
+@pytest.mark.parametrize("num_new", [0, 3, 60])
+@pytest.mark.parametrize("name", ["p{same}", "other{same}", "p{shifted}"])
+def test_held_out_patients_stay_so_under_any_name_without_a_warning(
+    tmp_path, monkeypatch, caplog, name, num_new
+):
+    parts = split(tmp_path / "earlier", cases(range(60)))
+    learned = [patient_digest(each) for each in parts if parts[each] not in ("fold2", "test")]
+    record = SimpleNamespace(patients=learned, run=SimpleNamespace(fold=2))
+    monkeypatch.setattr("scripts.train.split_patients.load_record", lambda path: record)
+    (tmp_path / "earlier/record.json").touch()
+    names = [name.format(same=k, shifted=(k + 7) % (60 + num_new)) for k in range(60 + num_new)]
+    samples = [
+        replace(sample, sample_id=names[k].replace("p", "case"), patient_id=names[k])
+        for k, sample in enumerate(cases(range(60 + num_new)))
+    ]
+    results = tmp_path / "split_patients"
+    tuned = split(results, samples, earlier=tmp_path / "earlier", is_lone=True)
+    kept = {"fold2": "fold0", "test": "test"}
+    assert [tuned[each] for each in names[:60]] == [
+        kept.get(parts[f"p{k}"], "train") for k in range(60)
+    ]
+    assert "warning" not in caplog.text
+    held_out = [patient for patient, part in tuned.items() if part != "train"]
+    assert not find_seen(held_out, set(learned) - reassigned_digests(tmp_path)).patient_ids
 
 
 @pytest.mark.parametrize(("num_new", "is_lone"), [(0, True), (3, True), (9, True), (60, False)])

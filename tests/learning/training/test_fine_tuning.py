@@ -8,22 +8,26 @@ import numpy as np
 import pytest
 import torch
 import yaml
-from few_cases import study_of, train_on_all
+from few_cases import split_study, study_of, train_on_all
 from labelled_folders import CORE, LABELS, ct, save, save_pairs
 from sample_steps import make_data_set
 
 from quorum.cases.settings import OpenQuestionError
+from quorum.cli.evaluate import evaluate
 from quorum.config.experiment import Experiment
 from quorum.core.errors import InputError
 from quorum.core.pseudonyms import Pseudonyms, patient_digest
 from quorum.core.tables import read_table
+from quorum.data.samples.listing import read_listing
 from quorum.data.splits.assignments import Assignments
-from quorum.data.splits.keyed_digests import restored_patients
+from quorum.data.splits.keyed_digests import keyed_digests, restored_patients
+from quorum.data.splits.known_images import StudyImages
 from quorum.folders.masks.channels import inherit_scaling
 from quorum.images.legend import EIGHT_BIT, HU, RELATIVE, Channel
 from quorum.jobs.inputs.runs import RunInputs
 from quorum.learning.training.fine_tuning import load_start
 from quorum.learning.training.model_files import load_model
+from quorum.learning.training.records import load_record
 from quorum.learning.training.task import create_task
 from quorum.learning.training.transfer import check_unseen
 from scripts.train.plan_experiment import plan_experiment
@@ -195,6 +199,53 @@ def test_the_earlier_held_out_patients_give_a_score_unless_the_user_wants_none(f
     assert (study.config.run_folds, study.holds_out_only_earlier) == ((0,), True)
     assert not study_of(data, train_model=tuning(tmp_path), run_folds=[]).holds_out_only_earlier
     assert study_of(first / "data", train_model=tuning(tmp_path)).config.run_folds == ()
+
+
+@pytest.mark.parametrize("keeps_files", [True, False])
+def test_earlier_images_are_known_under_other_names_and_formats(
+    first, tmp_path, monkeypatch, keeps_files
+):
+    monkeypatch.chdir(tmp_path)
+    results = shutil.copytree(first / "results", tmp_path / "results")
+    # As if the model had held out c1.
+    path = results / "split_patients/assignments.json"
+    Assignments.read(path).model_copy(update={"parts": {"c0": "train", "c1": "fold5"}}).save(path)
+    path = next(results.rglob("record.json"))
+    patients = keyed_digests(["c0"], results / "list_samples/names.csv")
+    load_record(path).model_copy(update={"patients": patients}).save(path)
+    if not keeps_files:
+        monkeypatch.setattr(StudyImages, "file_hashes", lambda *_: {})
+    data = tmp_path / "data"
+    for number, name in enumerate(["learned", "held", "new"]):
+        save(data / f"images/{name}.nii", ct(number))
+        save(data / f"masks/{name}.nii", LABELS)
+    shutil.copy(first / "data/quorum.yaml", data)
+
+    study = study_of(data, train_model=tuning(tmp_path))
+    assert (study.config.run_folds, study.holds_out_only_earlier) == ((0,), True)
+    parts = read_table(split_study(study, tmp_path / "tuned"), "splits").set_index("patient_id")
+    assert parts["part"].to_dict() == {"learned": "train", "held": "fold0", "new": "train"}
+    (ancestor,) = Assignments.read(tmp_path / "tuned/split_patients/assignments.json").ancestors
+    listed = read_listing(tmp_path / "tuned/listed.parquet")
+    assert ancestor.known_by_image(listed) == {"learned", "held"}
+
+
+def test_evaluate_knows_the_images_of_the_starting_weights(first, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    results = shutil.copytree(first / "results", tmp_path / "earlier/results")
+    data = shutil.copytree(first / "data", tmp_path / "data")
+    # Other people with the same names, so that the model's list of patients gives no hint.
+    for number in range(2):
+        save(data / f"images/c{number}.nii.gz", ct(10 + number))
+    study = study_of(data, train_model=tuning(results.parent))
+    train_on_all(study, tmp_path / "tuned")
+
+    arguments = {"folder": first / "data", "models": [tmp_path / "tuned"], "threads": 1}
+    with pytest.raises(InputError, match="has learned from all 2"):
+        evaluate(**arguments, out_folder=tmp_path / "out")
+    shutil.rmtree(results)
+    with pytest.raises(InputError, match="--has-new-patients"):
+        evaluate(**arguments, out_folder=tmp_path / "out")
 
 
 def test_what_the_user_sets_is_not_inherited(first):

@@ -3,7 +3,7 @@
 import json
 import re
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Annotated, NamedTuple
 
@@ -20,6 +20,8 @@ from quorum.names.files import plain_name
 from quorum.names.spellings import is_serial_number, person_key
 
 _Part = Annotated[str, StringConstraints(pattern=r"^(test|train|fold\d+)$")]
+# Between a sample's ID, which never has it, and the digest of another file with the same image.
+_OTHER_FILE = "/"
 
 
 class RecordedCase(NamedTuple):
@@ -119,6 +121,34 @@ class Assignments(BaseModel):
             ids_of[patient_id] |= spellings
         return ids_of
 
+    def known_by_image(self, samples: Iterable[ListedSample]) -> set[str]:
+        """Return the samples' patients who have an image of this record, and not only an ID."""
+        digests = {case.image_digest for case in self.cases.values()}
+        return {sample.patient_id for sample in samples if sample.image_digest in digests}
+
+    def reassigned_ids(self, later: Iterable[RecordedCase]) -> set[str]:
+        """Return the IDs whose images all belong to others in later cases, as after renumbering."""
+        owners_by_digest = defaultdict(set)
+        for case in later:
+            owners_by_digest[case.image_digest].add(case.patient_id)
+        owners: dict[tuple[str, str], set[str]] = defaultdict(set)
+        for name, case in self.cases.items():
+            sample_id = name.partition(_OTHER_FILE)[0]
+            owners[case.patient_id, sample_id] |= owners_by_digest[case.image_digest]
+        kept = {patient for (patient, _), now in owners.items() if not now or patient in now}
+        return {patient for patient, _ in owners} - kept
+
+    def with_other_files(self, pairs: Iterable[tuple[ListedSample, str]]) -> Assignments:
+        """Return the record with other files of its images, given as a sample and a digest each."""
+        cases = dict(self.cases)
+        for sample, digest in pairs:
+            case = self.cases.get(sample.sample_id)
+            has_image = (case and case.image_digest) == sample.image_digest
+            if has_image and sample.patient_id in self.parts:
+                name = f"{sample.sample_id}{_OTHER_FILE}{digest}"
+                cases[name] = RecordedCase(case.patient_id if case else sample.patient_id, digest)
+        return self.model_copy(update={"cases": cases})
+
     def parts_of(self, samples: Sequence[ListedSample]) -> dict[str, set[str]]:
         """Return the recorded parts of those of the samples' patients who aren't new."""
         return {
@@ -149,11 +179,7 @@ class Assignments(BaseModel):
         ancestors: Sequence[Assignments],
     ) -> Assignments:
         """Return the record with the samples' patients in these parts, and these ancestors."""
-        cases = {
-            sample.sample_id: RecordedCase(sample.patient_id, sample.image_digest)
-            for sample in samples
-            if sample.image_digest
-        }
+        cases = recorded_cases(samples)
         parts = {**self.parts, **part_of}
         present = {case.image_digest for case in cases.values()}
         for name, case in self.cases.items():
@@ -172,6 +198,15 @@ class Assignments(BaseModel):
             cases=dict(sorted((self.cases | cases).items())),
             ancestors=list(ancestors),
         )
+
+
+def recorded_cases(samples: Iterable[ListedSample]) -> dict[str, RecordedCase]:
+    """Return the samples that are from the user's own files, by their IDs."""
+    return {
+        sample.sample_id: RecordedCase(sample.patient_id, sample.image_digest)
+        for sample in samples
+        if sample.image_digest
+    }
 
 
 def _other_spellings(

@@ -155,11 +155,16 @@ def report_earlier_test_set(
             "add other patients; or, if these are different people who only have the same IDs, "
             "rename them",
         )
+    only_by_id = locked.difference(*(earlier.known_by_image(listed) for earlier in ancestors))
+    if num_kept == len(locked) and not only_by_id:
+        LOG.info("the earlier study's %d test patients stay in the test set", num_kept)
+        return
+    advice = ". If they are different people who only have the same IDs, rename them"
     LOG.warning(
         "warning: %d patients, such as %s, were in the test set of the model that you are "
-        "fine-tuning: %d stay in the test set, and %d are used for training. If they are different "
-        "people who only have the same IDs, rename them",
-        *(len(locked), min(locked), num_kept, len(locked) - num_kept),
+        "fine-tuning: %d stay in the test set, and %d are used for training%s",
+        *(len(locked), min(only_by_id or locked), num_kept, len(locked) - num_kept),
+        advice if only_by_id else "",
     )
 
 

@@ -1,6 +1,7 @@
 """What binds a new split: the parts that other studies gave, and whom earlier models have seen."""
 
 from collections.abc import Collection, Mapping, Sequence
+from pathlib import Path
 
 from quorum.config.cohort import SplitConfig
 from quorum.config.types import expand_path
@@ -10,8 +11,9 @@ from quorum.core.provenance import record_inputs
 from quorum.core.pseudonyms import patient_digest
 from quorum.data.samples.patient_ids import is_among
 from quorum.data.samples.sample import ListedSample
-from quorum.data.splits.assignments import Assignments
+from quorum.data.splits.assignments import Assignments, RecordedCase, recorded_cases
 from quorum.data.splits.split import TEST_PART, TRAINING_PART, fold_name
+from quorum.metrics.bootstrap import MIN_PATIENTS
 
 
 def find_seen_patients(
@@ -19,17 +21,32 @@ def find_seen_patients(
 ) -> set[str]:
     """Return the patients whose `patient_digest`, now or in an earlier study, is in `learned`."""
     patients = {sample.patient_id: sample.original_patient_id for sample in listed}
-    seen_by_id = {name for name, original in patients.items() if is_among(learned, name, original)}
-    seen = seen_by_id | _learned_before(listed, learned, ancestors)
-    if seen:
+    still_named = learned - _reassigned_digests(recorded_cases(listed).values(), ancestors)
+    seen = {name for name, original in patients.items() if is_among(still_named, name, original)}
+    seen |= _learned_before(listed, learned, ancestors)
+    if only_by_id := seen.difference(*(earlier.known_by_image(listed) for earlier in ancestors)):
         LOG.warning(
-            "warning: the model that you are fine-tuning has learned from %d of your patients, "
-            "such as %s, so they are never held out for scoring. If they are different people who "
-            "only have the same IDs, rename them",
-            len(seen),
-            min(seen),
+            "warning: the model that you are fine-tuning has learned from %d patients with the IDs "
+            "of yours, such as %s, so they are never held out for scoring. If they are different "
+            "people who only have the same IDs, rename them",
+            len(only_by_id),
+            min(only_by_id),
         )
+    if seen:
+        LOG.info("%d patients are never held out: the earlier model learned from them", len(seen))
     return seen
+
+
+def reassigned_digests(results: Path) -> set[str]:
+    """Return the `patient_digest` of the earlier study's IDs that now mean other patients.
+
+    A model that learned from such an ID has seen its images, which the split knows by other IDs.
+    """
+    path = results / "split_patients" / "assignments.json"
+    if not path.is_file():
+        return set()
+    record = Assignments.read(path)
+    return _reassigned_digests(record.cases.values(), record.ancestors)
 
 
 def inherited_test_set(
@@ -59,6 +76,14 @@ def inherited_folds(
         for patient_id, parts in earlier.parts_of(listed).items()
         if parts <= held_out and patient_id not in seen
     }
+
+
+def has_few_new_patients(listed: Sequence[ListedSample], known: Collection[str]) -> bool:
+    """Return whether those who aren't `known` are too few for folds, and have none of their own."""
+    if any(sample.published_part not in (None, TEST_PART, TRAINING_PART) for sample in listed):
+        return False
+    scorable = {sample.patient_id for sample in listed if not sample.is_sparse}
+    return len(scorable.difference(known)) < MIN_PATIENTS * SplitConfig().num_folds
 
 
 def with_parts_of_others(
@@ -116,13 +141,22 @@ def read_imported_parts(listed: Sequence[ListedSample], config: SplitConfig) -> 
     return parts
 
 
+def _reassigned_digests(
+    cases: Collection[RecordedCase], ancestors: Sequence[Assignments]
+) -> set[str]:
+    reassigned = ancestors[0].reassigned_ids(cases) if ancestors else set()
+    return {patient_digest(case.patient_id) for case in cases if case.patient_id in reassigned}
+
+
 def _learned_before(
     listed: Sequence[ListedSample], learned: set[str], ancestors: Sequence[Assignments]
 ) -> set[str]:
     """Return the patients whose `patient_digest` in an earlier study is in `learned`."""
-    return {
-        patient_id
-        for earlier in ancestors
-        for patient_id, ids in earlier.earlier_ids(listed).items()
-        if not learned.isdisjoint(map(patient_digest, ids))
-    }
+    seen = set()
+    for earlier in ancestors:
+        # The model lists its patients by the IDs of its own study.
+        reassigned = earlier.reassigned_ids(ancestors[0].cases.values())
+        for patient_id, ids in earlier.earlier_ids(listed).items():
+            if not learned.isdisjoint(map(patient_digest, ids - reassigned)):
+                seen.add(patient_id)
+    return seen

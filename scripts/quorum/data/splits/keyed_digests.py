@@ -46,21 +46,33 @@ def restore_digests(
         names: A further table `names`.
     """
     restored = {digest: digest for digest in stored}
-    keys = {digest.rpartition(":")[0] for digest in stored} - {""}
-    if not keys:
-        return restored
-    folders = [*file.resolve().parents, *results_folders()]
-    tables = [folder / _NAMES for folder in folders] + ([names] if names else [])
-    for table in set(map(Path.resolve, tables)):
-        if os.access(table, os.R_OK) and first_key_id(table.read_text("utf-8")) in keys:
-            pairs = _keyed_by_plain(table).items()
-            restored |= {keyed: plain for plain, keyed in pairs if keyed in restored}
+    for table in _tables_with_key(stored, file, names):
+        pairs = _keyed_by_plain(table).items()
+        restored |= {keyed: plain for plain, keyed in pairs if keyed in restored}
     return restored
+
+
+def studies_with_key(stored: Collection[str], file: Path) -> list[Path]:
+    """Return the results folders whose key made some stored digests; see `restore_digests`."""
+    return [table.parent.parent for table in _tables_with_key(stored, file)]
 
 
 def restored_patients(stored: Collection[str], file: Path) -> set[str]:
     """Return the values of `restore_digests`."""
     return set(restore_digests(stored, file).values())
+
+
+def _tables_with_key(stored: Collection[str], file: Path, names: Path | None = None) -> list[Path]:
+    keys = {digest.rpartition(":")[0] for digest in stored} - {""}
+    if not keys:
+        return []
+    folders = [*file.resolve().parents, *results_folders()]
+    tables = [folder / _NAMES for folder in folders] + ([names] if names else [])
+    return [
+        table
+        for table in sorted(set(map(Path.resolve, tables)))
+        if os.access(table, os.R_OK) and first_key_id(table.read_text("utf-8")) in keys
+    ]
 
 
 def _keyed_by_plain(names: Path) -> dict[str, str]:

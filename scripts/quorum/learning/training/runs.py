@@ -22,6 +22,7 @@ from quorum.core.table_schemas import column_names
 from quorum.core.tables import write_table
 from quorum.data.samples.fields import TARGET
 from quorum.data.samples.shards import SampleSet
+from quorum.data.splits.earlier_parts import reassigned_digests
 from quorum.data.splits.keyed_digests import keyed_digests, restore_digests
 from quorum.data.splits.seen_patients import find_seen
 from quorum.data.splits.split import TEST_PART, fold_name, run_samples
@@ -115,6 +116,9 @@ def prepare_run(
         samples, splits, settings, fold=fold, num_folds=num_folds, seed=seed, select=task.select
     )
     earlier = restore_digests(start.patients, find_start(settings), names) if start.patients else {}
+    if settings.start_from.study and names:
+        reassigned = reassigned_digests(names.parent.parent)
+        earlier = {stored: plain for stored, plain in earlier.items() if plain not in reassigned}
     if start.patients or (start.may_have_seen_patients and not starts_from_same_fold):
         is_held_out = splits["part"].isin([fold_name(fold), TEST_PART])
         held_out = splits.loc[is_held_out, "patient_id"]

@@ -1,22 +1,15 @@
-"""Find the images of another folder that were in a model's training set.
-
-The files are compared as `quorum inspect` compares them. The study's samples are compared too,
-since they remain when its files are moved, edited or deleted.
-"""
+"""Find the images of another folder that a model, or its starting weights, has learned from."""
 
 import contextlib
 import functools
 import os
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping, Sequence, Set
-from concurrent.futures import ThreadPoolExecutor
-from dataclasses import replace
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence, Set
 from pathlib import Path
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple, override
 
 from quorum.cases.case import FolderCase
 from quorum.cases.data_set import StatedDataSet
-from quorum.cases.hashes import case_hash
 from quorum.cases.settings import SETTINGS_FILE
 from quorum.core.errors import Dropped, DropReason, InputError
 from quorum.core.files import sha256_file
@@ -24,18 +17,23 @@ from quorum.core.logs import collecting_warnings, progress
 from quorum.core.pseudonyms import patient_digest
 from quorum.core.tables import read_table
 from quorum.data.datasets.folder import FolderSource
-from quorum.data.samples.description import read_description
-from quorum.data.samples.listing import read_listing
 from quorum.data.samples.patient_ids import is_listed_under_any_id
-from quorum.data.samples.shards import SampleSet, open_shards
-from quorum.data.samples.source import SourceConfig
-from quorum.data.splits.keyed_digests import restored_patients
+from quorum.data.splits.keyed_digests import restore_digests, restored_patients, studies_with_key
+from quorum.data.splits.known_images import (
+    Hashes,
+    NewImages,
+    Recognition,
+    StudyImages,
+    recognise_images,
+    same_content,
+    same_uids,
+)
 from quorum.data.splits.seen_patients import has_foreign_key
 from quorum.data.splits.split import TEST_PART
-from quorum.images.dicom.series_info import VOLUME_MARK
-from quorum.images.duplicates import PerceptualHash, find_duplicates, image_hash
+from quorum.images.duplicates import image_hash
 from quorum.inference.description import ModelDescription
 from quorum.inference.preparation import read_new_image
+from quorum.learning.training.lineage import find_lineage
 from quorum.names.patients import person_in_path
 from quorum.names.spellings import person_key
 from quorum.results.prediction.ensembles import Ensemble
@@ -47,10 +45,6 @@ IF_OTHER_PATIENTS = (
 
 _REASON = "learned in training"
 _SAME_PATIENT = "patient seen in training"
-# No case's name has a space.
-_TRAINING = "the training image "
-
-_Hashes: TypeAlias = dict[str, PerceptualHash | None]
 
 
 class TrainingOverlap(NamedTuple):
@@ -60,8 +54,8 @@ class TrainingOverlap(NamedTuple):
         duplicates: By their names, the cases with a training image's content or DICOM UID, the
             other cases of their patients, and the cases with a training patient's ID.
         warnings: What only may be shared, or couldn't be checked.
-        has_compared_images: Whether the content or the UID of any training image was at hand.
-            Otherwise, a training image under another name would pass.
+        has_compared_images: Whether the content or the UID of training images was at hand, for
+            the model's study and those before it. Otherwise, one under another name would pass.
     """
 
     duplicates: dict[str, DropReason]
@@ -76,7 +70,7 @@ def find_overlap(
     folder: StatedDataSet,
     threads: int,
 ) -> TrainingOverlap:
-    """Compare cases with an ensemble's list of patients, and with the samples of its study.
+    """Compare cases with an ensemble's list of patients, and with the images of its studies.
 
     Args:
         ensemble: The trained runs.
@@ -92,50 +86,25 @@ def find_overlap(
         of_patients = _with_same_patient_id(usable, folder, set(), patients, duplicates=())
         return TrainingOverlap(of_patients, warnings=[], has_compared_images=False)
 
-    shards = sorted(results.glob("make_samples/*.h5"))
-    source = read_description(results / "list_samples" / "description.json").source
-    listing = results / "list_samples" / "samples.parquet"
-    # A colleague's list of DICOM files is as private as the key of the pseudonyms.
-    is_listed = os.access(listing, os.R_OK)
-    training = _training_cases(listing, source, patients) if is_listed else {}
-    known: _Hashes = {}
-    listed_patients = [sample.patient_id for sample in read_listing(listing)] if is_listed else []
-    if shards:
-        with contextlib.closing(open_shards(shards)) as samples:
-            # A cube doesn't look like its scan.
-            known = _sample_hashes(samples, patients) if samples.is_whole else {}
-            listed_patients = list(samples.patient_id)
-    elsewhere = patients - set(map(patient_digest, listed_patients))
-    prepared = _prepared_hashes(usable, folder.root, model) if known else {}
-    duplicates = _with_same_content(prepared, known)
-    has_compared_images = bool(known)
-    compared = "only their resampled copies were" if known else "they weren't"
-
-    known = _file_hashes(training, source, results, threads)
-    new = {name: image.perceptual_hash for name, image in folder.images.items()}
-    duplicates |= _with_same_content(new, known)
-    duplicates |= _with_same_uid(cases, training.values())
-    duplicates = _with_whole_patients(cases, duplicates)
-    ids = {case.patient for case in training.values()}
-    unlisted = elsewhere if is_listed else patients
-    duplicates = _with_same_patient_id(usable, folder, ids, unlisted, duplicates) | duplicates
-    has_uids = not isinstance(source, FolderSource) or any(
-        case.is_series or case.instance_uid for case in training.values()
-    )
-    has_compared_images |= bool(known) or (bool(training) and has_uids)
-
+    studies, unaccounted, has_compared_images = _training_studies(ensemble, results, patients)
+    new = _PreparedImages(usable, folder, model)
+    duplicates: dict[str, DropReason] = {}
     warnings = []
-    if not is_listed:
-        warnings.append(
-            f"{listing} can't be read, so the training images' files, names and DICOM UIDs are "
-            f"unknown, and {compared} compared with the test images"
-        )
-    if num_unread := len(training) - len(known):
-        warnings.append(
-            f"the files of {num_unread} training images can't be found, so {compared} compared "
-            "with the test images, and cropped copies of them may be missed"
-        )
-    names = {person_key(name) for case in training.values() for name in (case.name, case.patient)}
+    for study in studies:
+        recognition = recognise_images(new, study, threads)
+        duplicates |= {
+            name: DropReason(_REASON, _describe_match(new.cases[name], study, min(originals)))
+            for name, originals in recognition.originals.items()
+        }
+        has_compared_images &= recognition.has_compared
+        warnings += _describe_gaps(study, recognition)
+    duplicates = _with_whole_patients(cases, duplicates)
+    training = [case for study in studies for case in study.cases.values()]
+    ids = {case.patient for case in training}
+    unlisted = unaccounted if all(study.is_listed for study in studies) else patients
+    duplicates = _with_same_patient_id(usable, folder, ids, unlisted, duplicates) | duplicates
+
+    names = {person_key(name) for case in training for name in (case.name, case.patient)}
     scored = [case for case in usable if case.name not in duplicates]
     namesakes = [
         case.name for case in scored if names & {person_key(case.name), person_key(case.patient)}
@@ -147,10 +116,10 @@ def find_overlap(
             f"are the same patients, write `names_in_parts: same_patients` into {SETTINGS_FILE} "
             "in the test folder"
         )
-    if elsewhere:
+    if unaccounted:
         warnings.append(
-            f"{ensemble.name} also learned from {len(elsewhere)} patients who aren't among its "
-            "study's samples, so Quorum can only check for their IDs, and not for their images"
+            f"{ensemble.name} also learned from {len(unaccounted)} patients whose study can't be "
+            "found, so Quorum can only check for their IDs, and not for their images"
         )
     return TrainingOverlap(duplicates, warnings, has_compared_images)
 
@@ -167,31 +136,119 @@ def find_training_images(
     usable = [case for case in cases if not case.dropped]
     learned: set[str] = set()
     for ensemble in ensembles:
-        results = ensemble.results_folder
-        if not results or not os.access(results / "list_samples" / "samples.parquet", os.R_OK):
+        if not (results := ensemble.results_folder):
             continue
-        source = read_description(results / "list_samples" / "description.json").source
-        patients = _learned_patients(ensemble)
-        training = _training_cases(results / "list_samples" / "samples.parquet", source, patients)
-        if not isinstance(source, FolderSource):
-            learned.update(_with_same_uid(usable, training.values()))
+        study = StudyImages(results, _learned_patients(ensemble))
+        is_folder = isinstance(study.source, FolderSource)
+        labelled = {
+            case.name: case
+            for case in study.cases.values()
+            if not is_folder or case.masks or case.category or case.legend.findings
+        }
+        learned.update(
+            name for name, _ in same_uids({case.name: case for case in usable}, labelled)
+        )
+        if not is_folder:
             continue
-        labelled = [
-            case
-            for case in training.values()
-            if case.masks or case.category or case.legend.findings
-        ]
-        learned.update(_with_same_uid(usable, labelled))
-        start = _working_folder(labelled, _root_of(source), results)
-        files = {case.name: _image_files(case, start) for case in labelled if not case.is_series}
+        files = {
+            name: _image_files(case, study.working_folder)
+            for name, case in labelled.items()
+            if not case.is_series
+        }
         learned |= _with_same_files(usable, files.values())
         gone = {name for name, paths in files.items() if not all(map(os.path.isfile, paths))}
-        namesakes = [case for case in usable if case.name in gone - learned]
-        if namesakes and (shards := sorted(results.glob("make_samples/*.h5"))):
-            with contextlib.closing(open_shards(shards)) as samples:
-                known = _sample_hashes(samples, patients) if samples.is_whole else {}
-            learned.update(_with_same_content(_prepared_hashes(namesakes, root, model), known))
+        if namesakes := [case for case in usable if case.name in gone - learned]:
+            prepared = _prepared_hashes(namesakes, root, model)
+            learned.update(name for name, _ in same_content(prepared, study.sample_hashes()))
     return learned
+
+
+class _PreparedImages(NewImages):
+    """A folder's cases, whose files the door has hashed, and which a model prepares as samples."""
+
+    def __init__(
+        self, cases: Sequence[FolderCase], folder: StatedDataSet, model: ModelDescription
+    ) -> None:
+        super().__init__({case.name: case for case in cases}, folder.root)
+        self._folder = folder
+        self._model = model
+
+    @functools.cached_property
+    @override
+    def file_hashes(self) -> Hashes:
+        images = self._folder.images
+        return {name: images[name].perceptual_hash for name in images if name in self.cases}
+
+    @override
+    def sample_hashes(self, known: StudyImages) -> Hashes:
+        # A fine-tuning inherits its grid, so one preparation serves for all studies.
+        return self._prepared
+
+    @functools.cached_property
+    def _prepared(self) -> Hashes:
+        return _prepared_hashes(list(self.cases.values()), self._root, self._model)
+
+
+class _TrainingStudies(NamedTuple):
+    """The images that an ensemble has learned from.
+
+    Attributes:
+        studies: Those of its own study, and then of the studies behind its starting weights.
+        unaccounted: The `patient_digest` of its patients who are in none of these.
+        is_whole: False if that may hide private images. Pretrained weights know public ones.
+    """
+
+    studies: list[StudyImages]
+    unaccounted: set[str]
+    is_whole: bool
+
+
+def _training_studies(ensemble: Ensemble, results: Path, patients: Set[str]) -> _TrainingStudies:
+    own = StudyImages(results, patients)
+    elsewhere = set(patients - own.all_patients)
+    file = ensemble.files[0]
+    stored = {digest for run in ensemble.models for digest in run.patients}
+    private = {
+        keyed: plain
+        for keyed, plain in restore_digests(stored, file).items()
+        if plain in elsewhere and ":" in keyed
+    }
+    learned, is_whole = find_lineage(file.parent, ensemble.run.settings.start_from)
+    # Copied weights don't say where they are from, but the keys of their patients do.
+    folders = dict.fromkeys([*learned, *studies_with_key(private, file)])
+    earlier = [
+        StudyImages(folder, learned.get(folder, set()) | elsewhere)
+        for folder in folders
+        if folder != results
+    ]
+    earlier = [study for study in earlier if study.cases or not study.is_listed]
+    unaccounted = elsewhere.difference(*(study.all_patients for study in earlier))
+    is_whole &= unaccounted.isdisjoint(private.values())
+    return _TrainingStudies([own, *earlier], unaccounted, is_whole)
+
+
+def _describe_match(case: FolderCase, study: StudyImages, sample_id: str) -> str:
+    original = {sample_id: study.cases[sample_id]} if sample_id in study.cases else {}
+    if same_uids({case.name: case}, original):
+        return f"it has the same DICOM UID as the training image {sample_id}"
+    return f"it is a duplicate of the training image {sample_id}"
+
+
+def _describe_gaps(study: StudyImages, recognition: Recognition) -> Iterator[str]:
+    """Yield a warning for each part of a study that couldn't be compared."""
+    compared = "they weren't"
+    if recognition.has_compared_samples:
+        compared = "only their resampled copies were"
+    if not study.is_listed:
+        yield (
+            f"{study.listing} can't be read, so the training images' files, names and DICOM UIDs "
+            f"are unknown, and {compared} compared with the test images"
+        )
+    if recognition.num_unread:
+        yield (
+            f"the files of {recognition.num_unread} training images can't be found, so {compared} "
+            "compared with the test images, and cropped copies of them may be missed"
+        )
 
 
 def _learned_patients(ensemble: Ensemble) -> set[str]:
@@ -237,46 +294,6 @@ def _with_same_files(cases: Iterable[FolderCase], training: Iterable[Sequence[Pa
             if sizes in by_sizes and tuple(map(digest, files)) in digests_of(sizes):
                 same.add(case.name)
     return same
-
-
-def _root_of(source: FolderSource) -> Path:
-    return Path(os.path.expandvars(os.path.expanduser(source.root or "")))
-
-
-def _training_cases(
-    listing: Path, source: SourceConfig, patients: Collection[str]
-) -> dict[str, FolderCase]:
-    """Return the cases of the patients with some `patient_digest`, by their samples' IDs."""
-    listed = read_listing(listing)
-    samples = [sample for sample in listed if patient_digest(sample.patient_id) in patients]
-    if isinstance(source, FolderSource):
-        # These have the real names, where the samples have pseudonyms.
-        cases = {sample.sample_id: sample.recipe_as(FolderCase) for sample in samples}
-        # Cubes may share their scan.
-        id_of = {case.name: sample_id for sample_id, case in cases.items()}
-        return {sample_id: cases[sample_id] for sample_id in id_of.values()}
-    return {
-        sample.sample_id: FolderCase(sample.sample_id, sample.patient_id, sample.series_uids)
-        for sample in samples
-    }
-
-
-def _with_same_uid(
-    cases: Sequence[FolderCase], training: Iterable[FolderCase]
-) -> dict[str, DropReason]:
-    known = {
-        _series_of(uid) for case in training for uid in (*case.images, case.instance_uid) if uid
-    }
-    return {
-        case.name: DropReason(_REASON, f"a training image has the same DICOM UID, {uid}")
-        for case in cases
-        for uid in (case.images if case.is_series else [case.instance_uid])
-        if _series_of(uid) in known
-    }
-
-
-def _series_of(uid: str) -> str:
-    return uid.partition(VOLUME_MARK)[0]
 
 
 def _with_same_patient_id(
@@ -330,63 +347,10 @@ def _with_whole_patients(
     }
 
 
-def _file_hashes(
-    training: Mapping[str, FolderCase], source: SourceConfig, results: Path, threads: int
-) -> _Hashes:
-    """Return the hashes of those training images whose files can still be read."""
-    if not isinstance(source, FolderSource):
-        return {}
-    root = _root_of(source)
-    start = _working_folder(training.values(), root, results)
-
-    def read(name: str) -> _Hashes:
-        case = training[name]
-        if not case.is_series:
-            case = replace(case, images=tuple(str(start / path) for path in case.images))
-        try:
-            return {name: case_hash(case, start / root)}
-        except Dropped, InputError, OSError:
-            return {}
-
-    hashes: _Hashes = {}
-    with ThreadPoolExecutor(threads) as pool:
-        for entry in progress(pool.map(read, training), "training images read", len(training)):
-            hashes |= entry
-    return hashes
-
-
-def _working_folder(training: Iterable[FolderCase], root: Path, results: Path) -> Path:
-    """Return where a study's relative paths start: usually above its results, or else here."""
-    for case in training:
-        path = root / case.series_files[0][0] if case.is_series else case.images[0]
-        for parent in results.resolve().parents:
-            if os.path.exists(parent / path):
-                return parent
-    return Path()
-
-
-def _sample_hashes(samples: SampleSet, patients: Collection[str]) -> _Hashes:
-    return {
-        samples.sample_id[index]: image_hash(samples.image(index))
-        for index, patient_id in enumerate(samples.patient_id)
-        if patient_digest(patient_id) in patients
-    }
-
-
-def _prepared_hashes(cases: Sequence[FolderCase], root: Path, model: ModelDescription) -> _Hashes:
+def _prepared_hashes(cases: Sequence[FolderCase], root: Path, model: ModelDescription) -> Hashes:
     hashes = {}
     for case in progress(cases, "compared with the training"):
         # Its prediction meets the same faults and warnings, and reports them.
         with contextlib.suppress(Dropped, InputError, MemoryError), collecting_warnings():
             hashes[case.name] = image_hash(read_new_image(case, root, model).prepared.values)
     return hashes
-
-
-def _with_same_content(new: _Hashes, known: _Hashes) -> dict[str, DropReason]:
-    image_hashes = new | {_TRAINING + name: value for name, value in known.items()}
-    duplicates: dict[str, DropReason] = {}
-    for group in find_duplicates({name: value for name, value in image_hashes.items() if value}):
-        if originals := [name for name in group if name.startswith(_TRAINING)]:
-            reason = DropReason(_REASON, f"it is a duplicate of {originals[0]}")
-            duplicates |= {name: reason for name in group if name not in originals}
-    return duplicates

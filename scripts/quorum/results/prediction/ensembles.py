@@ -15,6 +15,7 @@ from quorum.core.tables import read_columns
 from quorum.images.legend import HU
 from quorum.inference.point_postprocessing import steps_of
 from quorum.learning.tasks.segmentation.calibration import NoduleCalibration, WholeImageCalibration
+from quorum.learning.training.lineage import study_of
 from quorum.learning.training.model_files import TrainedModel, load_model
 from quorum.learning.training.records import record_beside
 from quorum.learning.training.run_spec import RunSpec
@@ -45,8 +46,7 @@ class Ensemble:
     @property
     def results_folder(self) -> Path | None:
         """The results of its study, unless its files were taken out of these."""
-        folder = self.files[0].resolve().parent.parent.parent.parent
-        return folder if (folder / "list_samples" / "description.json").is_file() else None
+        return study_of(self.files[0].resolve().parent)
 
     @property
     def reads_chest_cts(self) -> bool:

@@ -97,6 +97,18 @@ def count_new_patients(root: Path, folder_settings: FolderSettings, known: froze
     return _cached_if_dicom(_count_patients, FolderOutline.of(root, folder_settings), known)
 
 
+def cached_for_folder[ResultT](
+    root: Path, folder_settings: FolderSettings, key: str, compute: Callable[[], ResultT]
+) -> ResultT:
+    """Return `compute()`, which is kept under a key until a file or a setting changes."""
+    state = json.dumps([key, content_digest([root]), folder_settings.model_dump_json()])
+    cache = _COUNTS_FOLDER / sha256_text(state)
+    if not cache.is_file():
+        write_text(cache, json.dumps(compute()))
+    result: ResultT = json.loads(cache.read_text(encoding="utf-8"))
+    return result
+
+
 def has_objects(root: Path, folder_settings: FolderSettings) -> bool:
     """Return whether a folder's labels are instances or boxes. No image is read."""
     return FolderOutline.of(root, folder_settings).has_objects
@@ -129,12 +141,8 @@ def _cached[ResultT](
 
     It is needed whenever Snakemake starts, but has to read all DICOM headers, or all masks.
     """
-    state = compute.__name__ + content_digest([folder.root]) + folder.settings.model_dump_json()
-    cache = _COUNTS_FOLDER / sha256_text(json.dumps([state, *map(sorted, sets)]))
-    if not cache.is_file():
-        write_text(cache, json.dumps(compute(folder, *sets)))
-    result: ResultT = json.loads(cache.read_text(encoding="utf-8"))
-    return result
+    key = json.dumps([compute.__name__, *map(sorted, sets)])
+    return cached_for_folder(folder.root, folder.settings, key, lambda: compute(folder, *sets))
 
 
 def _cached_if_dicom[ResultT](

@@ -4,8 +4,9 @@ The earlier model's stored predictions are scored again, against today's labels.
 label counts for both models alike.
 """
 
+import hashlib
 import statistics
-from collections.abc import Iterator
+from collections.abc import Iterator, Set
 
 import numpy as np
 import pandas as pd
@@ -61,13 +62,28 @@ def shared_cases(
 
 
 def _earlier_names(earlier: Round, present: Round) -> dict[str, str]:
-    """Return the earlier name of each sample whose image is unchanged."""
+    """Return the earlier name of each sample whose image is unchanged, in any file format."""
     name_of = {digest: name for name, digest in earlier.image_digests.items()}
-    return {
+    names = {
         name: name if earlier.image_digests.get(name) == digest else name_of[digest]
         for name, digest in present.image_digests.items()
         if digest in name_of
     }
+    if missing := earlier.image_digests.keys() - names.values():
+        # A mere duplicate won't do: the earlier predictions don't fit a mirrored or cropped one.
+        name_of = {pixels: name for name, pixels in _pixel_digests(earlier, missing)}
+        unknown = _pixel_digests(present, present.image_digests.keys() - names.keys())
+        names |= {name: name_of[pixels] for name, pixels in unknown if pixels in name_of}
+    return names
+
+
+def _pixel_digests(study: Round, names: Set[str]) -> Iterator[tuple[str, str]]:
+    """Yield those of some samples that a round has scored, each with a digest of its image."""
+    scored = {name for run in study.predictions for name in run.sample_id}
+    scored.update(name for table in study.class_scores for name in table["sample_id"])
+    for name in sorted(names & scored):
+        image = study.samples.image(study.samples.index_of[name])
+        yield name, hashlib.sha256(image.astype(np.float32).tobytes()).hexdigest()
 
 
 def _mask_pairs(
