@@ -1,10 +1,11 @@
 """Count the misses and false alarms of the detector of burned-in text, on real images.
 
-    python tests/bench/bench_burned_in_text.py [--fit]
+    python tests/bench/bench_burned_in_text.py [--fit | --volumes FOLDER]
 
 Names are drawn into the images of QUORUM_REAL_DATA. The detector was tuned on one part of these
 images, whose weights `--fit` prints. The figures are of the other part: other patients, names and
-fonts.
+fonts. `--volumes` takes a folder with NIfTI volumes without text in `*/images*`, such as BTCV from
+workflow/benchmark/lay_out.py.
 """
 
 import argparse
@@ -135,7 +136,7 @@ def fit() -> None:
     others = [
         evidence
         for plane in [*clean, *smaller, *windowed, *noise, *(noise > 0.5)]
-        for _, evidence in find_candidates(plane)
+        for _, evidence, *_ in find_candidates(plane)
     ]
     names = []
     for drawn, is_text, _ in islice(with_names(images, part=0), NUM_DRAWN):
@@ -143,7 +144,7 @@ def fit() -> None:
         rows = [
             evidence
             for plane in channels_first(drawn[near])[:, 0]
-            for box, evidence in find_candidates(plane)
+            for box, evidence, *_ in find_candidates(plane)
             if is_text[near][box].sum() > 0.2 * is_text.sum()
         ]
         # The longest and cleanest row stands for its name.
@@ -178,10 +179,46 @@ def measure(part: int) -> None:
         print(table.groupby(column)[["found", "covered"]].mean().round(2).T)
 
 
+def measure_volumes(folder: Path) -> None:
+    """Print which planes get a false bar, and how many names the neighbouring slices lose."""
+    names = []
+    for number, path in enumerate(sorted(folder.glob("*/images*/*.nii.gz"))):
+        volume = read_volume(path)
+        image = shareable(volume[None])
+        planes = [(axis, index) for axis in (1, 2) for index in range(volume.shape[axis])]
+        barred = [plane for plane in planes if image.plane(*plane).bars.any()]
+        barred += [(0, index) for index in np.flatnonzero(image.bars.any(axis=(1, 2)))]
+        names += names_in_volume(volume, np.random.default_rng(number))
+        print(f"{path.name}: {len(barred)} of {sum(volume.shape)} planes", *barred, flush=True)
+    print(f"{len(names)} names, covered:", pd.DataFrame(names).sum().to_dict())
+
+
+def names_in_volume(volume: np.ndarray, random: np.random.Generator) -> Iterator[dict[str, bool]]:
+    """Yield whether a name is covered in a slice alone, on that slice of a volume, and on all."""
+    white = volume.max()
+    for size_px in SIZES_PX[:6]:
+        opacity = letters(random.choice(NAMES[1]), size_px, random.choice(FONTS[1]))
+        corner = random.integers(np.subtract(volume.shape[1:], opacity.shape))
+        index = int(random.integers(len(volume)))
+        on_all = np.array([burn(plane, opacity, white, corner)[0] for plane in volume])
+        on_one = volume.copy()
+        on_one[index], is_text = burn(volume[index], opacity, white, corner)
+        planes = {
+            "alone": shareable(on_one[None, index, None]),
+            "on one slice": shareable(on_one[None]).plane(0, index),
+            "on all slices": shareable(on_all[None]).plane(0, index),
+        }
+        yield {name: plane.bars[0, is_text].mean() > 0.9 for name, plane in planes.items()}
+
+
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--fit", action="store_true", help="fit the weights on the first part")
-    if parser.parse_args().fit:
+    parser.add_argument("--volumes", type=Path, help="count the bars in these volumes instead")
+    options = parser.parse_args()
+    if options.fit:
         fit()
+    elif options.volumes:
+        measure_volumes(options.volumes)
     else:
         measure(part=1)

@@ -248,6 +248,8 @@ def test_a_burned_in_name_is_covered_unless_it_is_to_be_kept(tmp_path, keeps_tex
     images = [voxels(path)[0] for path in (tmp_path / "raw").glob("*/images*/*.nii.gz")]
     assert [image.max() > 200 for image in images] == [keeps_text] * 3
     assert all(image[40:50, 40:50].min() >= 85 for image in images)
+    labels = [voxels(path)[0] for path in (tmp_path / "raw").glob("*/labelsTr/*.nii.gz")]
+    assert {int(label[:30].max()) for label in labels} == {0 if keeps_text else 2}
 
 
 def test_a_study_without_masks_is_refused(tmp_path):

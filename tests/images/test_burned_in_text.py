@@ -5,6 +5,7 @@ import pydicom
 import pytest
 from drawn_text import after_jpeg, burn, letters
 from needs import require
+from scipy import ndimage
 
 from quorum.images.burned_in_text import has_text
 from quorum.images.shareable import shareable
@@ -51,6 +52,37 @@ def test_a_name_on_a_series_of_any_direction_is_covered(normal):
     )
     volume, mask = np.moveaxis([named, is_text], 1, 1 + normal)
     assert shareable(volume[None]).values[0, mask > 0].max() < 120
+
+
+def faint_row(plane: np.ndarray, shift_px: float = 0) -> np.ndarray:
+    """Return a plane with a row of shapes that only just passes for letters."""
+    opacity = ndimage.shift(np.pad(letters("OKAF", 14), 8), (shift_px / 2, shift_px), order=1)
+    return burn(plane, opacity, 170, corner=(20, 20))[0]
+
+
+@pytest.mark.parametrize("normal", [0, 1, 2])
+@pytest.mark.parametrize(
+    ("shifts_px", "is_text"),
+    [({4: 0}, True), (dict.fromkeys(range(9), 0), True), ({k: k / 2 - 2 for k in range(9)}, False)],
+    ids=["on one slice", "on all slices", "drifting like anatomy"],
+)
+def test_the_neighbouring_slices_tell_text_from_anatomy(normal, shifts_px, is_text):
+    planes = tissue(9, 80, 120)
+    for index, shift_px in shifts_px.items():
+        planes[index] = faint_row(planes[index], shift_px)
+    assert has_text(planes[4][None])
+    image = shareable(np.moveaxis(planes, 0, normal)[None])
+    assert image.plane(normal, 4).bars.any() == is_text
+    assert shareable(planes[None]).bars.any() == is_text
+
+
+def test_a_name_on_most_slices_is_covered_where_the_search_misses_it():
+    volume = np.array([burn(plane, letters(NAME, 12), 255)[0] for plane in tissue(5, 60, 100)])
+    volume[2] = ndimage.gaussian_filter(volume[2], 2)
+    assert not has_text(volume[2][None])
+    bars = shareable(volume[None]).bars
+    assert bars[2, bars[1] & bars[3] & bars[0]].all()
+    assert bars[2].any()
 
 
 def test_images_without_text_are_returned_themselves():

@@ -160,7 +160,7 @@ def _whole_images(folder: Path) -> Path:
         legend=Legend(readers=("ann", "bob")),
         fields=[FOREGROUND_LOCATIONS],
     ) as writer:
-        writer.add(sample, native=sample)
+        writer.add(sample, native=sample, text_bars=np.ones(_SHAPE, bool))
     return path
 
 

@@ -27,11 +27,12 @@ from quorum.images.geometry import Range
 from quorum.images.image_files import write_volume
 from quorum.images.shareable import shareable
 from quorum.learning.baselines.nnunet_data import DATASET_NAME, write_channels, write_dataset
-from quorum.learning.baselines.nnunet_inputs import ImageWithGeometry, SampleInputs
+from quorum.learning.baselines.nnunet_inputs import ImageWithGeometry, NnunetCase, SampleInputs
+from quorum.pages.pixels import ShareablePixels
 from quorum.pages.private_names import PrivateNames
 from quorum.pages.shared_folder import sharing_line
 from quorum.results.export.results_folder import ResultsFolder
-from quorum.results.report.sample_pictures import are_lung_nodules
+from quorum.results.report.sample_pictures import shown_volume
 
 
 @step
@@ -54,8 +55,8 @@ def export_samples(
 
     Your own samples are named by their pseudonyms, as in the report. `list_samples/names.csv` in
     the results says who is who, and `external_models` takes masks under either name.
-    Text that is burned into an image is covered by a bar, since it may be a patient's name.
-    Volumes are whole, so keep them private: a face can be rendered from one.
+    Text that is burned into an image is covered by a bar, since it may be a patient's name, and
+    gets the label `ignore`. Keep volumes private, since a face can be rendered from one.
 
     Args:
         out_folder: The folder to write. It can serve as `nnUNet_raw`. Its samples.csv is the table
@@ -155,7 +156,7 @@ class _WholeSamples(SampleInputs):
     """The samples with their padding, so that all cubes have one size, and keep their centre.
 
     Attributes:
-        covered: The samples in which `image` has covered text so far.
+        covered: The samples in which text has been covered so far.
     """
 
     def __init__(self, samples: SampleSet, consensus: Consensus, *, keeps_text: bool) -> None:
@@ -165,17 +166,26 @@ class _WholeSamples(SampleInputs):
 
     @override
     def image(self, index: int) -> ImageWithGeometry:
-        stored = super().image(index)
-        if self._keeps_text or are_lung_nodules(self.samples):
-            return stored
-        image = shareable(stored.image)
-        if image.bars.any():
-            self.covered.add(self.samples.sample_id[index])
-        return ImageWithGeometry(image.values, stored.geometry)
+        return ImageWithGeometry(self._pixels(index).values, self.geometry(index))
+
+    @override
+    def example(self, index: int) -> NnunetCase:
+        pixels = self._pixels(index)
+        volume = ImageWithGeometry(pixels.values, self.geometry(index))
+        # A network can't learn a label from a bar.
+        return NnunetCase(volume, self._masks(index), self.samples.coverage(index) * ~pixels.bars)
 
     @override
     def box(self, index: int) -> list[Range]:
         return [(0, int(side)) for side in self.samples.size_vox[index]]
+
+    def _pixels(self, index: int) -> ShareablePixels:
+        if self._keeps_text:
+            return shareable(self.samples.image(index), may_have_text=False)
+        pixels = shown_volume(self.samples, index)
+        if pixels.bars.any():
+            self.covered.add(self.samples.sample_id[index])
+        return pixels
 
 
 def _write_readers(folder: Path, inputs: SampleInputs, indices: Sequence[int]) -> None:

@@ -66,7 +66,7 @@ class StoredFormat:
         return content, self.checked_version(content.pop(VERSION_KEY, None), path)
 
 
-SHARD_FORMAT = StoredFormat("quorum-shard", 7, first_version=5)
+SHARD_FORMAT = StoredFormat("quorum-shard", 8, first_version=5)
 LATENT_FORMAT = StoredFormat("quorum-latent", 1)
 CONSENSUS_FORMAT = StoredFormat("quorum-consensus", 2)
 ASSIGNMENTS_FORMAT = StoredFormat("quorum-assignments", 1)

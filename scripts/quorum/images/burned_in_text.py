@@ -1,8 +1,9 @@
-"""Find text that is burned into an image's pixels, such as a patient's name, and cover it.
+"""Find text that is burned into an image's pixels, such as a patient's name.
 
 The text isn't read. It is recognised by its form, whatever its value: thin strokes that stand out
 from their surroundings (`_Ink`) form letters, letters of one height and value form a row
 (`_rows_of_letters`), and a row is text if it is as regular and as clear as print (`Evidence`).
+`text_bars` covers such rows, unless the neighbouring slices show that they are anatomy.
 """
 
 from collections.abc import Callable, Iterator
@@ -32,8 +33,6 @@ _RIM_PX = 3
 # Half the range of int16, so that differences fit.
 _NUM_LEVELS = 16_000
 _MIN_CONTRAST_LEVELS = 4
-# A picture that shrinks an image shows no letter that isn't found at twice the picture's size.
-_SEARCHED_OVER_SHOWN = 2
 # Every fifth row and column are enough for an image's percentiles.
 _SAMPLED = np.s_[::5, ::5]
 
@@ -100,64 +99,37 @@ class Candidate(NamedTuple):
     box: Box
     """What to cover if they are."""
     evidence: Evidence
+    letters: BoolArray
+    """The shapes' pixels in `letters_box`, as squares of `scale` pixels."""
+    letters_box: Box
+    scale: int = 1
+
+    def transposed(self) -> Candidate:
+        """Return it with rows and columns exchanged."""
+        return self._replace(
+            box=self.box[::-1], letters=self.letters.T, letters_box=self.letters_box[::-1]
+        )
+
+    def enlarged(self, scale: int) -> Candidate:
+        """Return it in a plane that is so many times as large."""
+        box, letters_box = _enlarge(self.box, scale), _enlarge(self.letters_box, scale)
+        return self._replace(box=box, letters_box=letters_box, scale=self.scale * scale)
 
 
-def find_text(plane: Array) -> Iterator[Box]:
-    """Yield a box around each line of text in a plane (y, x). The boxes may overlap."""
-    return (candidate.box for candidate in find_candidates(plane, _MIN_SCORE))
+def find_text(plane: Array, shrinkage: int = 1) -> Iterator[Candidate]:
+    """Yield each line of text in a plane (y, x), which may first be shrunk. They may overlap."""
+    shrunk = _shrink(plane, shrinkage)
+    return (line.enlarged(shrinkage) for line in find_candidates(shrunk, _MIN_SCORE))
 
 
 def has_text(image: Array) -> bool:
     """Return whether any channel of a 2D image (channel, y, x) has text."""
-    return any(any(find_text(plane)) for plane in _distinct_channels(image))
+    return any(any(find_text(plane)) for plane in distinct_channels(image))
 
 
-def find_bars(image: Array, normal: int = 0, shown_px: int | None = None) -> BoolArray:
-    """Return the voxels (z, y, x) of a bar over each line of text in any of an image's channels.
-
-    Args:
-        image: Whole planes, (channel, z, y, x). A close-up may cut a name too short to be found.
-        normal: The axis across the planes that are searched: 0 for z, 1 for y, or 2 for x.
-        shown_px: The longer side of the picture that the planes become. With it, large planes are
-            searched faster, and not for letters that are too small to read in that picture.
-    """
-    bars = np.zeros(image.shape[1:], bool)
-    for index, channels in enumerate(np.moveaxis(image, 1 + normal, 0)):
-        shrinkage = max(channels.shape[1:]) // (_SEARCHED_OVER_SHOWN * (shown_px or np.inf))
-        scale = int(np.clip(shrinkage, 1, min(channels.shape[1:])))
-        for plane in _distinct_channels(channels):
-            for box in find_text(_shrink(plane, scale)):
-                np.moveaxis(bars, normal, 0)[index, *_enlarge(box, scale)] = True
-    return bars
-
-
-def find_bars_in_volume(image: Array) -> BoolArray:
-    """Return `find_bars` of a whole image (channel, z, y, x), whichever way it was scanned.
-
-    All planes across z are searched. Those across y or x only are if two of five have text, as
-    when a coronal or sagittal series has been reoriented, or if the image is a single such plane.
-    """
-    if 1 in image.shape[1:]:
-        return find_bars(image, image.shape[1:].index(1))
-    bars = find_bars(image)
-    covered = draw_bars(image, bars)
-    for normal in (1, 2) if image.shape[1] > _MIN_HEIGHT_PX else ():
-        planes = np.moveaxis(covered, 1 + normal, 0)
-        tried = np.linspace(0, len(planes), 7, dtype=int)[1:-1]
-        if sum(has_text(planes[index]) for index in tried) >= 2:
-            bars |= find_bars(image, normal)
-    return bars
-
-
-def draw_bars(image: Array, bars: BoolArray) -> Array:
-    """Return an image (channel, z, y, x) with bars (z, y, x); without any, the image itself.
-
-    A bar is black in 8-bit images, and otherwise has each channel's lowest value.
-    """
-    if not bars.any():
-        return image
-    lowest = 0 if image.dtype == np.uint8 else np.nan_to_num(image).min((1, 2, 3), keepdims=True)
-    return np.where(bars, lowest, image)
+def distinct_channels(image: Array) -> Array:
+    """Return a 2D image's channels, or only the first if it is grey but stored in colour."""
+    return image[:1] if (image[1:] == image[0]).all() else image
 
 
 def find_candidates(plane: Array, min_score: float = -np.inf) -> Iterator[Candidate]:
@@ -172,10 +144,10 @@ def find_candidates(plane: Array, min_score: float = -np.inf) -> Iterator[Candid
     grey = (grey - lowest) * (_NUM_LEVELS / (highest - lowest))
     usual_range = max(np.ptp(np.percentile(grey[_SAMPLED], [1, 99])), 1)
     for scale, ink in _inks(grey):
-        for box, evidence in _candidates_in(ink, usual_range, min_score):
-            yield Candidate(_enlarge(box, scale), evidence)
-        for box, evidence in _candidates_in(ink.transposed(), usual_range, min_score):
-            yield Candidate(_enlarge(box[::-1], scale), evidence)
+        for candidate in _candidates_in(ink, usual_range, min_score):
+            yield candidate.enlarged(scale)
+        for candidate in _candidates_in(ink.transposed(), usual_range, min_score):
+            yield candidate.transposed().enlarged(scale)
 
 
 class _Shapes(NamedTuple):
@@ -330,7 +302,7 @@ def _candidates_in(ink: _Ink, usual_range: float, min_score: float) -> Iterator[
             continue
         evidence = _weigh_pixels(ink, letters, at_best)
         if evidence and evidence.score >= min_score:
-            yield Candidate(_whole_line(ink, letters), evidence)
+            yield Candidate(_whole_line(ink, letters), evidence, *_pixels_of(ink, letters))
 
 
 def _rows_of_letters(shapes: _Shapes, min_letters: float) -> Iterator[_Shapes]:
@@ -381,9 +353,7 @@ def _weigh_pixels(ink: _Ink, letters: _Shapes, evidence: Evidence) -> Evidence |
     if bottom - top > _MAX_ROW_HEIGHT * height:
         return None
     left, right = int(letters.left.min()), int(letters.right.max())
-    box = _widen(top, bottom, _RIM_PX), _widen(left, right, _RIM_PX)
-    labels = ink.labels[box]
-    is_letter = (labels[..., None] == letters.label).any(axis=-1)
+    is_letter, box = _pixels_of(ink, letters)
     inked_columns = is_letter[:, is_letter.any(axis=0)]
     if (_count_runs(inked_columns) > 1).mean() < _MIN_TWO_STROKE_SHARE:
         return None
@@ -392,9 +362,17 @@ def _weigh_pixels(ink: _Ink, letters: _Shapes, evidence: Evidence) -> Evidence |
     strokes_per_height = letters.num_runs.sum() / (right - left)
     return evidence._replace(
         alignment=min(float(alignment), _MAX_ALIGNMENT),
-        clutter=np.sqrt(np.count_nonzero(labels) / is_letter.sum() - 1),
+        clutter=np.sqrt(np.count_nonzero(ink.labels[box]) / is_letter.sum() - 1),
         odd_density=abs(np.log(strokes_per_height / _USUAL_STROKES_PER_HEIGHT)),
     )
+
+
+def _pixels_of(ink: _Ink, letters: _Shapes) -> tuple[BoolArray, Box]:
+    """Return which pixels are those of some letters, in a box with a rim around them."""
+    rows = _widen(int(letters.top.min()), int(letters.bottom.max()), _RIM_PX)
+    columns = _widen(int(letters.left.min()), int(letters.right.max()), _RIM_PX)
+    is_letter = (ink.labels[rows, columns, None] == letters.label).any(axis=-1)
+    return is_letter, (rows, columns)
 
 
 def _letter_alignment(letters: _Shapes) -> float:
@@ -447,11 +425,6 @@ def _filter(extreme: Callable[[Array, Array], Array], plane: Array, size: int) -
         plane = extreme(plane[:, step:], plane[:, :-step])
         side += step
     return plane
-
-
-def _distinct_channels(image: Array) -> Array:
-    """Return a 2D image's channels, or only the first if it is grey but stored in colour."""
-    return image[:1] if (image[1:] == image[0]).all() else image
 
 
 def _shrink(plane: Array, scale: int) -> Array:

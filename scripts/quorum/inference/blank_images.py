@@ -58,7 +58,7 @@ def _is_empty_screen(image: CaseImage, model: ModelDescription) -> bool:
     for number, values in enumerate(image.values):
         stands_out |= _stands_out(values, image.coverage, _faint_difference(model, number))
     if len(stands_out) == 1 and stands_out.mean() <= _MAX_TEXT_SHARE:
-        for box in find_text(np.nan_to_num(image.values[:, 0]).max(axis=0)):
+        for box, *_ in find_text(np.nan_to_num(image.values[:, 0]).max(axis=0)):
             stands_out[0, *box] = False
     return int(np.count_nonzero(stands_out)) <= _MAX_HOT_PIXELS
 

@@ -11,14 +11,14 @@ from quorum.agreement.lesion_scores.instances import DISPUTED, IGNORED, Instance
 from quorum.agreement.lesion_scores.scoring import CENTER_COLUMNS, FALSE_POSITIVE, FOUND, MISSED
 from quorum.cases.case import FolderCase
 from quorum.cases.planes import Outline, draw_planes
-from quorum.core.arrays import Array, FloatArray
+from quorum.core.arrays import Array, BoolArray, FloatArray
 from quorum.images.display import choose_display
 from quorum.images.geometry import Geometry
 from quorum.images.legend import Channel, Legend, ObjectKind
 from quorum.images.lesions import MIN_COVERED_SHARE
 from quorum.images.mask import Mask
 from quorum.images.orientation import upright_orientation
-from quorum.images.shareable import shareable
+from quorum.images.shareable import shareable, shareable_plane
 from quorum.inference.postprocessing import describe_confidence
 from quorum.inference.results import CloseUp
 from quorum.metrics.scale import MICROMETRE, length_factor
@@ -55,6 +55,7 @@ class ScoredImage:
         channels: What these are.
         geometry: The grid.
         outlines: From `mask_outlines` or `match_outlines`.
+        read_bars: Returns a box's bars over text, if that was found before any resampling.
     """
 
     title: str
@@ -62,12 +63,13 @@ class ScoredImage:
     channels: tuple[Channel, ...]
     geometry: Geometry
     outlines: Sequence[Outline]
+    read_bars: Callable[[tuple[slice, ...]], BoolArray] | None = None
     _slices: dict[int, ShareablePixels] = field(default_factory=dict, init=False, repr=False)
 
     def draw_whole(self) -> list[Markup]:
         """Return the planes that show most of the masks."""
         box = tuple(slice(0, length) for length in self.geometry.shape)
-        return draw_planes(self._case, shareable(self.read(box)), self.geometry, self.outlines)
+        return draw_planes(self._case, self._shareable(box), self.geometry, self.outlines)
 
     def close_up(self, error: Record, unit: str) -> CloseUp:
         """Return one of the `worst_errors` with its surroundings, given the unit of lengths."""
@@ -111,13 +113,16 @@ class ScoredImage:
 
     def _read_without_text(self, box: tuple[slice, ...], normal: int) -> ShareablePixels:
         """Return a part of one slice. Text is sought in all of it, since the box may cut a name."""
-        whole = [slice(0, length) for length in self.geometry.shape]
-        whole[normal] = box[normal]
         part = [slice(None) if axis == normal else side for axis, side in enumerate(box)]
         index = box[normal].start
         if index not in self._slices:
-            self._slices[index] = shareable(self.read(tuple(whole)))
+            self._slices[index] = shareable_plane(
+                self._shareable, self.geometry.shape, normal, index
+            )
         return self._slices[index].crop(part)
+
+    def _shareable(self, box: tuple[slice, ...]) -> ShareablePixels:
+        return shareable(self.read(box), bars=self.read_bars(box) if self.read_bars else None)
 
     @property
     def _case(self) -> FolderCase:

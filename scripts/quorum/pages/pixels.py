@@ -43,7 +43,11 @@ class ShareablePixels(ABC):
             index: Its position on that axis.
             shown_px: See `find_bars`.
         """
-        return self.crop([*[slice(None)] * normal, slice(index, index + 1)])
+        return self.crop(plane_box(normal, index))
+
+    def facing(self, normal: int) -> ShareablePixels:
+        """Return it with an axis as z, so that a `plane` across that becomes a 2D image."""
+        return _Derived(np.moveaxis(self.values, 1 + normal, 1), np.moveaxis(self.bars, normal, 0))
 
     def crop(self, box: Sequence[slice]) -> ShareablePixels:
         """Return the part of an image in a box (z, y, x)."""
@@ -55,6 +59,11 @@ class ShareablePixels(ABC):
         The function must take no image from elsewhere.
         """
         return _Derived(function(self.values, *(other.values for other in others)))
+
+
+def plane_box(normal: int, index: int) -> tuple[slice, ...]:
+    """Return the box (z, y, x) of the plane at a position on an axis."""
+    return tuple(slice(index, index + 1) if axis == normal else slice(None) for axis in range(3))
 
 
 class _Derived(ShareablePixels):

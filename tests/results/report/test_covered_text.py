@@ -25,7 +25,7 @@ from quorum.cases.planes import Outline, draw_close_ups, draw_planes
 from quorum.cli import main
 from quorum.core.paths import WORKFLOW
 from quorum.data.samples.shards import open_shards
-from quorum.images import burned_in_text
+from quorum.images import text_bars
 from quorum.images.geometry import Geometry
 from quorum.images.legend import Legend, Structure
 from quorum.images.mask import Mask
@@ -91,6 +91,27 @@ def test_the_volume_of_the_viewer_and_a_window_of_it(tmp_path):
     assert shown_slices(samples, 0, view)[0].values.max() < 200
 
 
+def test_a_volume_is_searched_before_it_is_resampled(tmp_path):
+    for number in range(2):
+        hu = np.random.default_rng(number).normal(0, 20, (8, *LESION.shape)).astype(np.int16)
+        hu[:, :, :4] = -1000
+        if number == 0:
+            hu[3] = burn(hu[3], letters("SMITH JOHN", 12), 2000)[0]
+        save(tmp_path / f"data/images/{number}.nii.gz", hu)
+        save(tmp_path / f"data/masks/{number}.nii.gz", np.uint8([LESION] * 8))
+    samples, _ = make_data_set(
+        tmp_path, spacing_mm=(1, 2.5, 2.5), kind="folder", root=tmp_path / "data"
+    )
+    named, plain = samples.index_of["0"], samples.index_of["1"]
+    assert samples.image(named).max() > 500
+    assert not shareable(samples.image(named)).bars.any(), "resampling hides it from the search"
+    assert shown_volume(samples, named).values.max() < 200
+    z, y, x = np.unravel_index(samples.image(named).argmax(), samples.size_vox[named])
+    view = PictureView.around([z, y, x], 40, samples.spacing_zyx_mm)
+    assert all(plane.values.max() < 200 for plane in shown_slices(samples, named, view))
+    assert not samples.text_bars(plain).any()
+
+
 def test_the_pictures_of_compare(tmp_path):
     for number in range(3):
         photo = np.pad(named_photo(number), [(0, 300), (0, 300), (0, 0)], constant_values=70)
@@ -127,7 +148,7 @@ def test_close_ups_share_the_search_of_their_own_slice(monkeypatch):
     nothing = np.zeros_like(LESION)
     lesions = [[LESION, nothing], [nothing, LESION], [nothing, LESION]]
     outlines = [Outline("spot", "spot", Mask.of(np.array(lesion))) for lesion in lesions]
-    search = Mock(wraps=burned_in_text.find_bars)
+    search = Mock(wraps=text_bars.find_bars)
     monkeypatch.setattr("quorum.images.shareable.find_bars", search)
 
     case = FolderCase("a", "a", legend=Legend(structures=(Structure("spot"),)))

@@ -1,7 +1,7 @@
 """One shard's file: its layout, and the checks that it must pass, since it is untrusted."""
 
 import math
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from typing import Any, TypeAlias
@@ -14,7 +14,7 @@ from quorum.core.arrays import Array
 from quorum.core.errors import InputError, reading
 from quorum.core.files import is_file_name
 from quorum.core.formats import SHARD_FORMAT
-from quorum.core.hdf5 import open_hdf5
+from quorum.core.hdf5 import checked_dataset, checked_member, open_hdf5
 from quorum.data.samples.fields import COMMON_FIELDS
 from quorum.data.samples.native_masks import NATIVE_MASKS
 from quorum.migrations.shards import migrate_columns
@@ -23,6 +23,8 @@ MIN_ARRAY_AXES = 4
 """A dataset with one array per sample has at least the axes (sample, z, y, x)."""
 IS_COLUMN = "is_column"
 """The attribute of a dataset that has as many axes, but isn't on the samples' grid."""
+TEXT_BARS = "text_bars"
+"""The group of the samples that were searched for burned-in text before they were resampled."""
 
 ID_COLUMNS = ("sample_id", "patient_id")
 """Exports name their files after these columns."""
@@ -58,7 +60,7 @@ def read_header(path: str) -> ShardHeader:
     leading_axes = {}
     columns = {}
     with _open_file(path) as file, reading_shard(path, ValueError):
-        names = [name for name in file if name != NATIVE_MASKS]
+        names = [name for name in file if name not in (NATIVE_MASKS, TEXT_BARS)]
         names += [field.name for field in COMMON_FIELDS]
         datasets = _checked_datasets(file, path, names)
         for name, dataset in datasets.items():
@@ -84,6 +86,23 @@ def open_datasets(path: str, names: Iterable[str]) -> Datasets:
         InputError: If they are damaged.
     """
     return _checked_datasets(_open_file(path), path, names)
+
+
+def find_text_bars(shard: h5py.File, row: int, size_vox: Sequence[int]) -> h5py.Dataset | None:
+    """Return the unread bars (z, y, x) of a sample of some size; None if it has no such record.
+
+    Raises:
+        ValueError: If they are damaged.
+    """
+    if shard.get(TEXT_BARS, getlink=True) is None:
+        return None
+    group = checked_member(shard, TEXT_BARS, h5py.Group)
+    if group.get(str(row), getlink=True) is None:
+        return None
+    bars = checked_dataset(group, str(row))
+    if bars.shape != tuple(size_vox) or bars.dtype != np.uint8:
+        raise ValueError(f"{bars.name} doesn't fit its sample")
+    return bars
 
 
 def padding_value(dtype: DTypeLike | None) -> float:

@@ -12,7 +12,7 @@ import h5py
 import numpy as np
 from numpy.typing import ArrayLike, DTypeLike, NDArray
 
-from quorum.core.arrays import Array, reader_dtype
+from quorum.core.arrays import Array, BoolArray, reader_dtype
 from quorum.core.data_kinds import DATA_KINDS
 from quorum.core.errors import InputError
 from quorum.core.formats import SHARD_FORMAT
@@ -20,7 +20,7 @@ from quorum.core.provenance import current_provenance
 from quorum.data.samples.fields import COMMON_FIELDS, GRID, TEXT, SampleField, structure_fields
 from quorum.data.samples.native_masks import NATIVE_MASKS, write_native_masks
 from quorum.data.samples.sample import MAX_READERS, Sample, common_kind
-from quorum.data.samples.shard_files import IS_COLUMN, MIN_ARRAY_AXES, padding_value
+from quorum.data.samples.shard_files import IS_COLUMN, MIN_ARRAY_AXES, TEXT_BARS, padding_value
 from quorum.data.samples.shards import LengthUnit
 from quorum.images.geometry import tight_box
 from quorum.images.label_map import LabelMap
@@ -116,12 +116,15 @@ class ShardWriter:
         if error_type is None:
             self._stream.raise_kept_error()
 
-    def add(self, sample: Sample, native: Sample | None = None) -> None:
+    def add(
+        self, sample: Sample, native: Sample | None = None, text_bars: BoolArray | None = None
+    ) -> None:
         """Append a sample as it is.
 
         Args:
             sample: On the shard's grid.
             native: A whole image before it was resampled, if its masks are needed for scoring.
+            text_bars: Where it has burned-in text, (z, y, x), if that was searched for.
 
         Raises:
             InputError: If its labels, size, spacing or number of readers don't fit the shard.
@@ -136,10 +139,16 @@ class ShardWriter:
             arrays["coverage"] = arrays["coverage"] * ~sample.ignored
         for name, array in arrays.items():
             self._append_array(sample, self._fields[name], array)
+        row = str(len(self._columns["sample_id"]))
         if native:
-            row = len(self._columns["sample_id"])
-            group = self._file[NATIVE_MASKS].create_group(str(row))
-            write_native_masks(group, native, self._structures)
+            write_native_masks(self._file[NATIVE_MASKS].create_group(row), native, self._structures)
+        if text_bars is not None:
+            stored_bars = self._file.require_group(TEXT_BARS).create_dataset(
+                row, text_bars.shape, np.uint8, compression="gzip"
+            )
+            # Unwritten chunks take no space, and read as 0.
+            if text_bars.any():
+                stored_bars[()] = text_bars
         values = {
             **self._column_values(sample),
             **self._mask_values(masks, native),

@@ -25,6 +25,7 @@ from quorum.agreement.consensus.readings import ImageReadings
 from quorum.config.types import Consensus
 from quorum.core.arrays import Array, BoolArray, FloatArray, IntArray, ReaderBits, paste
 from quorum.core.errors import InputError, reading
+from quorum.core.formats import VERSION_KEY
 from quorum.core.pseudonyms import key_id
 from quorum.data.samples.consensus_files import ConsensusFiles, StoredTable
 from quorum.data.samples.consensus_maps import single_reader_table, to_consensus_map
@@ -39,6 +40,7 @@ from quorum.data.samples.sample import common_kind
 from quorum.data.samples.shard_files import (
     ID_COLUMNS,
     Datasets,
+    find_text_bars,
     open_datasets,
     padding_value,
     read_header,
@@ -95,6 +97,8 @@ def digest_study(samples: SampleSet, splits: Path, *, as_in_3_1: bool = False) -
     attributes = attributes_in_3_1(samples.attributes) if as_in_3_1 else samples.attributes
     contents = {**attributes, **samples.columns}
     del contents["made_by"]
+    # Version 8 only added the bars over text, which no training sees.
+    contents[VERSION_KEY] = min(contents[VERSION_KEY], 7)
     for name in sorted(contents):
         values = np.asarray(contents[name])
         digest.update(f"{name} {values.shape}".encode())
@@ -344,6 +348,17 @@ class SampleSet:
     def coverage(self, index: int) -> NDArray[np.uint8]:
         """Return where a sample's image has data: (z, y, x), 0 or 1."""
         return self.array("coverage", index)
+
+    def text_bars(self, index: int, box: Sequence[slice] = WHOLE_BOX) -> BoolArray | None:
+        """Return where a box (z, y, x) of a sample had burned-in text before it was resampled.
+
+        It is None if the sample wasn't searched then.
+        """
+        path = self.paths[self._shard_numbers[index]]
+        with reading_shard(path, ValueError):
+            shard = self._datasets(path)["sample_id"].file
+            bars = find_text_bars(shard, int(self._rows[index]), self.size_vox[index].tolist())
+            return None if bars is None else bars[*box] > 0
 
     @property
     def stored_rule(self) -> Consensus:

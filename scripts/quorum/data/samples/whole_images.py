@@ -4,12 +4,15 @@ from collections.abc import Iterator
 from dataclasses import asdict, replace
 from functools import partial
 
+import numpy as np
+
 from quorum.agreement.measures import STORED_MEASURES
 from quorum.agreement.measuring import measure_pair, only_dice, pair_rows
 from quorum.agreement.rules import ScoringRules
 from quorum.agreement.scoring import score_readers
 from quorum.agreement.structure import StructureMasks
 from quorum.agreement.voting import reader_indices
+from quorum.core.arrays import BoolArray
 from quorum.core.tables import Row
 from quorum.data.samples.context import ReadContext
 from quorum.data.samples.description import DataSetDescription
@@ -30,8 +33,9 @@ from quorum.data.samples.shard_writer import ShardWriter
 from quorum.data.samples.shards import MM, PIXEL, LengthUnit
 from quorum.images.geometry import Geometry
 from quorum.images.legend import UNNAMED_STRUCTURE, Legend
-from quorum.images.orientation import find_orientation
-from quorum.images.sample_grid import nominal_geometry
+from quorum.images.orientation import Orientation, find_orientation, slice_axis
+from quorum.images.sample_grid import image_to_grid, keeps_voxels, nominal_geometry
+from quorum.images.text_bars import find_bars_in_volume
 
 
 class WholeImageMaker(SampleMaker):
@@ -50,7 +54,9 @@ class WholeImageMaker(SampleMaker):
 
     def add(self, listed: ListedSample, shard: ShardWriter) -> None:
         """Read an image, resample it, write it, and measure how its readers agree."""
-        native = self._read(listed)
+        as_read = self._read(listed)
+        orientation = find_orientation(as_read.grid, self._legend.planes, self._spacing_mm)
+        native = self._reorient(as_read, orientation)
         nominal = native
         if self._legend.common_size_px:
             nominal = replace(native, geometry=nominal_geometry(native.grid, self._legend))
@@ -58,7 +64,8 @@ class WholeImageMaker(SampleMaker):
         locations = foreground_locations(stored.masks)
         stored = replace(stored, labels={FOREGROUND_LOCATIONS.name: locations, **stored.labels})
 
-        shard.add(stored, native if _needs_native_masks(native, stored) else None)
+        text_bars = self._find_text(as_read, orientation, nominal.grid, stored.grid)
+        shard.add(stored, native if _needs_native_masks(native, stored) else None, text_bars)
         if self._length_unit(native) == PIXEL:
             shard.length_unit = PIXEL
 
@@ -73,9 +80,27 @@ class WholeImageMaker(SampleMaker):
         sample = self._source.read_sample(listed, self._context)
         require_contrast(sample)
         # The list may have pseudonyms that the data set doesn't know.
-        sample = replace(sample, sample_id=listed.sample_id, patient_id=listed.patient_id)
-        orientation = find_orientation(sample.grid, self._legend.planes, self._spacing_mm)
+        return replace(sample, sample_id=listed.sample_id, patient_id=listed.patient_id)
+
+    def _reorient(self, sample: Sample, orientation: Orientation) -> Sample:
         return reorient(sample, orientation, self.fields)
+
+    def _find_text(
+        self, as_read: Sample, orientation: Orientation, native: Geometry, grid: Geometry
+    ) -> BoolArray | None:
+        """Return the bars on a private volume's grid, if that doesn't have the stored slices.
+
+        Any other image is only searched when it is shown or exported, which most never are.
+        """
+        normal = slice_axis(as_read.grid) or 0
+        keeps_slices = keeps_voxels(native, grid) and orientation.order[0] == normal
+        if keeps_slices or 1 in as_read.shape_vox or not self._source.has_private_names:
+            return None
+        bars = orientation.apply(find_bars_in_volume(as_read.image, normal))
+        if not bars.any():
+            return np.zeros(grid.shape, bool)
+        is_touched: BoolArray = image_to_grid(bars[None].astype(np.float32), native, grid)[0] > 0
+        return is_touched
 
     def _resample(self, native: Sample) -> Sample:
         stored = to_grid(native, self._spacing_mm, self.fields)
@@ -141,8 +166,8 @@ class PairMaker(WholeImageMaker):
     Each sample is taken to have the shard's spacing, whatever that of its files is.
     """
 
-    def _read(self, listed: ListedSample) -> Sample:
-        sample = super()._read(listed)
+    def _reorient(self, sample: Sample, orientation: Orientation) -> Sample:
+        sample = super()._reorient(sample, orientation)
         origin_lps_mm = sample.grid.index_to_lps((0, 0, 0))
         direction = sample.grid.direction
         geometry = Geometry.regular(sample.shape_vox, self._spacing_mm, origin_lps_mm, direction)

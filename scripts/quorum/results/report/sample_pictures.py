@@ -11,14 +11,14 @@ import pandas as pd
 from quorum.agreement.voting import reader_indices
 from quorum.cases.planes import Outline
 from quorum.core.arrays import Array, BoolArray, ReaderBits
-from quorum.data.samples.shards import CONSENSUS_VALUES, SampleSet
+from quorum.data.samples.shards import CONSENSUS_VALUES, WHOLE_BOX, SampleSet
 from quorum.images.display import LUNG, Display, best_slices, choose_display
 from quorum.images.instances import majority_instances
 from quorum.images.label_map import LabelMap
 from quorum.images.lesions import find_lesions, largest_missed
 from quorum.images.mask import Mask
 from quorum.images.orientation import plane_name
-from quorum.images.shareable import shareable
+from quorum.images.shareable import shareable, shareable_plane
 from quorum.inference.lesion_errors import match_outlines
 from quorum.pages.pictures import (
     MAX_SIDE_PX,
@@ -122,23 +122,24 @@ def sample_display(samples: SampleSet, image: Array, references: Sequence[Mask])
     return choose_display(image, references, samples.channels, is_slice=1 not in samples.shape_vox)
 
 
-def shown_volume(samples: SampleSet, index: int) -> ShareablePixels:
-    """Return a sample's whole image (channel, z, y, x)."""
-    return shareable(samples.image(index), may_have_text=not are_lung_nodules(samples))
+def shown_volume(
+    samples: SampleSet, index: int, box: Sequence[slice] = WHOLE_BOX
+) -> ShareablePixels:
+    """Return a sample's image (channel, z, y, x), or a box of whole planes."""
+    image, bars = samples.array("image", index, box), samples.text_bars(index, box)
+    return shareable(image, may_have_text=not are_lung_nodules(samples), bars=bars)
 
 
 def shown_slices(samples: SampleSet, index: int, view: PictureView) -> list[ShareablePixels]:
     """Return a view's whole slices of a sample, each (channel, 1, rows, columns)."""
-
-    def read_channels_last(box: tuple[slice, ...]) -> Array:
-        return np.moveaxis(samples.array("image", index, box), 0, -1)
-
-    slices = [np.moveaxis(image, -1, 0)[:, None] for image in view.read_slices(read_channels_last)]
-    # The window may show only a part of a slice, which is then shrunk less.
-    longer_side = max(slices[0].shape)
-    shown_px = MAX_SIDE_PX * max(longer_side, view.side_px) // view.side_px if view.is_2d else None
-    may_have_text = not are_lung_nodules(samples)
-    return [shareable(image, may_have_text=may_have_text).plane(0, 0, shown_px) for image in slices]
+    read = partial(shown_volume, samples, index)
+    shape = samples.size_vox[index].tolist()
+    if view.is_2d:
+        # The window may show only a part of a slice, which is then shrunk less.
+        shown_px = MAX_SIDE_PX * max(*shape[1:], view.side_px) // view.side_px
+        return [shareable_plane(read, shape, 0, view.slices_zyx[0], shown_px)]
+    planes = enumerate(view.slices_zyx)
+    return [shareable_plane(read, shape, axis, position).facing(axis) for axis, position in planes]
 
 
 def are_lung_nodules(samples: SampleSet) -> bool:

@@ -115,10 +115,16 @@ class LesionResults(Section):
         assert run is not None
         weights = grid_weights(samples.geometry(index), samples.prediction_grid(index))
 
+        bars = samples.text_bars(index)
+
+        def resampled(image: Array, box: tuple[slice, ...]) -> Array:
+            return interpolate(image, [w[side] for w, side in zip(weights, box, strict=True)])
+
         def read(box: tuple[slice, ...]) -> Array:
             image = samples.image(index)
-            values = interpolate(image, [w[side] for w, side in zip(weights, box, strict=True)])
-            return values.clip(image.min(), image.max()).astype(image.dtype)
+            return resampled(image, box).clip(image.min(), image.max()).astype(image.dtype)
+
+        read_bars = None if bars is None else lambda box: resampled(bars[None], box)[0] != 0
 
         if kind := self.terms.object_kind:
             matches = instance_scorer(samples, index).match(run.objects(sample_id) or ())
@@ -129,4 +135,6 @@ class LesionResults(Section):
                 prediction=run.label_map(sample_id).mask(number),
             )
         title = self.inputs.picture_title(sample_id)
-        return ScoredImage(title, read, samples.legend.channels, native.geometry, outlines)
+        return ScoredImage(
+            title, read, samples.legend.channels, native.geometry, outlines, read_bars
+        )

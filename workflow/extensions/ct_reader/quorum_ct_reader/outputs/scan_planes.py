@@ -4,6 +4,7 @@ from dataclasses import replace
 
 from quorum.core.arrays import Array
 from quorum.images.geometry import Geometry, GridAxis
+from quorum.images.orientation import slice_axis
 from quorum.images.padding import OUTSIDE_HU
 from quorum.images.resampling import resample_image
 from quorum.images.scans import Scan, read_cube
@@ -24,7 +25,12 @@ def read_plane(scan: Scan, grid: Geometry) -> ShareablePixels:
         shown_hu[shown_coverage == 0] = OUTSIDE_HU
         return shown_hu[None]
 
-    return shareable(image_hu[None]).map(resample)
+    # Only a stored slice can have text. In the other planes, vertebrae may pass for letters.
+    stored = scan.stored_geometry or scan.geometry
+    across_slices = stored.vector(slice_axis(stored) or 0)
+    cosines = [abs(whole.vector(axis) @ across_slices) for axis in range(3)]
+    is_stored = cosines.index(max(cosines)) == grid.shape.index(1)
+    return shareable(image_hu[None], may_have_text=is_stored).map(resample)
 
 
 def _whole_plane(geometry: Geometry, grid: Geometry) -> Geometry:

@@ -1,0 +1,110 @@
+cubes:
+- '@axis_order'
+- '@coverage_rule'
+- '@data_kind'
+- '@image_kernel'
+- '@made_by'
+- '@mask_rule'
+- '@rating_names'
+- '@schema'
+- '@schema_version'
+- '@shape_vox'
+- '@spacing_mm'
+- annotation_ids 1D object
+- center_lps_mm 2D float64
+- consensus_native_mm3 1D float64
+- coverage 4D uint8
+- coverage_box 2D int16
+- data_kind 1D object
+- diameter_mm 1D float64
+- direction 2D float64
+- image 5D int16
+- images_uid 1D object
+- is_truncated 1D bool
+- label_map 4D uint8
+- label_table 3D uint8
+- latent 4D uint8
+- native_spacing_mm 2D float64
+- num_readers 1D uint8
+- origin_lps_mm 2D float64
+- patient_id 1D object
+- ratings 3D float64
+- reader_bits 1D uint8
+- reader_status 2D uint8
+- sample_id 1D object
+- series_uid 1D object
+- sha256 2D uint8
+- size_vox 2D int32
+- volume_native_mm3 2D float64
+legend:
+- background
+- channels.has_air
+- channels.has_bright_spots
+- channels.has_fat
+- channels.magnitude
+- channels.name
+- channels.name_in_file
+- channels.unit
+- common_size_px
+- findings
+- grid_channel
+- has_numbered_channels
+- has_skipped_slices
+- has_spacing
+- identical_channels
+- ignored
+- image_patterns
+- is_stated_organ
+- object_kind
+- planes
+- positive_class
+- readers
+- registers_channels
+- repeats
+- structures.is_invented
+- structures.is_lesion
+- structures.label
+- structures.name
+- structures.values
+whole images:
+- '@axis_order'
+- '@data_kind'
+- '@legend'
+- '@made_by'
+- '@schema'
+- '@schema_version'
+- '@shape_vox'
+- '@spacing_mm'
+- '@structures'
+- coverage 4D uint8
+- coverage_box 2D int16
+- data_kind 1D object
+- direction 2D float64
+- drawn_by 2D uint8
+- image 5D int16
+- is_lost 2D bool
+- is_sparse 1D bool
+- label_map 4D uint8
+- label_table 3D uint8
+- native_masks/*/coverage 3D uint8
+- native_masks/*/label_map 3D uint8
+- native_masks/*/label_table 2D uint8
+- native_masks/*/objects/*/box 3D int32
+- native_masks/*/objects/*/structure 1D int32
+- native_masks/*/objects/*/voxels 1D bool
+- native_masks/*/x_mm 1D float64
+- native_masks/*/y_mm 1D float64
+- native_masks/*/z_mm 1D float64
+- native_masks/*@origin_lps_mm
+- native_masks/*@spacing_mm
+- num_readers 1D uint8
+- origin_lps_mm 2D float64
+- patient_id 1D object
+- places 3D float64
+- reader_bits 1D uint8
+- sample_id 1D object
+- sha256 2D uint8
+- size_vox 2D int32
+- structure_box 3D int32
+- structure_vox 2D int64
+- text_bars/* 3D uint8
