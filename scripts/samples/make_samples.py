@@ -128,7 +128,7 @@ def make_samples(
             structures=maker.structures,
             legend=data_set.legend,
             fields=maker.fields,
-            attributes=data_set.source.shard_attributes(),
+            attributes=data_set.shard_attributes(),
         ) as shard:
             dropped_rows = _fill_shard(shard, maker, listed, data_set.source)
         write_table(maker.sample_rows, out_samples, "samples")

@@ -86,6 +86,8 @@ class StatedDataSet:
     """By the name of their case. New images have none, as each is read only once, to predict it."""
     settings: FolderSettings = field(default_factory=FolderSettings)
     """What the user has stated."""
+    positive_classes: Mapping[str, str | None] = field(default_factory=dict)
+    """For each column of two classes: the disease, if their names show it."""
     is_private: bool = False
     """Whether the names of cases and patients come from DICOM, and so may be a hospital's."""
     models: Mapping[str, frozenset[str]] = field(default_factory=dict)

@@ -28,7 +28,7 @@ from quorum.folders.voxels.survey import mask_values
 from quorum.images.legend import UNNAMED_STRUCTURE, Structure, format_label
 from quorum.images.lesions import is_lesion_by_name
 from quorum.images.orientation import plane_name, slice_axis
-from quorum.names.classes import class_order, find_disease, positive_last
+from quorum.names.classes import class_order, guess_positive_class, positive_last
 from quorum.names.findings import split_findings
 from quorum.pages.formatting import format_count
 
@@ -269,7 +269,8 @@ def _label_facts(description: FolderDescription) -> Iterator[Fact]:
         if num_several := sum(len(names) > 1 for names in classes_of_cases):
             text += f"; each is learned by itself, since {num_several} cases have several"
         yield Fact("classes", text, table.class_origin or table.origin)
-        ordered = positive_last(sorted(classes, key=class_order), description.legend.positive_class)
+        positive = description.legend.positive_class or guess_positive_class(classes)
+        ordered = positive_last(sorted(classes, key=class_order), positive)
         if len(ordered) == 2 and not num_several:
             yield _positive_class_fact(ordered, description.settings)
     for name, origin in table.findings.items():
@@ -285,7 +286,7 @@ def _positive_class_fact(classes: Sequence[str], settings: FolderSettings) -> Fa
     negative, positive = classes
     if settings.positive_class:
         return Fact("positive class", positive, "your settings")
-    basis = "names" if find_disease(negative, positive) else "alphabetical order"
+    basis = "names" if guess_positive_class(classes) else "alphabetical order"
     advice = f"to change it, write `positive_class: {_quoted(negative)}` in {SETTINGS_FILE}"
     return Fact("positive class", positive, f"a guess from the classes' {basis}; {advice}")
 

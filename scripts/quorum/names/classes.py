@@ -32,16 +32,12 @@ def class_order(name: str) -> tuple[int, str]:
 
 
 def positive_last(classes: list[str], positive_class: str | None) -> list[str]:
-    """Return two classes with the positive one last: the named one, or else the disease.
-
-    Other numbers of classes keep their order, as do two whose names show nothing.
+    """Return two classes with the positive one last. Without one, any classes keep their order.
 
     Raises:
         InputError: If `positive_class` isn't one of exactly two classes.
     """
-    if positive_class is None:
-        positive_class = find_disease(*classes) if len(classes) == 2 else None
-    elif len(classes) != 2 or positive_class not in classes:
+    if positive_class is not None and (len(classes) != 2 or positive_class not in classes):
         raise InputError(
             f"the positive class is {positive_class}, but the classes are {', '.join(classes)}",
             "exactly two classes, one of which is the positive class (the one whose detection is "
@@ -50,6 +46,11 @@ def positive_last(classes: list[str], positive_class: str | None) -> list[str]:
             "classes, or remove that line",
         )
     return sorted(classes, key=lambda name: name == positive_class)
+
+
+def guess_positive_class(classes: Collection[str]) -> str | None:
+    """Return the disease among exactly two classes; None for others, or if no name shows it."""
+    return find_disease(*sorted(classes, key=class_order)) if len(classes) == 2 else None
 
 
 def find_disease(first: str, second: str) -> str | None:

@@ -1,19 +1,23 @@
 """The task classification, from training to its tables."""
 
 import dataclasses
+import json
 import shutil
 
 import h5py
 import numpy as np
 import pytest
 import torch
+from labelled_folders import save_labelled
 from model_factory import tiny_task
+from sample_steps import make_single_shard
 from scored_runs import CLASSIFIER, assert_scored_on_held_out_folds, train_classifier, train_runs
 
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.data.samples.shards import open_shards
 from quorum.learning.tasks.classification.calibration import choose_threshold, fit_diameter
+from quorum.learning.tasks.classification.labels import read_labels
 from quorum.learning.training.model_files import load_model
 from quorum.results.prediction.loading import load_predictor, load_predictor_for
 
@@ -139,6 +143,23 @@ def test_the_positive_class_is_the_disease_unless_it_is_named(runs):
     assert samples.columns["target"][:2, 0].tolist() == [1, 0]
     with pytest.raises(InputError, match="the classes are cancer, healthy"):
         select_with_positive_class(samples, "tumour")
+
+
+def test_the_door_decides_the_positive_class_of_each_column_of_a_folder(tmp_path):
+    columns = {"class": ["cancer", "healthy"], "her2": ["HER2+", "HER2-"], "eye": ["left", "right"]}
+    save_labelled(tmp_path / "data", {name: cells * 2 for name, cells in columns.items()})
+    samples = make_single_shard(tmp_path, kind="folder", root=tmp_path / "data")
+    stated = json.loads(samples.attributes["positive_classes"])
+    assert stated == {"class": "cancer", "her2": "HER2+", "eye": None}
+
+    def positives():
+        return [read_labels(samples, name).classes for name in columns]
+
+    assert positives() == [["cancer"], ["HER2+"], ["right"]]
+    samples.attributes["positive_classes"] = json.dumps(stated | {"eye": "left"})
+    assert positives()[-1] == ["left"], "training follows what is stated"
+    del samples.attributes["positive_classes"]
+    assert positives() == [["cancer"], ["HER2+"], ["right"]], "as in a shard of release 3.3"
 
 
 def classify_invented_columns(cohort, folder, label):

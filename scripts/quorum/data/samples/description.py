@@ -6,13 +6,14 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Annotated
 
-from pydantic import BeforeValidator, SerializeAsAny
+from pydantic import BeforeValidator, Field, JsonValue, SerializeAsAny
 
 from quorum.config.types import Shape, Spacing
 from quorum.core.errors import reading
 from quorum.core.files import write_text
 from quorum.core.settings import Settings
 from quorum.data.samples.fields import SampleField
+from quorum.data.samples.sample import POSITIVE_CLASSES
 from quorum.data.samples.source import DATASETS, SourceConfig
 from quorum.images.legend import Legend
 
@@ -41,6 +42,13 @@ class DataSetDescription(Settings):
     """The data set's own fields."""
     role_warnings: tuple[str, ...] = ()
     """The signs that some of the user's files have the wrong role."""
+    positive_classes: dict[str, str | None] = Field(default_factory=dict)
+    """The disease in each column of two classes; None where their order decides."""
+
+    def shard_attributes(self) -> dict[str, JsonValue]:
+        """Return the data set's own attributes of a shard, and its positive classes."""
+        stated = {POSITIVE_CLASSES: json.dumps(self.positive_classes)}
+        return self.source.shard_attributes() | (stated if self.positive_classes else {})
 
 
 def describe_data_set(
@@ -62,6 +70,7 @@ def describe_data_set(
         legend=replace(legend, common_size_px=common_size_px or legend.common_size_px),
         fields=source.sample_fields(),
         role_warnings=source.role_warnings(),
+        positive_classes=dict(source.positive_classes()),
     )
 
 

@@ -30,6 +30,8 @@ if TYPE_CHECKING:
 MAX_READERS = 8
 """Of a data set whose legend names no readers, such as LIDC-IDRI."""
 
+POSITIVE_CLASSES = "positive_classes"
+"""The shards' attribute that has `StatedDataSet.positive_classes` as JSON, if there are any."""
 WHOLE_SCAN = "whole scan: "
 """Among lesions, this begins the reason of a scan that was dropped before any was listed."""
 

@@ -9,8 +9,9 @@ docs/explanations/stored-formats.md explains the format, and how to read it with
 import functools
 import hashlib
 import itertools
+import json
 import os
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal, TypeAlias
@@ -36,7 +37,7 @@ from quorum.data.samples.native_masks import (
     read_native_geometry,
     read_native_masks,
 )
-from quorum.data.samples.sample import common_kind
+from quorum.data.samples.sample import POSITIVE_CLASSES, common_kind
 from quorum.data.samples.shard_files import (
     ID_COLUMNS,
     Datasets,
@@ -51,6 +52,7 @@ from quorum.images.label_map import LabelMap, are_exclusive, label_dtype
 from quorum.images.legend import Channel, Legend
 from quorum.images.sample_grid import as_stored, nominal_geometry
 from quorum.migrations.shards import attributes_in_3_1
+from quorum.names.classes import guess_positive_class
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -99,6 +101,8 @@ def digest_study(samples: SampleSet, splits: Path, *, as_in_3_1: bool = False) -
     del contents["made_by"]
     # Version 8 only added the bars over text, which no training sees.
     contents[VERSION_KEY] = min(contents[VERSION_KEY], 7)
+    # It follows from the columns, and the shards of earlier releases lack it.
+    contents.pop(POSITIVE_CLASSES, None)
     for name in sorted(contents):
         values = np.asarray(contents[name])
         digest.update(f"{name} {values.shape}".encode())
@@ -317,6 +321,16 @@ class SampleSet:
                 "'make_samples={spacing_mm: [1, 1, 1]}'",
             )
         return self.spacing_zyx_mm[0]
+
+    def positive_class(self, column: str, classes: Collection[str]) -> str | None:
+        """Return which of a column's classes is the disease, as the data set states it; or None."""
+        if column == "class" and self.legend.positive_class:
+            return self.legend.positive_class
+        stated: dict[str, str | None] = json.loads(self.attributes.get(POSITIVE_CLASSES, "{}"))
+        if column in stated and len(classes) == 2:
+            return stated[column]
+        # Only a folder states it, since 3.4, and only for the columns that had two classes there.
+        return guess_positive_class(classes)
 
     def rename(self, new_name: Callable[[str], str]) -> None:
         """Call the samples and patients by other names. The files don't change."""

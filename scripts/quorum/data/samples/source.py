@@ -332,6 +332,10 @@ class SourceConfig(Settings):
         unreadable = unreadable_among(walk(root)) if root and is_listed and root.is_dir() else []
         return f"# warning: {printable(unreadable_warning(unreadable))}\n" if unreadable else ""
 
+    def positive_classes(self) -> Mapping[str, str | None]:
+        """Return the disease in each column of two classes; None where their order decides."""
+        return {}
+
     def role_warnings(self) -> tuple[str, ...]:
         """Return the signs that some of the user's files have the wrong role, without paths."""
         return ()

@@ -1,8 +1,10 @@
 """A folder to learn from."""
 
-from collections.abc import Iterator
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 
+from quorum.cases.case import FolderCase
 from quorum.cases.data_set import Issues, StatedDataSet, StatementBasis
 from quorum.cases.settings import SETTINGS_FILE
 from quorum.core.facts import without_example
@@ -16,6 +18,7 @@ from quorum.folders.issues.acquisition import with_acquisition
 from quorum.folders.lesion_scans import describe_cts
 from quorum.folders.summary import channel_offers, label_warnings, to_yaml
 from quorum.images.legend import Channel
+from quorum.names.classes import guess_positive_class
 
 
 @dataclass(frozen=True)
@@ -70,12 +73,26 @@ def _to_learn_from(description: FolderDescription) -> StatedDataSet:
         description.stated(),
         cases=tuple(cases),
         unlabelled=tuple(unlabelled_cases(description.files, query)),
+        positive_classes=_positive_classes(undisputed),
         issues=Issues(description.duplicate_groups, description.left_out, description.sparse_cases),
         explanation=StatementBasis(
             warnings=tuple(map(without_example, _warnings(description))),
             documents={SETTINGS_FILE: to_yaml(description)},
         ),
     )
+
+
+def _positive_classes(cases: Sequence[FolderCase]) -> dict[str, str | None]:
+    classes_of = defaultdict(set)
+    for case in cases:
+        for column, value in case.labels.items():
+            if value and isinstance(value, str):
+                classes_of[column].add(value)
+    return {
+        column: guess_positive_class(classes)
+        for column, classes in classes_of.items()
+        if len(classes) == 2
+    }
 
 
 def _warnings(description: FolderDescription) -> Iterator[str]:

@@ -15,7 +15,7 @@ from quorum.inference.diagnostic_measures import ALL_CLASSES
 from quorum.inference.inferers.classifier import ClassifierInferer
 from quorum.inference.networks import Networks
 from quorum.inference.predictor import Predictor
-from quorum.names.classes import positive_last
+from quorum.names.classes import find_disease, positive_last
 from quorum.names.labels import match_names
 
 _FIX = (
@@ -44,7 +44,8 @@ def with_merged_classes(predictor: Predictor, folder: StatedDataSet) -> Predicto
     negative_class = None
     if len(classes) == 2:
         named = folder.legend.positive_class or ""
-        negative_class, *classes = positive_last(classes, match_names([named], classes).get(named))
+        positive = match_names([named], classes).get(named) or find_disease(*classes)
+        negative_class, *classes = positive_last(classes, positive)
     merged = model.replace(
         classes=classes,
         negative_class=negative_class,

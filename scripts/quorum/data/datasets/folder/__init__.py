@@ -249,6 +249,10 @@ class FolderSource(FolderSettings, CaseSource):
         """Return the folder's description as the text of a quorum.yaml."""
         return self.data_set.explanation.documents[SETTINGS_FILE]
 
+    def positive_classes(self) -> Mapping[str, str | None]:
+        """Return what the door has decided."""
+        return self.data_set.positive_classes
+
     def role_warnings(self) -> tuple[str, ...]:
         """Return the signs that some files have the wrong role, without their examples."""
         return self.data_set.explanation.warnings

@@ -88,8 +88,7 @@ def read_labels(
     if label in columns:
         names = np.array([_class_name(value) for value in samples.columns[label]])
         classes = sorted({str(name) for name in names if name}, key=class_order)
-        if label == "class":
-            positive_class = positive_class or samples.legend.positive_class
+        positive_class = positive_class or samples.positive_class(label, classes)
         return _one_hot(names, positive_last(classes, positive_class), missing="")
     malignancy = samples.columns["ratings"][:, RATINGS.index("malignancy")]
     names = np.array([RULES[label](ratings) for ratings in malignancy])
