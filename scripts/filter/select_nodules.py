@@ -15,13 +15,16 @@ from quorum.core.command_line import run_step
 
 import pandas as pd
 
-from quorum.config.cohort import INSIDE_LOCAL_VOLUME, IS_LOCAL_SERIES, CohortConfig
+from quorum.config.cohort import INSIDE_LOCAL_VOLUME, IS_LOCAL_SERIES, NOT_LEFT_OUT, CohortConfig
+from quorum.config.types import expand_path
 from quorum.core.errors import InputError
 from quorum.core.logs import log_counts
 from quorum.core.provenance import step
 from quorum.core.tables import read_table, write_table
+from quorum.data.datasets.lidc.review import find_left_out_marks, without_marks
 from quorum.data.splits import criteria
 from quorum.data.splits.split import fold_name
+from quorum.spreadsheets.decisions import DECISIONS_FILE, read_decisions
 
 
 @step
@@ -32,6 +35,7 @@ def select_nodules(
     slices: Path,
     files: Path | None = None,
     splits: Path | None = None,
+    annotations: Path | None = None,
     out_nodules: Path,
     out_attrition: Path,
     config: CohortConfig,
@@ -42,7 +46,7 @@ def select_nodules(
     follow: number of annotations, mean diameter, slice thickness, list of patients, held out in
     another study (the patients of its fold 0), available files (for cut-out volumes, those that
     contain the nodule's centre), and finally a seeded random subset of patients, in which a larger
-    subset includes a smaller one.
+    subset includes a smaller one. Then your review leaves out nodules or marks.
 
     Source: Armato et al. 2011, doi 10.1118/1.3528204: four readers per scan.
 
@@ -52,12 +56,13 @@ def select_nodules(
         slices: Table `slices`.
         files: Table `files`, if the images are your own copy.
         splits: The table `splits` that `held_out_in` names.
+        annotations: Table `annotations`, for a `review`.
         out_nodules: Table `nodules` to write, with the cohort.
         out_attrition: Table `attrition` to write, one row per criterion.
         config: The criteria.
 
     Raises:
-        InputError: If no nodule is left, or a listed patient is unknown.
+        InputError: If no nodule is left, or a listed patient or reviewed nodule is unknown.
     """
     if config.held_out_in and not splits:
         raise InputError(
@@ -78,6 +83,9 @@ def select_nodules(
     if files:
         _keep_local(cohort, read_table(files, "files"), read_table(slices, "slices"))
     criteria.keep_random_patients(cohort, config)
+    if config.review:
+        folder = expand_path(config.review, "select_nodules.review")
+        _apply_review(cohort, all_nodules, folder, annotations)
 
     dropped = {f"not {row.criterion}": row.num_dropped for row in cohort.attrition}
     log_counts("nodules", came_in=len(all_nodules), dropped=dropped, went_out=len(cohort.nodules))
@@ -105,6 +113,27 @@ def _keep_local(cohort: criteria.Cohort, files: pd.DataFrame, slices: pd.DataFra
     is_local = cohort.nodules["series_uid"].isin(files["series_uid"])
     cohort.keep(IS_LOCAL_SERIES, is_local, "dropped: series not among the local files")
     cohort.keep(INSIDE_LOCAL_VOLUME, criteria.inside_volumes(cohort.nodules, files, slices))
+
+
+def _apply_review(
+    cohort: criteria.Cohort, all_nodules: pd.DataFrame, folder: Path, annotations: Path | None
+) -> None:
+    """Leave out the nodules and the marks that the user's table of decisions names."""
+    decisions = read_decisions(folder)
+    if not (decisions and annotations):
+        raise InputError(
+            f"the setting select_nodules.review names {folder}, but there are no decisions in it, "
+            "or select_nodules.py was started without --annotations",
+            f"a folder with the table {DECISIONS_FILE}, and the table of annotations",
+            "write that table with the columns case, reader and decision, or remove the setting",
+        )
+    left_out = find_left_out_marks(decisions, all_nodules)
+    num_left_out = cohort.nodules["sample_id"].map(lambda name: len(left_out.get(name, ())))
+    has_marks = num_left_out < cohort.nodules["num_annotations"]
+    num_marks = num_left_out[has_marks].sum()
+    note = f"marks left out of the other nodules: {num_marks}" if num_marks else ""
+    cohort.keep(NOT_LEFT_OUT, has_marks, note)
+    cohort.nodules = without_marks(cohort.nodules, left_out, read_table(annotations, "annotations"))
 
 
 if __name__ == "__main__":

@@ -83,11 +83,15 @@ rule group_annotations:
 rule select_nodules:
     """Keep the nodules that enough readers marked, and count those that each criterion drops."""
     input:
+        DATA.tables_of_decisions,
         nodules=rules.group_annotations.output.nodules,
         series=rules.list_series.output.series,
         slices=rules.list_series.output.slices,
         files=branch(IS_LOCAL, "<results>/find_images/files.csv"),
         splits=DATA.held_out_splits,
+        annotations=branch(
+            bool(CONFIG.select_nodules.review), rules.read_annotations.output.annotations
+        ),
     output:
         nodules="<results>/select_nodules/nodules.csv",
         attrition=report(

@@ -18,6 +18,8 @@ from quorum.core.settings import Settings, unique
 
 LidcPatientId = Annotated[str, StringConstraints(pattern="^LIDC-IDRI-[0-9]{4}$")]
 
+NOT_LEFT_OUT = "not left out in the review"
+"""The criterion in the table `attrition` that `CohortConfig.review` adds."""
 # The criteria in the table `attrition` that a local copy adds to those of `CohortConfig`.
 IS_LOCAL_SERIES = "series among the local files"
 INSIDE_LOCAL_VOLUME = "centre inside a local volume"
@@ -88,6 +90,8 @@ class CohortConfig(Settings):
     """Another study's `splits.csv`: use only its fold 0, which that fold's models haven't seen."""
     seed: NonNegativeInt = 0
     """Seed for sampling patients."""
+    review: str | None = None
+    """A folder whose `decisions.csv` leaves out nodules or readers' marks; empty to keep all."""
 
     @model_validator(mode="after")
     def _require_ordered_bounds(self) -> Self:

@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from image_tables import fill_rows
 
-from quorum.config.cohort import CohortConfig
+from quorum.config.cohort import NOT_LEFT_OUT, CohortConfig
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table, write_table
 from quorum.data.splits.criteria import Cohort, inside_volumes, shuffle_patients
@@ -30,6 +30,7 @@ def run_select_nodules(
         slices=tables["slices"],
         files=files,
         splits=splits,
+        annotations=tables["annotations"],
         out_nodules=selected,
         out_attrition=attrition,
         config=ALL_PATIENTS.replace(**criteria),
@@ -232,3 +233,35 @@ def test_two_runs_write_the_same_bytes(tmp_path):
         run_select_nodules(real_tables(), tmp_path, num_patients=30)
         written.append([(tmp_path / file).read_bytes() for file in files])
     assert written[0] == written[1]
+
+
+def test_a_review_leaves_out_a_nodule_and_a_mark_and_nothing_else(tmp_path):
+    tables = default_tables()
+    before, _ = run_select_nodules(tables, tmp_path)
+    gone, reduced, right, *_ = before["sample_id"]
+    rows = [f"{gone};;Leave out", f"{reduced.upper()};Reader 2;leave out", f"{right};1;right"]
+    (tmp_path / "decisions.csv").write_text("\n".join(["Case;Reader;Decision", *rows]))
+    after, attrition = run_select_nodules(tables, tmp_path, review=str(tmp_path))
+
+    assert adds_up(attrition)
+    assert attrition.iloc[-1][["criterion", "num_dropped"]].tolist() == [NOT_LEFT_OUT, 1]
+    first, _, *others = before.loc[1, "annotation_ids"]
+    assert list(after.loc[0, "annotation_ids"]) == [first, *others]
+    assert (after.loc[0, "sample_id"], len(after.loc[0, "texture_values"])) == (reduced, 3)
+    marks = read_table(tables["annotations"], "annotations").set_index("annotation_id")
+    assert after.loc[0, "diameter_mm"] == pytest.approx(
+        marks.loc[[first, *others], "diameter_mm"].mean()
+    )
+    assert after[1:].to_csv(index=False) == before[2:].to_csv(index=False)
+
+
+@pytest.mark.parametrize(
+    ("row", "message"),
+    [("LIDC-IDRI-0001,,leave out", "names the nodule"), ("{},5,leave out", "names the reader '5'")],
+)
+def test_a_review_of_an_unknown_nodule_or_reader_is_refused(tmp_path, row, message):
+    nodules, _ = run_select_nodules(default_tables(), tmp_path)
+    row = row.format(nodules.loc[0, "sample_id"])
+    (tmp_path / "decisions.csv").write_text(f"case,reader,decision\n{row}\n")
+    with pytest.raises(InputError, match=f"line 2 {message}"):
+        run_select_nodules(default_tables(), tmp_path, review=str(tmp_path))

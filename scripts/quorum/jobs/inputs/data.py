@@ -1,6 +1,7 @@
 """Inputs and params of the rules that make samples."""
 
 import functools
+from pathlib import Path
 
 from snakemake.io import temp
 from snakemake.iocontainers import Wildcards
@@ -78,6 +79,11 @@ class DataInputs:
     def held_out_splits(self, wildcards: Wildcards) -> list[str]:
         """Return the split of another study that `select_nodules.held_out_in` names, if any."""
         return existing_files([self._config.select_nodules.held_out_in])
+
+    def tables_of_decisions(self, wildcards: Wildcards) -> list[Path]:
+        """Return the user's tables in the folder `select_nodules.review`, if that is set."""
+        folder = optional_path(self._config.select_nodules.review, "select_nodules.review")
+        return sorted(Path(folder).glob("decisions.*", case_sensitive=False)) if folder else []
 
     def source_files_digest(self, wildcards: Wildcards) -> str:
         """Return a digest of the contents of the data set's own folders."""
