@@ -34,6 +34,7 @@ from quorum.results.label_checks.applying import (
     assign_cases,
     check_classes,
 )
+from quorum.results.label_checks.known_faults import with_faults
 from quorum.results.label_checks.mask_ranking import judge_masks
 from quorum.results.label_checks.memory import SuspectMemory
 from quorum.results.label_checks.suspicion import Suspicion
@@ -50,6 +51,7 @@ def check_labels(
     splits: Path,
     shards: list[Path],
     features: Path | None = None,
+    faults: Path | None = None,
     listed: Path | None = None,
     review: Path | None = None,
     earlier_study: Path | None = None,
@@ -74,6 +76,7 @@ def check_labels(
         splits: Table `splits`.
         shards: The samples, from make_samples.
         features: For a linear probe, the file of extract_features.
+        faults: For a segmenter, table `mask_faults` of check_masks.
         listed: Table `listed_samples`, by which a renamed image is recognised.
         review: Table `reviewed_labels`.
         earlier_study: The results folder that `start_from.study` names. Its suspects are kept.
@@ -93,6 +96,8 @@ def check_labels(
     try:
         if first_run.settings.task.predicts_masks:
             suspicions, widths = _judge_masks(segmenter, samples, parts)
+            if faults:
+                suspicions = with_faults(suspicions, read_table(faults, "mask_faults"), samples)
         else:
             suspicions, widths = check_classes(runs, samples, features), []
     except DiskError:

@@ -8,7 +8,7 @@ Example:
         --out-disagreements out/disagreements.csv
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from quorum.core.command_line import run_step
@@ -23,7 +23,6 @@ from quorum.data.splits.split import TEST_PART
 from quorum.images.mask import Mask
 from quorum.images.mask_faults import (
     DrawnCase,
-    MaskFault,
     describe_faults,
     find_faults,
     measure_case,
@@ -32,7 +31,12 @@ from quorum.images.mask_faults import (
 
 @step
 def check_masks(
-    *, shards: list[Path], splits: Path | None = None, out_faults: Path, out_disagreements: Path
+    *,
+    shards: list[Path],
+    splits: Path | None = None,
+    review: Path | None = None,
+    out_faults: Path,
+    out_disagreements: Path,
 ) -> None:
     """Find the masks outside the test set that look wrong without any model, before the training.
 
@@ -43,6 +47,7 @@ def check_masks(
     Args:
         shards: The samples, from make_samples.
         splits: Table `splits`, if the study has one.
+        review: Table `reviewed_labels`. The masks that it calls right get no warning.
         out_faults: Table `mask_faults` to write.
         out_disagreements: Table `disagreements` to write; it is empty for whole images.
     """
@@ -67,7 +72,10 @@ def check_masks(
     write_table([fault._asdict() | kind for fault in faults], out_faults, "mask_faults")
     disagreements.sort(key=lambda row: row["dice"])
     write_table([row | kind for row in disagreements], out_disagreements, "disagreements")
-    _warn(faults, samples, len(indices), out_faults)
+    right = _called_right(review) if review else set()
+    phrases = describe_faults(faults, right, names_readers=samples.reader_bits.max(initial=0) > 1)
+    if phrases:
+        _warn(phrases, len(indices), out_faults)
     dropped = {"without masks, or in the test set": len(samples) - len(indices)}
     log_counts("cases", came_in=len(samples), dropped=dropped, went_out=len(indices))
 
@@ -113,18 +121,21 @@ def _disagreement_rows(samples: SampleSet, index: int, cube: DrawnCase) -> Itera
         yield names | found._asdict() | {"reader": reader, "dice": round(found.dice, 6)}
 
 
-def _warn(faults: Sequence[MaskFault], samples: SampleSet, num_cases: int, table: Path) -> None:
-    phrases = describe_faults(faults, names_readers=samples.reader_bits.max() > 1)
-    for name, phrase in list(phrases.items())[:1]:
-        LOG.warning(
-            "warning: masks stand out in %d of %d cases, such as %s: %s; the run goes on, and %s "
-            "lists them",
-            len(phrases),
-            num_cases,
-            name,
-            phrase,
-            table,
-        )
+def _called_right(review: Path) -> set[tuple[str, str]]:
+    rows = read_table(review, "reviewed_labels").query("state == 'right'")
+    return set(zip(rows["case"], rows["reader"].fillna(""), strict=True))
+
+
+def _warn(phrases: Mapping[str, str], num_cases: int, table: Path) -> None:
+    name, phrase = next(iter(phrases.items()))
+    LOG.warning(
+        "warning: the masks of %d of %d cases look wrong, such as %s: %s. The run goes on; see %s",
+        len(phrases),
+        num_cases,
+        name,
+        phrase,
+        table,
+    )
 
 
 if __name__ == "__main__":

@@ -33,6 +33,14 @@ def test_the_kind_is_named(mark, kind, evidence):
     assert [each.dice for each in others] == [1, 1, 1]
 
 
+def test_two_rings_around_one_cavity_are_in_the_same_place():
+    inner, outer = (
+        Mask.of(ball(SHAPE, (20, 20, 20), radius) > ball(SHAPE, (20, 20, 20), radius - 2))
+        for radius in (10, 12)
+    )
+    assert compare_marks([inner, inner, inner, outer], (1, 1, 1))[-1].kind == "larger"
+
+
 def test_three_marks_that_miss_each_other_are_all_in_other_places_and_all_in_view():
     marks = [Mask.of(ball(SHAPE, (center,) * 3, 3) > 0) for center in (5, 20, 35)]
     assert {each.kind for each in compare_marks(marks, (1, 1, 1))} == {"other_place"}

@@ -14,6 +14,7 @@ from pathlib import Path
 import numpy as np
 
 from quorum.cases.reading import read_masks
+from quorum.cases.settings import read_settings
 from quorum.folders.description import describe_folder
 from quorum.images.legend import Legend
 from quorum.images.mask import Mask
@@ -33,9 +34,11 @@ def main() -> None:
 
 def read_cases(folder: Path) -> tuple[list[DrawnCase], Legend]:
     parts = [folder / "training", folder / "held_out"]
+    parts = parts if parts[0].is_dir() else [folder]
+    settings = read_settings(parts[0], None)
     cases = []
-    for part in parts if parts[0].is_dir() else [folder]:
-        description = describe_folder(part, needs_images=None, threads=1)
+    for part in parts:
+        description = describe_folder(part, settings, needs_images=None, threads=1)
         for case in description.cases:
             masks = read_masks(case, part).as_drawn()
             spacing_mm = masks.geometry.spacing_mm

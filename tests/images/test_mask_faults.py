@@ -91,6 +91,12 @@ def test_unless_a_class_explains_them_many_empty_masks_are_healthy_cases(num_emp
     assert len(faults_of(cases)) == num_faults
 
 
+def test_among_few_cases_one_without_any_mask_is_a_fault_but_not_one_without_an_organ():
+    cases = [case(str(k), head=ORGAN, tail=~ORGAN) for k in range(8)]
+    assert list(faults_of([*cases, case("a", head=NOTHING, tail=NOTHING)], LABEL_MAP)) == ["a"]
+    assert not faults_of([*cases, case("a", head=ORGAN, tail=NOTHING)], LABEL_MAP)
+
+
 @pytest.mark.parametrize(
     ("mark", "evidence"),
     [

@@ -26,6 +26,7 @@ from quorum.results.label_checks.suspicion import Suspicion
 from quorum.results.prediction.predict import WholeImageSegmenter
 from scripts.evaluate.check_labels import check_labels
 from scripts.report.write_report import write_report
+from scripts.samples.check_masks import check_masks
 
 pytestmark = pytest.mark.slow
 
@@ -264,6 +265,17 @@ def test_an_untrained_model_names_no_cause_a_broken_one_stops_nothing_and_no_tes
     assert read & set(CASES) == set(CASES) - {IN_TEST_SET}
     assert suspects["cause"].isna().all()
     assert suspects.loc[suspects["stands_out"], "case"].tolist() == [SHIFTED], "it is too dark"
+
+    check_masks(
+        shards=[tmp_path / "shard00.h5"],
+        splits=tmp_path / "split_patients/splits.csv",
+        out_faults=tmp_path / "faults.csv",
+        out_disagreements=tmp_path / "disagreements.csv",
+    )
+    suspects, pages = check_and_report(study, tmp_path, faults=tmp_path / "faults.csv")
+    named = suspects.dropna(subset="cause")[["case", "cause", "reader"]]
+    assert named.to_numpy().tolist() == [[SHIFTED, "far_from_readers", "bob"]], "it needs no model"
+    assert "has a Dice of at most 0.14" in pages
 
     def fail(*_):
         raise InputError("the network's output is NaN", "a probability", "train again")

@@ -122,6 +122,7 @@ rule check_masks:
     input:
         shards=SHARD_FILES,
         splits=branch(CONFIG.uses_folds, "<results>/split_patients/splits.csv"),
+        review=rules.list_samples.output.review,
     output:
         faults="<results>/check_masks/faults.csv",
         disagreements="<results>/check_masks/disagreements.csv",

@@ -8,14 +8,17 @@ import numpy as np
 
 from quorum.agreement.voting import majorities_of_others, rules_for_ties
 from quorum.core.arrays import BoolArray
+from quorum.images.lesions import equivalent_diameter_mm
 from quorum.images.mask import Mask
 
 LOW_DICE = 0.5
 """Below this, a mark has less in common with the others' than it differs from them."""
 
-# ASSUME: two marks are in the same place if half of the smaller is inside the larger, and differ in
-# extent if one has a fifth more volume (choice).
+# ASSUME: two marks are in other places if under half of the smaller is inside the larger, and their
+# centres are a quarter of a diameter apart, unlike those of two rings. They differ in extent if one
+# has a fifth more volume (choice).
 _MIN_CONTAINMENT = 0.5
+_MIN_DISTANCE_IN_DIAMETERS = 0.25
 _MIN_VOLUME_RATIO = 1.2
 # ASSUME: the slices are the difference if the Dice comes half-way to 1 on the shared ones (choice).
 _MIN_SHARE_OF_SLICES = 0.5
@@ -54,10 +57,11 @@ def compare_marks(marks: Sequence[Mask], spacing_mm: Sequence[float]) -> list[Di
     for reader, array in enumerate(arrays):
         majorities = [each[reader] for each in by_rule]
         dice = np.mean([_dice(array, majority) for majority in majorities])
-        all_others = np.delete(arrays, reader, axis=0).any(axis=0)
-        # If the others don't overlap either, they have no majority.
-        reference = majorities[0] if majorities[0].any() else all_others
-        kind, detail = _explain(array, reference, all_others, spacing_mm)
+        others = np.delete(arrays, reader, axis=0)
+        # If the others don't overlap either, they have no majority, and the largest stands for it.
+        has_majority = all(majority.any() for majority in majorities)
+        reference = majorities[0] if has_majority else max(others, key=np.count_nonzero)
+        kind, detail = _explain(array, reference, others.any(axis=0), spacing_mm)
         disagreements.append(Disagreement(float(dice), kind, detail))
     return disagreements
 
@@ -87,8 +91,11 @@ def _explain(
         changes = [f"{verb} {mm:.3g} mm" for verb, mm in lengths_mm.items() if mm]
         return DisagreementKind.OTHER_SLICES, f"{' and '.join(changes)} of slices"
 
-    if ours.containment(theirs) < _MIN_CONTAINMENT:
-        distance_mm = np.linalg.norm((ours.center_vox - theirs.center_vox) * spacing_mm)
+    distance_mm = np.linalg.norm((ours.center_vox - theirs.center_vox) * spacing_mm)
+    is_apart = distance_mm >= _MIN_DISTANCE_IN_DIAMETERS * equivalent_diameter_mm(
+        theirs, spacing_mm
+    )
+    if ours.containment(theirs) < _MIN_CONTAINMENT and is_apart:
         overlap = "" if (mark & all_others).any() else ", and overlaps none of them"
         detail = f"marks a place {distance_mm:.0f} mm from the others{overlap}"
         return DisagreementKind.OTHER_PLACE, detail

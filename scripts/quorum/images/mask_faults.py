@@ -5,7 +5,7 @@ other cases, since what most cases show is anatomy, or the readers' usual disagr
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from enum import StrEnum
 from typing import NamedTuple
 
@@ -21,7 +21,8 @@ _MIN_READERS_DICE = 0.3
 _MAX_FAULTY_SHARE = 0.5
 _MAX_ALWAYS_FAULTY = 2
 # ASSUME: a structure is expected in a class if five cases, and 80 % of them, have it. Unless
-# another class explains the empty masks, so must 95 % of all cases (choice).
+# another class explains the empty masks, so must 95 % of all cases, or all but one without any mask
+# (choice).
 _MIN_PRESENT_CASES = 5
 _MAX_EMPTY_IN_CLASS = 0.2
 _MAX_EMPTY_IN_ALL = 0.05
@@ -33,7 +34,7 @@ class FaultKind(StrEnum):
     """What is wrong with a mask."""
 
     SKIPPED_SLICES = "skipped_slices"
-    EMPTY = "empty"
+    EMPTY_MASK = "empty_mask"
     FAR_FROM_READERS = "far_from_readers"
 
 
@@ -130,11 +131,21 @@ def find_faults(cases: Sequence[CaseFacts]) -> list[MaskFault]:
     return sorted(first.values(), key=lambda fault: position[fault.case])
 
 
-def describe_faults(faults: Sequence[MaskFault], *, names_readers: bool) -> dict[str, str]:
-    """Return a phrase for each case that has faults. It names all readers with the same fault."""
+def describe_faults(
+    faults: Sequence[MaskFault], right: Collection[tuple[str, str]] = (), *, names_readers: bool
+) -> dict[str, str]:
+    """Return a phrase for each case that has faults.
+
+    Args:
+        faults: From `find_faults`.
+        right: The case and the reader of the masks that the user has called right, which are left
+            out. An empty reader stands for all.
+        names_readers: Whether to name all readers who have each fault.
+    """
     readers_by_detail: dict[str, dict[str, list[str]]] = defaultdict(lambda: defaultdict(list))
     for fault in faults:
-        readers_by_detail[fault.case][fault.detail].append(fault.reader)
+        if (fault.case, fault.reader) not in right and (fault.case, "") not in right:
+            readers_by_detail[fault.case][fault.detail].append(fault.reader)
     return {
         case: "; ".join(
             f"{detail} ({', '.join(readers)})" if names_readers else detail
@@ -241,7 +252,10 @@ def _empty_masks(cases: Sequence[CaseFacts]) -> Iterator[MaskFault]:
             by_class[case.category].append(case)
         shares = {name: _empty_share(each, structure) for name, each in by_class.items()}
         has_empty_class = max(shares.values()) > 1 - _MAX_EMPTY_IN_CLASS
-        if not has_empty_class and _empty_share(labelled, structure) > _MAX_EMPTY_IN_ALL:
+        first, *others = (case for case in labelled if structure in case.empty)
+        is_only_blank = not (others or first.present)
+        is_rare = is_only_blank or _empty_share(labelled, structure) <= _MAX_EMPTY_IN_ALL
+        if not (has_empty_class or is_rare):
             continue
         for category, members in by_class.items():
             empty = [case for case in members if structure in case.empty]
@@ -249,13 +263,11 @@ def _empty_masks(cases: Sequence[CaseFacts]) -> Iterator[MaskFault]:
             if num_present < _MIN_PRESENT_CASES or shares[category] > _MAX_EMPTY_IN_CLASS:
                 continue
             whose = f"cases of the class {category}" if category else "cases"
-            detail = (
-                f"{_in_words(structure)} is empty, unlike in {num_present} of the {len(members)} "
-                f"{whose}"
-            )
+            usual = f"unlike in {num_present} of the {len(members)} {whose}"
             for case in empty:
+                detail = f"{_in_words(structure) if case.present else 'the mask'} is empty, {usual}"
                 for reader in case.empty[structure]:
-                    yield MaskFault(case.name, reader, structure, FaultKind.EMPTY, detail)
+                    yield MaskFault(case.name, reader, structure, FaultKind.EMPTY_MASK, detail)
 
 
 def _empty_share(cases: Sequence[CaseFacts], structure: str) -> float:

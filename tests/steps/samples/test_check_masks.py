@@ -4,12 +4,13 @@ import re
 
 import numpy as np
 import pytest
-from labelled_folders import save
+from labelled_folders import made, save
 from sample_steps import make_single_shard, shard_outputs
 from shard_factory import ball, make_shard
 
 from quorum.cli.inspect_folder import inspect_folder
 from quorum.config.evaluation import ReportConfig
+from quorum.core.logs import LOG
 from quorum.core.tables import read_table, write_table
 from quorum.study_config import StudyConfig
 from scripts.report.write_report import write_report
@@ -54,15 +55,29 @@ def test_inspect_names_the_faults_and_shows_them_first(tmp_path, capsys):
     page = (tmp_path / "out/index.html").read_text()
     assert page.index(SKIPPED) < page.index("<b>c0</b>")
 
+    made(tmp_path / "data/quorum_review/decisions.csv").write_text("case,decision\nc1,right\n")
+    inspect_folder(folder=tmp_path / "data", out_folder=tmp_path / "out", threads=1)
+    assert "labels to check: 1, first on the page\n  c2: " in capsys.readouterr().out
+
 
 @pytest.mark.parametrize("spacing_mm", [(1, 1, 1), (4, 2, 2)])
-def test_a_study_finds_them_at_any_resolution_but_not_in_its_test_set(tmp_path, spacing_mm):
+def test_a_study_finds_them_at_any_resolution_but_not_in_its_test_set(
+    tmp_path, spacing_mm, monkeypatch
+):
     save_folder(tmp_path / "data")
     make_single_shard(tmp_path, spacing_mm, kind="folder", root=tmp_path / "data")
     shard = shard_outputs(tmp_path)["out_shard"]
-    faults, marks = run_check_masks(tmp_path, shard, {"c1": "fold0", "c2": "test"})
+    warnings = []
+    monkeypatch.setattr(LOG, "warning", lambda *parts: warnings.append(parts))
+    parts = {"c1": "fold0", "c2": "test"}
+    faults, marks = run_check_masks(tmp_path, shard, parts)
     assert faults[["case", "reader", "detail"]].to_numpy().tolist() == [["c1", "bob", SKIPPED]]
     assert marks.empty
+
+    right = {"case": "c1", "reader": "bob", "state": "right", "knows_mask": True}
+    write_table([right], tmp_path / "review.csv", "reviewed_labels")
+    run_check_masks(tmp_path, shard, parts, review=tmp_path / "review.csv")
+    assert len(warnings) == 1, "only before it was called right"
 
 
 def test_the_report_shows_each_readers_contour_of_the_cubes_outside_the_test_set(tmp_path):

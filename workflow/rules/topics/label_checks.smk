@@ -14,6 +14,7 @@ rule check_labels:
         splits=rules.split_patients.output.splits,
         features=CHECK.of_experiment(RUNS.features),
         shards=SHARD_FILES,
+        faults=branch(CHECK.has_masks, rules.check_masks.output.faults),
         listed=rules.list_samples.output.samples,
         review=rules.list_samples.output.review,
     output:

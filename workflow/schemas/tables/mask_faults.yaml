@@ -5,6 +5,6 @@ columns:
   - case
   - {name: reader, dtype: string, meaning: "whose mask it is"}
   - structure
-  - {name: kind, dtype: string, meaning: "skipped_slices, empty or far_from_readers"}
+  - {name: kind, dtype: string, meaning: "skipped_slices, empty_mask or far_from_readers"}
   - {name: detail, dtype: string, meaning: "the evidence in words"}
   - data_kind

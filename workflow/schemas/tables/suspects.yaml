@@ -5,7 +5,7 @@ columns:
   - {name: rank, dtype: integer, meaning: "from 1. The cases with a cause come first, and then the score decides"}
   - case
   - {name: stands_out, dtype: boolean, meaning: "whether it has a cause, or a score of at least 1, or had in an earlier run with the same labels; false if you have called it right"}
-  - {name: cause, dtype: string, nullable: true, meaning: "swapped, shifted, mirrored, missing, skipped_slices, other_case or other_class; empty if no simple repair explains the difference"}
+  - {name: cause, dtype: string, nullable: true, meaning: "swapped, shifted, mirrored, missing, skipped_slices, empty_mask, far_from_readers, other_case or other_class; empty if no simple repair explains the difference"}
   - {name: detail, dtype: string, nullable: true, meaning: "the evidence in words, such as the size of a shift"}
   - {name: reader, dtype: string, nullable: true, meaning: "whose mask it is, if the study has several readers; several with the same fault are separated by semicolons"}
   - {name: other_case, dtype: string, nullable: true, meaning: "the case to which the mask belongs, if the cause is other_case"}

@@ -31,7 +31,9 @@ class ForInspection:
                 given.location, given.settings, needs_images=None, threads=given.threads
             )
             description, statistics_of, faults = measure_masks(description, given.threads)
-            phrases = describe_faults(faults, names_readers=len(description.readers) > 1)
+            reviewed = description.review.labels
+            right = {(each.case, each.reader) for each in reviewed if each.state == "right"}
+            phrases = describe_faults(faults, right, names_readers=len(description.readers) > 1)
             outliers = find_outliers(description, statistics_of, phrases)
             documents = {
                 **render_pages(description, statistics_of, outliers, self.max_cases),

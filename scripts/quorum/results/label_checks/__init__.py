@@ -11,6 +11,7 @@ These numbers are then judged against those of all other cases:
     mask_ranking.py  the order of the suspects, and their causes
     appearance.py    a structure's place, size and intensity, which need no model
     other_cases.py   masks that belong to another image
+    known_faults.py  what check_masks has found before the training
     widths.py        readers and sites that draw wider than the others
 
 classes.py does all this for a classifier's labels. memory.py adds the earlier suspects, and the

@@ -14,13 +14,15 @@ _MAD_PER_SD = 0.6745
 
 
 class Cause(StrEnum):
-    """The faults that a simple repair reveals."""
+    """The faults that a simple repair reveals, or that need no model (`FaultKind`)."""
 
     SWAPPED = "swapped"
     SHIFTED = "shifted"
     MIRRORED = "mirrored"
     MISSING = "missing"
     SKIPPED_SLICES = "skipped_slices"
+    EMPTY_MASK = "empty_mask"
+    FAR_FROM_READERS = "far_from_readers"
     OTHER_CASE = "other_case"
     OTHER_CLASS = "other_class"
 

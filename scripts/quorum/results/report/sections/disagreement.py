@@ -7,6 +7,7 @@ from markupsafe import Markup
 
 from quorum.agreement.disagreement import LOW_DICE, DisagreementKind
 from quorum.agreement.voting import reader_indices
+from quorum.config.cohort import NOT_LEFT_OUT
 from quorum.pages.formatting import Record, format_count, python_rows
 from quorum.results.report import SECTIONS
 from quorum.results.report.mark_pictures import draw_marks
@@ -39,6 +40,7 @@ class ReadersDisagreement(Section):
     title = "Where the readers disagree most"
     pages = {"readers": 15}
     required_tables = ("disagreements",)
+    optional_tables = ("attrition",)
     is_folded = False
 
     def build(self) -> Content | None:
@@ -49,6 +51,7 @@ class ReadersDisagreement(Section):
         marks = marks.assign(kind=marks["kind"].map(_KINDS))
         low = marks[marks["dice"] < LOW_DICE]
         farthest = marks.drop_duplicates("sample_id").head(_MAX_PICTURES)
+        criteria = self.tables["attrition"]["criterion"] if "attrition" in self.tables else []
         return Content(
             gist=f"{len(low) or 'none'} of {format_count(len(marks), 'mark')} below {LOW_DICE}",
             tables=[self.table("disagreements", self._without_repeated_ids(low), dice=LOW_DICE)],
@@ -59,6 +62,7 @@ class ReadersDisagreement(Section):
                 "num_low_marks": len(low),
                 "num_low_samples": low["sample_id"].nunique(),
                 "low_dice": LOW_DICE,
+                "is_reviewed": NOT_LEFT_OUT in list(criteria),
                 "is_lidc": "nodules" in self.tables,
             },
         )
