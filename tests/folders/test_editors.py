@@ -102,7 +102,7 @@ def test_one_table_states_the_numbers_of_all_label_maps(tmp_path, kind, folder):
 
 
 def test_redbricks_tasks_say_what_each_masks_numbers_mean(tmp_path):
-    save_pairs(tmp_path, map(numbered_in, ORDERS))
+    save_pairs(tmp_path, [*map(numbered_in, ORDERS), ORGAN])
     tasks = [
         {
             "series": [
@@ -112,10 +112,10 @@ def test_redbricks_tasks_say_what_each_masks_numbers_mean(tmp_path):
                 }
             ]
         }
-        for number, order in enumerate(ORDERS)
+        for number, order in enumerate([*ORDERS, ["organ"]])
     ]
     (tmp_path / "tasks.json").write_text(json.dumps(tasks))
-    assert sizes_in(tmp_path) == [NAMED] * 3
+    assert sizes_in(tmp_path) == [NAMED] * 3 + [NAMED | {"lesion": 0}]
     (tmp_path / "masks").rename(tmp_path / "labels")
     with pytest.raises(InputError, match=r"tasks\.json .*names none"):
         describe(tmp_path)

@@ -245,7 +245,7 @@ PICTURES = {
 }
 
 
-@pytest.mark.parametrize("suffix", [".seg.nrrd", ".png"])
+@pytest.mark.parametrize("suffix", [".seg.nrrd", ".png", ".tif"])
 @pytest.mark.parametrize("kind", PICTURES)
 def test_an_own_mask_is_read_back_whatever_the_background_is(tmp_path, kind, suffix):
     mask, lines = PICTURES[kind]

@@ -137,9 +137,9 @@ def write_labels(
 ) -> None:
     """Write a label map (z, y, x) in the format of the path's suffix, with its colours if any.
 
-    NRRD, NIfTI and PNG files keep the names of its `segments`, and those of the structures that it
-    has `covered` completely. NRRD also keeps the segments' `colors` (#rrggbb; by default those of
-    the pages), and may have several layers (z, y, x, layer).
+    NRRD, NIfTI, PNG and TIFF files keep the names of its `segments`, and those of the structures
+    that it has `covered` completely. NRRD also keeps the segments' `colors` (#rrggbb; by default
+    those of the pages), and may have several layers (z, y, x, layer).
     """
     is_raster = path.name.lower().endswith(RASTER_SUFFIXES)
     if is_raster and int(labels.max()) >= FIRST_COLOUR:
@@ -150,7 +150,9 @@ def write_labels(
         labels = labels.astype(np.min_scalar_type(int(labels.max())))
     table = label_table_xml(segments, covered)
     if is_raster:
-        write_raster(path, labels, geometry, table if path.suffix.lower() == ".png" else "")
+        # A TIFF's description must be ASCII.
+        can_name = table.isascii() or path.suffix.lower() == ".png"
+        write_raster(path, labels, geometry, table if can_name else label_table_xml((), covered))
     else:
         is_nrrd = path.name.lower().endswith(NRRD_SUFFIXES)
         fields = slicer_fields(segments, colors, covered, geometry) if is_nrrd else {}

@@ -22,7 +22,7 @@ from quorum.cases.soft_masks import WHITE
 from quorum.core.errors import Dropped, InputError
 from quorum.core.json_files import MALFORMED
 from quorum.images.geometry import Geometry
-from quorum.images.image_files import read_png_note
+from quorum.images.image_files import read_raster_note
 from quorum.images.nifti_forms import RAS_TO_LPS
 from quorum.images.suffixes import NRRD_SUFFIXES
 from quorum.images.volume_files import is_nifti, read_fields, read_nifti_extensions
@@ -59,7 +59,7 @@ class SegmentHeader(NamedTuple):
 
 
 def read_segment_header(path: Path) -> SegmentHeader:
-    """Return what an NRRD, NIfTI or PNG file says about its labels; nothing for other formats.
+    """Return what an NRRD, NIfTI, PNG or TIFF file says about its labels.
 
     Raises:
         BadFile: If it can't be opened.
@@ -71,7 +71,7 @@ def read_segment_header(path: Path) -> SegmentHeader:
         segments = (*_slicer_segments(fields, path),) or _mitk_segments(fields, path)
         header = SegmentHeader(segments, _covered(" ".join(fields.values())), bool(segments))
     else:
-        text = read_nifti_extensions(path) if is_nifti(path) else read_png_note(path)
+        text = read_nifti_extensions(path) if is_nifti(path) else read_raster_note(path)
         covered = _covered(text)
         entries = (
             NamedLabel(quoted or plain, 0, int(key))
@@ -125,7 +125,7 @@ def slicer_fields(
 
 
 def label_table_xml(segments: Sequence[NamedLabel], covered: Sequence[str]) -> str:
-    """Return the same for a NIfTI file's extension, or a PNG's description."""
+    """Return the same for a NIfTI file's extension, or the description of a PNG or TIFF."""
     if not (segments or covered):
         return ""
     note = f"<MD><Name>Tags</Name><Value>{_completeness_tag(covered)}</Value></MD>"

@@ -97,8 +97,8 @@ class MaskWriter:
     def write_masks(self, folder: Path, masks: Iterable[NewMask], method: str) -> None:
         """Write one file or, for structures without labels in a label map, a file each.
 
-        DICOM, NRRD, NIfTI and PNG keep the structures' names. `method` says in a few words how the
-        masks were made.
+        Most formats keep the structures' names. `method` says in a few words how the masks were
+        made.
         """
         if self._format in _DICOM_FORMATS:
             self._write_dicom(self._path(folder, ".dcm"), masks, method)

@@ -115,8 +115,10 @@ def exif_orientation(path: Path) -> int | None:
         return image.getexif().get(_ORIENTATION)
 
 
-def read_png_note(path: Path) -> str:
-    """Return the note that `write_raster` left in a PNG, if any; raises BadFile."""
+def read_raster_note(path: Path) -> str:
+    """Return the note that `write_raster` left in a PNG or TIFF, if any; raises BadFile."""
+    if path.name.lower().endswith(TIFF_SUFFIXES):
+        return tiff_files.read_description(path)
     if path.suffix.lower() != ".png":
         return ""
     with unreadable(), _within_pillows_limit(), Image.open(path, formats=_RASTER_FORMATS) as image:

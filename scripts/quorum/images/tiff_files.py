@@ -76,6 +76,12 @@ def has_jpeg(path: Path) -> bool:
         return file.pages.first.compression == tifffile.COMPRESSION.JPEG
 
 
+def read_description(path: Path) -> str:
+    """Return the description of a TIFF file's first page; raises BadFile."""
+    with unreadable(), tifffile.TiffFile(path) as file:
+        return file.pages.first.description
+
+
 def page_numbers(path: Path) -> list[int]:
     """Return the pages that form a file's image, without a pyramid's other levels or previews."""
     with unreadable(), tifffile.TiffFile(path) as file:

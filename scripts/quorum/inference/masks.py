@@ -24,7 +24,7 @@ from quorum.core.files import safe_file_name
 from quorum.core.tables import Row
 from quorum.core.yaml_files import Block
 from quorum.images.geometry import Geometry
-from quorum.images.image_files import read_png_note, write_raster_image
+from quorum.images.image_files import read_raster_note, write_raster_image
 from quorum.images.instances import PredictedObject
 from quorum.images.label_map import LabelMap
 from quorum.images.legend import Legend, Structure
@@ -578,4 +578,4 @@ def _add_palette(path: Path, labels: Sequence[int], geometry: Geometry) -> None:
     with Image.open(path) as stored:
         png = stored.copy()
     png.putpalette(palette.tobytes())
-    write_raster_image(path, png, geometry, read_png_note(path))
+    write_raster_image(path, png, geometry, read_raster_note(path))

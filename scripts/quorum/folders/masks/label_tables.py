@@ -32,6 +32,8 @@ _TABLE = re.compile(
 )
 # What a table's name may add to that of its mask.
 _TABLE_WORDS = re.compile(r"(?:[._ -](?:color_?table(?:_\d+)?|labels?|descriptions?))?$", re.I)
+_NO_VOXELS = -2
+"""The label of a structure that a mask lacks."""
 _REDBRICK = re.compile(r'"segmentMap"\s*:|"taskId"\s*:')
 _PLACEHOLDER = re.compile(r"label \d+|\(none\)|", re.IGNORECASE)
 
@@ -148,7 +150,12 @@ def _redbrick_tables(query: FolderQuery, masks: Sequence[str]) -> dict[str, Labe
                     labels_of[matches[0]].append(label)
             if listed and not labels_of:
                 raise ValueError("it names none of the folder's masks")
-        tables |= {mask: LabelTable(path, tuple(labels)) for mask, labels in labels_of.items()}
+        # Like other annotation tools, it leaves out the categories that a task doesn't show.
+        categories = dict.fromkeys(label.name for _, label in listed if not query.settings.missing)
+        for mask, labels in labels_of.items():
+            lacking = (name for name in categories if all(name != each.name for each in labels))
+            empty = [NamedLabel(name, 0, _NO_VOXELS) for name in lacking]
+            tables[mask] = LabelTable(path, (*labels, *empty))
     return tables
 
 
