@@ -281,6 +281,25 @@ def test_a_class_can_be_decided_on(tmp_path):
     assert project.states() == {("c0", "outdated")}
 
 
+def test_the_scans_of_cubes_are_corrected_under_their_joined_structure(tmp_path):
+    root, folder = tmp_path / "data", tmp_path / "results/list_samples"
+    for number in range(2):
+        save(root / f"images/c{number}.nii.gz", ct(number))
+        for name, mask in {"lesion_1": ORGAN, "lesion_2": LESION}.items():
+            save(root / f"masks/c{number}/{name}.nii.gz", mask)
+    (root / "quorum.yaml").write_text(
+        "images: images/{case}.nii.gz\nmasks: masks/{case}/{structure}.nii.gz\ninstances: false\n"
+    )
+    source = {"kind": "folder", "root": str(root), "cubes": {}}
+    list_data_set(folder, (1, 1, 1), **source)
+    (folder / "listed.parquet").rename(folder / "samples.parquet")
+    export_suspects(results=folder.parent, cases=["c0", "c1_lesion2"])
+    edit_mask(root / "quorum_review/c0.seg.nrrd", lambda labels: labels * ORGAN)
+    decide(root / "quorum_review", "c1", "leave out")
+    list_data_set(folder, (1, 1, 1), **source)
+    assert [each.sample_id for each in read_listing(folder / "listed.parquet")] == ["c0_lesion1"]
+
+
 def test_the_table_stays_as_its_owner_saved_it(tmp_path):
     project = Project(tmp_path, label_maps)
     project.review.mkdir()

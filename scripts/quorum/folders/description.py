@@ -46,6 +46,7 @@ def describe_folder(
     skipped_folders: Sequence[Path] = (),
     model_channels: Sequence[str] = (),
     model_volumes: Sequence[str] = (),
+    uses_review: bool = True,
     threads: int = 2,
 ) -> FolderDescription:
     """Read all files of a folder, and return what they mean.
@@ -60,6 +61,7 @@ def describe_folder(
         model_channels: Those of a model that is to be scored on it. They choose among DICOM series,
             unless the settings name channels.
         model_volumes: For each of these, the volume of a series that it was learned from.
+        uses_review: Whether the user's corrections and decisions are applied.
         threads: Number of cases to read at a time.
 
     Raises:
@@ -75,6 +77,7 @@ def describe_folder(
         tuple(skipped_folders),
         () if settings.channels else tuple(model_channels),
         () if settings.channels else tuple(model_volumes),
+        uses_review=uses_review,
     )
     unreadable = query.unreadable
     try:
@@ -114,7 +117,8 @@ def _describe(query: FolderQuery, images: ImageSurveyor, threads: int) -> Folder
         annotations.refuse_foreign_format(query)
     seeks_skipped_slices = not query.settings.empty_slices
     draft.decide(threads, seeks_skipped_slices=seeks_skipped_slices)
-    draft.apply_review()
+    if query.uses_review:
+        draft.apply_review()
     # No line can be offered for this, so it mustn't stop the trials of other questions' answers.
     require_all_axes({case.name: draft.surveys[case.name] for case in draft.cases})
     draft.decide_lesions()

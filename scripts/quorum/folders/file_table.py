@@ -68,6 +68,8 @@ class FolderQuery:
     """Whether masks are left unused, and every volume is a case unless one is named."""
     splits_loops: bool = False
     """Whether each frame of a loop is a case, as for a model that segments 2D images."""
+    uses_review: bool = True
+    """Whether the user's corrections and decisions are applied."""
     read_index: Callable[[Path], FileIndex] = field(
         default_factory=lambda: functools.cache(read_index), compare=False, repr=False
     )

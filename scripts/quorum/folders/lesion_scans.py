@@ -1,9 +1,11 @@
 """Describe a folder of CTs whose lesions are cut out as cubes."""
 
+import functools
 from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
 
+from quorum.cases.review_folder import review_folder
 from quorum.cases.settings import (
     SETTINGS_FILE,
     FolderSettings,
@@ -34,10 +36,23 @@ def describe_cts(
     Raises:
         InputError: If its files leave something open, or aren't CT volumes with masks.
     """
+    originals = _describe_originals(root, settings, structure, threads)
+    decided = originals.settings
+    if not (decided.review or review_folder(root, decided).is_dir()):
+        return originals
+    # The corrections have the names of the joined structures, which weren't known before.
+    reviewed = describe_folder(root, decided, threads=threads)
+    return replace(reviewed, origins=originals.origins)
+
+
+def _describe_originals(
+    root: Path, settings: FolderSettings, structure: str | None, threads: int
+) -> FolderDescription:
+    describe = functools.partial(describe_folder, root, uses_review=False, threads=threads)
 
     def describe_joined(rules: Mapping[str, str | None]) -> FolderDescription:
         joined = settings.overridden_by(FolderSettings(structures=dict(rules)))
-        description = describe_folder(root, joined, threads=threads)
+        description = describe(joined)
         origin = "a guess that the masks number the lesions; to correct it, list `structures`"
         return replace(description, origins={**description.origins, "structures": origin})
 
@@ -48,7 +63,7 @@ def describe_cts(
         settings = settings.replace(instances=declared.has_instances)
     are_declared = given.instances or given.structures or declared.structures
     try:
-        description = describe_folder(root, settings, threads=threads)
+        description = describe(settings)
     except (OpenQuestionError, UnclearRolesError) as question:
         # Both can come from labels that seem swapped, or that seem to count objects.
         if are_declared:
