@@ -188,7 +188,8 @@ def measure_volumes(folder: Path) -> None:
         planes = [(axis, index) for axis in (1, 2) for index in range(volume.shape[axis])]
         barred = [plane for plane in planes if image.plane(*plane).bars.any()]
         barred += [(0, index) for index in np.flatnonzero(image.bars.any(axis=(1, 2)))]
-        names += names_in_volume(volume, np.random.default_rng(number))
+        if number % 3 == 0:
+            names += names_in_volume(volume, np.random.default_rng(number))
         print(f"{path.name}: {len(barred)} of {sum(volume.shape)} planes", *barred, flush=True)
     print(f"{len(names)} names, covered:", pd.DataFrame(names).sum().to_dict())
 

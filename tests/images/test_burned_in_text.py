@@ -60,20 +60,27 @@ def faint_row(plane: np.ndarray, shift_px: float = 0) -> np.ndarray:
     return burn(plane, opacity, 170, corner=(20, 20))[0]
 
 
-@pytest.mark.parametrize("normal", [0, 1, 2])
 @pytest.mark.parametrize(
     ("shifts_px", "is_text"),
     [({4: 0}, True), (dict.fromkeys(range(9), 0), True), ({k: k / 2 - 2 for k in range(9)}, False)],
     ids=["on one slice", "on all slices", "drifting like anatomy"],
 )
-def test_the_neighbouring_slices_tell_text_from_anatomy(normal, shifts_px, is_text):
+def test_the_neighbouring_slices_tell_text_from_anatomy(shifts_px, is_text):
     planes = tissue(9, 80, 120)
     for index, shift_px in shifts_px.items():
         planes[index] = faint_row(planes[index], shift_px)
     assert has_text(planes[4][None])
-    image = shareable(np.moveaxis(planes, 0, normal)[None])
-    assert image.plane(normal, 4).bars.any() == is_text
+    assert shareable(planes[None]).plane(0, 4).bars.any() == is_text
     assert shareable(planes[None]).bars.any() == is_text
+
+
+@pytest.mark.parametrize("normal", [1, 2])
+def test_across_the_stored_slices_only_a_clear_name_is_covered(normal):
+    planes = tissue(9, 80, 120)
+    planes[2] = faint_row(planes[2])
+    planes[6] = burn(planes[6], letters(NAME, 14), 255)[0]
+    image = shareable(np.moveaxis(planes, 0, normal)[None])
+    assert [image.plane(normal, index).bars.any() for index in (2, 6)] == [False, True]
 
 
 def test_a_name_on_most_slices_is_covered_where_the_search_misses_it():

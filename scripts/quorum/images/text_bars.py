@@ -16,7 +16,7 @@ _SEARCHED_OVER_SHOWN = 2
 _PRESENT = 0.75
 _ABSENT = 0.3
 # ASSUME: in a stored slice, anatomy never reaches this score. BTCV's highest is 10.7.
-_CERTAIN_SCORE = 13
+_CLEAR_SCORE = 13
 # Fewer slices can't form a letter across them.
 _MIN_DEPTH_VOX = 6
 
@@ -36,8 +36,7 @@ def find_bars(image: Array, normal: int, index: int, shown_px: int | None = None
     shrinkage = max(bars.shape) // (_SEARCHED_OVER_SHOWN * (shown_px or np.inf))
     for channel, plane in enumerate(distinct_channels(planes[:, index])):
         for line in find_text(plane, int(np.clip(shrinkage, 1, min(bars.shape)))):
-            is_certain = normal == 0 and line.evidence.score >= _CERTAIN_SCORE
-            if is_certain or _is_overlay(line, planes[channel], index):
+            if _is_text(line, planes[channel], index, is_stored=normal == 0):
                 bars[line.box] = True
     return np.expand_dims(bars, normal)
 
@@ -80,14 +79,21 @@ def _find_in_all_planes(image: Array, normal: int) -> BoolArray:
     return bars
 
 
-def _is_overlay(line: Candidate, planes: Array, index: int) -> bool:
-    """Return whether a line in one of some planes (n, y, x) is in most, or ends abruptly."""
-    if len(planes) == 1:
+def _is_text(line: Candidate, planes: Array, index: int, *, is_stored: bool) -> bool:
+    """Return whether a line in one of some planes (n, y, x) is text, given the others.
+
+    It is if most planes have it. Otherwise, it must be clear or end abruptly in a stored slice, and
+    both in any other plane, which only has text if another program has reoriented the file.
+    """
+    is_clear = line.evidence.score >= _CLEAR_SCORE
+    if len(planes) == 1 or (is_stored and is_clear):
         return True
     values = _around_letters(line, planes)
     agreements = _edge_agreements(line.letters, values, index)
     if np.median(agreements) >= _PRESENT:
         return True
+    if not (is_stored or is_clear):
+        return False
     # Anatomy whose edges have moved still leaves a trace where it was.
     traces = np.maximum(agreements, abs(_correlations(line.letters, values)))
     sides = np.s_[index::-1], np.s_[index:]
