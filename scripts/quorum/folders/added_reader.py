@@ -40,12 +40,12 @@ from quorum.folders.files.dicom_masks import segment_rows
 from quorum.folders.files.formats import annotations
 from quorum.folders.files.formats.annotated_images import AnnotatedImages
 from quorum.folders.files.grouping import mask_source
+from quorum.folders.files.label_tables import find_label_tables
 from quorum.folders.issues.checks import check_instances
+from quorum.folders.mask_meaning import split_segments
 from quorum.folders.masks import boxes
 from quorum.folders.masks.binary_instances import mark_binary_masks
-from quorum.folders.masks.label_tables import find_label_tables
 from quorum.folders.masks.mask_facts import conflict_warnings, preprocessing_facts
-from quorum.folders.masks.meaning import split_segments
 from quorum.folders.masks.segments import fill_absent, match_segment
 from quorum.folders.parsers.declarations import read_declaration
 from quorum.folders.voxels.survey import MaskSurveyor, MaskValues

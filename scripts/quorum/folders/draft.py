@@ -26,10 +26,10 @@ from quorum.folders.files.unreadable import exclude_unreadable
 from quorum.folders.issues import folder_faults
 from quorum.folders.issues.checks import sample_evenly
 from quorum.folders.issues.unlabelled_slices import find_skipping_cases, with_skipped_slices
+from quorum.folders.mask_meaning import MaskMeaning
 from quorum.folders.masks import boxes, channels, numbered_lesions, readers, segments, structures
 from quorum.folders.masks.binary_instances import mark_binary_masks
 from quorum.folders.masks.lesion_structures import find_lesion_structures
-from quorum.folders.masks.meaning import MaskMeaning
 from quorum.folders.parsers.declarations import Declaration, read_declaration
 from quorum.folders.review import Review, apply_review
 from quorum.folders.voxels import spacing

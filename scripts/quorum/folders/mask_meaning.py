@@ -18,8 +18,8 @@ from quorum.core.errors import Dropped
 from quorum.folders.file_table import FolderQuery
 from quorum.folders.files.formats import case_table
 from quorum.folders.files.formats.annotated_images import AnnotatedImages
+from quorum.folders.files.label_tables import find_label_tables
 from quorum.folders.masks import mixed_kinds, numbered_lesions, readers, segments, structures
-from quorum.folders.masks.label_tables import find_label_tables
 from quorum.folders.voxels.survey import MaskValues
 from quorum.images.legend import UNNAMED_STRUCTURE, Legend, Structure, label_name
 
@@ -115,7 +115,7 @@ class MaskMeaning:
             self.origin = "the objects have no classes"
         else:
             decided = self._numbered_structures(cases, named, label_maps)
-            self.origin = f"the values in all {len(label_maps)} masks"
+            self.origin = f"the values in all {len({mask.path for mask in sources})} masks"
         self.legend = replace(self.legend, structures=decided)
         self.rules = self.rules or dict.fromkeys(structure.name for structure in decided)
         outlined = {source.structure for source in named if has_outlines(source.path)}
