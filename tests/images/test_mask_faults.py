@@ -122,3 +122,8 @@ def test_a_misplaced_lesion_is_found_beside_a_larger_one_but_a_further_lesion_is
     right, wrong = (ORGAN | (ball(SHAPE, (4, 4, x), 3) > 0) for x in (4, 30))
     assert faults_of([case("a", roi=[right, right, wrong])])["a"].endswith("(reader 3)")
     assert not faults_of([case("a", roi=[right, right, right | wrong])])
+
+
+def test_among_many_disputed_lesions_none_counts_as_misplaced():
+    first, second, third = (ball(SHAPE, (4, 4, x), 3) > 0 for x in (4, 17, 30))
+    assert not faults_of([case("a", roi=[ORGAN | first | third, ORGAN | first, ORGAN | second])])

@@ -15,17 +15,20 @@ from quorum.images.lesions import match_readers
 from quorum.images.mask import Mask
 from quorum.images.skipped_slices import Interruption, find_interruptions
 
-# ASSUME: a mask is far from another if their Dice is below 0.3 (choice).
-_MIN_READERS_DICE = 0.3
+# ASSUME: a mask is far from another if their Dice is below 0.2 (tuned on the training images of
+# cFOS, whose five experts come down to 0.27).
+_MIN_READERS_DICE = 0.2
 # ASSUME: what over half of the cases show, and more than two, is no fault (choice).
 _MAX_FAULTY_SHARE = 0.5
 _MAX_ALWAYS_FAULTY = 2
 # ASSUME: a structure is expected in a class if five cases, and 80 % of them, have it. Unless
-# another class explains the empty masks, so must 95 % of all cases, or all but one without any mask
-# (choice).
+# another class explains the empty masks, they must be rare in all cases too: 5 % without any mask,
+# or a single one; 2 % without this structure, or one of at least twenty (choice).
 _MIN_PRESENT_CASES = 5
 _MAX_EMPTY_IN_CLASS = 0.2
-_MAX_EMPTY_IN_ALL = 0.05
+_MAX_BLANK_SHARE = 0.05
+_MAX_LACKING_SHARE = 0.02
+_MIN_CASES_FOR_ONE = 20
 # ASSUME: slices are empty if at most a tenth of what they lack has another label (choice).
 _MAX_LABELLED_SHARE = 0.1
 
@@ -231,15 +234,14 @@ def _how_far(mask: Mask, others: Sequence[Mask]) -> str:
 def _with_misplaced_lesion(masks: Mapping[str, Mask], spacing_mm: Sequence[float]) -> list[str]:
     """Return the readers who alone lack one lesion, and alone have another.
 
-    Either by itself is usual, since readers often disagree on whether something is a lesion.
+    Readers often disagree on whether something is a lesion, so these must be the only two disputes.
     """
     lesions = match_readers(list(masks.values()), spacing_mm)
-    panels = [set(lesion.readers) for lesion in lesions if not lesion.is_speck]
     everyone = set(range(len(masks)))
+    panels = (set(lesion.readers) for lesion in lesions if not lesion.is_speck)
+    disputed = sorted((panel for panel in panels if panel != everyone), key=len)
     return [
-        reader
-        for number, reader in enumerate(masks)
-        if {number} in panels and everyone - {number} in panels
+        reader for number, reader in enumerate(masks) if disputed == [{number}, everyone - {number}]
     ]
 
 
@@ -252,10 +254,7 @@ def _empty_masks(cases: Sequence[CaseFacts]) -> Iterator[MaskFault]:
             by_class[case.category].append(case)
         shares = {name: _empty_share(each, structure) for name, each in by_class.items()}
         has_empty_class = max(shares.values()) > 1 - _MAX_EMPTY_IN_CLASS
-        first, *others = (case for case in labelled if structure in case.empty)
-        is_only_blank = not (others or first.present)
-        is_rare = is_only_blank or _empty_share(labelled, structure) <= _MAX_EMPTY_IN_ALL
-        if not (has_empty_class or is_rare):
+        if not (has_empty_class or _is_rarely_empty(labelled, structure)):
             continue
         for category, members in by_class.items():
             empty = [case for case in members if structure in case.empty]
@@ -268,6 +267,13 @@ def _empty_masks(cases: Sequence[CaseFacts]) -> Iterator[MaskFault]:
                 detail = f"{_in_words(structure) if case.present else 'the mask'} is empty, {usual}"
                 for reader in case.empty[structure]:
                     yield MaskFault(case.name, reader, structure, FaultKind.EMPTY_MASK, detail)
+
+
+def _is_rarely_empty(cases: Sequence[CaseFacts], structure: str) -> bool:
+    empty = [case for case in cases if structure in case.empty]
+    if not any(case.present for case in empty):
+        return len(empty) <= max(_MAX_BLANK_SHARE * len(cases), 1)
+    return len(empty) <= max(_MAX_LACKING_SHARE * len(cases), len(cases) >= _MIN_CASES_FOR_ONE)
 
 
 def _empty_share(cases: Sequence[CaseFacts], structure: str) -> float:

@@ -33,9 +33,10 @@ _MIN_LEVEL_GROWTH = 0.85
 KEY_SLICE_WIDTH = 5
 POSSIBLE_KEY_SLICE_WIDTH = 2
 _MIN_SLICES = 5
-# ASSUME: a structure is cut, and doesn't taper, if a side of the gap has half the area of that
-# part's largest slice (tuned on the benchmark's training cases, with planted gaps).
+# ASSUME: a structure is cut if a side of the gap has half the area of that part's largest slice,
+# and a quarter of the smaller side faces the other (tuned on the benchmark's training cases).
 _MIN_CUT_AREA_SHARE = 0.5
+_MIN_CUT_CONTAINMENT = 0.25
 
 
 class LoneSlices(NamedTuple):
@@ -192,7 +193,7 @@ class _Gap(NamedTuple):
             for face, run in ((first, self.before), (second, self.after))
         )
         is_narrow = self.num_slices * slice_px <= self.width_vox
-        return is_cut and is_narrow and first.containment(second) >= _MIN_CONTAINMENT
+        return is_cut and is_narrow and first.containment(second) >= _MIN_CUT_CONTAINMENT
 
     @property
     def is_forgotten(self) -> bool:

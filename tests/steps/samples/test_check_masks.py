@@ -10,11 +10,15 @@ from shard_factory import ball, make_shard
 
 from quorum.cli.inspect_folder import inspect_folder
 from quorum.config.evaluation import ReportConfig
+from quorum.config.samples import SamplesConfig
 from quorum.core.logs import LOG
 from quorum.core.tables import read_table, write_table
+from quorum.data.samples.source import DATASETS
 from quorum.study_config import StudyConfig
+from scripts.filter.list_samples import list_samples
 from scripts.report.write_report import write_report
 from scripts.samples.check_masks import check_masks
+from scripts.samples.make_samples import make_samples
 
 SHAPE = (24, 28, 28)
 SKIPPED = "3 slices are empty in the middle of the mask"
@@ -46,6 +50,18 @@ def run_check_masks(folder, shard, part_of, **inputs):
     )
     marks = read_table(out / "disagreements.csv", "disagreements")
     return read_table(out / "faults.csv", "mask_faults"), marks
+
+
+def readers_page(folder, shard, **inputs):
+    write_report(
+        study=StudyConfig(),
+        tables=[folder / "check_masks/disagreements.csv"],
+        shards=[shard],
+        out_report=folder / "report",
+        config=ReportConfig(),
+        **inputs,
+    )
+    return (folder / "report/readers.html").read_text()
 
 
 def test_inspect_names_the_faults_and_shows_them_first(tmp_path, capsys):
@@ -86,14 +102,36 @@ def test_the_report_shows_each_readers_contour_of_the_cubes_outside_the_test_set
     assert marks["patient_id"].tolist() == ["TEST-0000"] * 8
     assert marks["dice"].is_monotonic_increasing
 
-    write_report(
-        study=StudyConfig(),
-        tables=[tmp_path / "check_masks"],
-        shards=[shard],
-        out_report=tmp_path / "report",
-        config=ReportConfig(),
-    )
-    page = (tmp_path / "report/readers.html").read_text()
+    page = readers_page(tmp_path, shard)
     assert "Disagreement isn’t an error" in page
     assert len(re.findall("data:image/png", page)) == 2
     assert sorted(re.findall(r'<path class="reader(\d)"', page)) == sorted("1234" * 2)
+
+
+def test_the_cubes_of_a_users_cts_get_the_same_page_under_pseudonyms(tmp_path):
+    for number, radii in enumerate([(7, 7, 5), (7, 7, None)]):
+        image = ball(SHAPE, (12, 14, 14), 7).astype(np.int16) * 900 - 1000
+        noise = np.random.default_rng(number).integers(0, 90, SHAPE, np.int16)
+        save(tmp_path / f"data/images/meier{number}.nii.gz", image + noise)
+        for reader, radius in zip(("ann", "bob", "cem"), radii, strict=True):
+            mask = ball(SHAPE, (12, 14, 14), radius) if radius else np.zeros(SHAPE, np.uint8)
+            save(tmp_path / f"data/masks_{reader}/meier{number}.nii.gz", mask)
+    source = {"kind": "folder", "root": str(tmp_path / "data"), "cubes": {"min_readers": 2}}
+    config = SamplesConfig(shape_vox=(40, 40, 40))
+    listed, description, names = (tmp_path / name for name in ("l.parquet", "d.json", "names.csv"))
+    list_samples(
+        out_samples=listed,
+        out_dropped=tmp_path / "left_out.csv",
+        out_description=description,
+        out_names=names,
+        source=DATASETS.parse(source),
+        config=config,
+    )
+    outputs = shard_outputs(tmp_path)
+    make_samples(assignment=listed, description=description, config=config, **outputs)
+    run_check_masks(tmp_path, outputs["out_shard"], {"meier0": "fold0"})
+
+    page = readers_page(tmp_path, outputs["out_shard"], names=names)
+    assert "A smaller extent</strong>: reader 3 marks 36 % of" in page
+    assert "In this order: ann, bob, cem" in page
+    assert "meier" not in page
