@@ -4,7 +4,7 @@
 #                 Keeps the 897 nodules that all four readers marked; it needs no image.
 #   2. download   download_images, check_images
 #                 The CT series that have a selected nodule, in batches.
-#   3. samples    make_samples, build_consensus, check_samples
+#   3. samples    make_samples, build_consensus, check_samples, check_masks
 #                 Resamples each nodule and its readers' masks to 1 mm, cuts a cube, and writes it to
 #                 an HDF5 shard. Then builds each shard's consensus masks.
 #   4. train      split_patients, plan_experiment, train_model
