@@ -9,6 +9,7 @@ Example:
 """
 
 from collections.abc import Iterator, Mapping
+from operator import itemgetter
 from pathlib import Path
 
 from quorum.core.command_line import run_step
@@ -70,10 +71,11 @@ def check_masks(
 
     kind = {"data_kind": samples.data_kind}
     write_table([fault._asdict() | kind for fault in faults], out_faults, "mask_faults")
-    disagreements.sort(key=lambda row: row["dice"])
+    disagreements.sort(key=itemgetter("dice"))
     write_table([row | kind for row in disagreements], out_disagreements, "disagreements")
     right = _called_right(review) if review else set()
-    phrases = describe_faults(faults, right, names_readers=samples.reader_bits.max(initial=0) > 1)
+    has_several_readers = bool(samples.reader_bits.max(initial=0) > 1)
+    phrases = describe_faults(faults, right, names_readers=has_several_readers)
     if phrases:
         _warn(phrases, len(indices), out_faults)
     dropped = {"without masks, or in the test set": len(samples) - len(indices)}

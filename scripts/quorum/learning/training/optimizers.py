@@ -62,7 +62,7 @@ def build_optimizer(config: OptimizerConfig, groups: list[dict[str, Any]]) -> Op
     return optimizer_type(groups, betas=config.betas, **options)
 
 
-def add_weights(optimizer: Optimizer, weights: list[Tensor]) -> None:
+def add_weights(optimizer: Optimizer, weights: list[nn.Parameter]) -> None:
     """Give an optimizer further weights, which don't decay, with a rate of their own."""
     rate = copy.deepcopy(optimizer.param_groups[0]["lr"])
     optimizer.add_param_group({"params": weights, "lr": rate, "weight_decay": 0.0})
