@@ -66,7 +66,7 @@ def apply_review(
     if strays:
         text = "some decisions name a case or reader that the folder no longer has"
         facts.append(Fact("warning", f"{text}, such as {strays[0].place}", "they don't count"))
-    if states := Counter(each.state for each in labels):
+    if states := Counter[str](each.state for each in labels):
         facts.insert(0, Fact("reviewed labels", counted(states), f"the folder {folder.name}"))
     return reviewed, Review(tuple(labels), tuple(facts))
 

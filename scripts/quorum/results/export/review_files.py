@@ -190,4 +190,4 @@ def _where_to_look(masks: CaseMasks, reader: str, predicted: Mapping[str, Mask])
             voxels = np.argwhere(largest.inside) + [side.start for side in largest.box]
             distances = np.square(voxels - largest.center_vox).sum(axis=1)
             return np.asarray(voxels[distances.argmin()], float)
-    return np.array(shape) / 2
+    return np.array([length / 2 for length in shape])
