@@ -44,7 +44,7 @@ def test_the_stated_limit_is_never_rounded_down(num_failed, num_patients, seen, 
     failures = Failures(num_failed, num_patients)
     assert seen in describe_failures(failures)
     assert f"up to {limit} of patients" in plain(describe_failures(failures))
-    assert plain(format_failures(failures)) == f"{num_failed} of {num_patients:,} ({limit})"
+    assert plain(format_failures(failures)) == f"{num_failed} of {num_patients:,} (up to {limit})"
 
 
 def test_only_a_model_of_single_lesions_is_said_to_miss_none():

@@ -310,9 +310,8 @@ precision:
 failures:
   section: failures
   text: >-
-    {% for experiment in facts.segmentations if experiment.percent_missed is not none %}
-    {{ experiment.title }} missed {{ experiment.percent_missed|percent }} of the {{ terms.samples }} (IoU with
-    the reference below 0.1).
+    {% for answer in facts.results if answer.result.failures %}
+    {{ terms.title_of(answer.result.experiment) }}: {{ answer.result.failures }}
     {% endfor %}
   gap: describe the kinds of errors
 

@@ -46,8 +46,8 @@ def describe_failures(
 
 
 def format_failures(failures: Failures) -> str:
-    """Return a table's cell, such as `0 of 20 (14 %)`."""
-    return f"{failures.num_failed:,} of {failures.num_patients:,} ({_limit(failures)})"
+    """Return a table's cell, such as `0 of 20 (up to 14 %)`."""
+    return f"{failures.num_failed:,} of {failures.num_patients:,} (up to {_limit(failures)})"
 
 
 def describe_lead(lead: PairedLead, winner: str, patient: str = "patient") -> str:

@@ -14,7 +14,7 @@ from quorum.core.settings import Settings
 from quorum.core.tables import Row, write_table
 from quorum.core.yaml_files import load_yaml
 from quorum.metrics.bootstrap import MIN_PATIENTS
-from quorum.pages.formatting import MISSING, capitalize, format_count
+from quorum.pages.formatting import capitalize, format_count
 from quorum.pages.scores import format_score
 from quorum.pages.templating import open_templates
 from quorum.results.report import CARD_TEMPLATES, CARDS, recipe, references
@@ -51,7 +51,6 @@ def card_templates(folder: Path = CARD_TEMPLATES) -> jinja2.Environment:
         is_html=False,
         mean=format_score,
         counted=format_count,
-        percent=lambda percent: MISSING if percent is None else f"{percent:.1f} %",
         shape=recipe.format_shape,
         sentence=capitalize,
         part=lambda part: LIDC_TERMS.code_label("part", part),

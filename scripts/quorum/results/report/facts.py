@@ -2,7 +2,7 @@
 
 import functools
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
@@ -35,13 +35,11 @@ class ExperimentFacts:
         name: Its name.
         title: What the cards call its model.
         records: One per run.
-        means: Its rows of the table `summary`, by measure and reference; none of truncated nodules.
     """
 
     name: str
     title: str
     records: Sequence[RunRecord]
-    means: Mapping[tuple[str, str], Record]
 
     @property
     def settings(self) -> TrainingConfig:
@@ -97,12 +95,6 @@ class ExperimentFacts:
             if calibration.threshold is not None
         ]
 
-    @property
-    def percent_missed(self) -> float | None:
-        """The share of nodules that it didn't hit [%]."""
-        hit_rate = self.means.get(("hit_rate", "consensus"))
-        return 100 * (1 - hit_rate["value"]) if hit_rate else None
-
 
 class Part(NamedTuple):
     """A part of the split, with its size as numbers and in words, and its samples per class."""
@@ -148,15 +140,10 @@ class StudyFacts:
         runs: dict[str, list[RunRecord]] = {}
         for record in map(load_record, records):
             runs.setdefault(record.run.experiment.name, []).append(record)
-        # The subset `whole` has all samples except nodules that extend beyond their cube.
-        summary = [row for row in self._rows("summary") if row["subset"] == "whole"]
-        self.experiments: list[ExperimentFacts] = []
-        for name, experiment_runs in runs.items():
-            rows = [row for row in summary if row["experiment"] == name]
-            means = {(row["measure"], row["reference"]): row for row in rows}
-            self.experiments.append(
-                ExperimentFacts(name, inputs.terms.title_of(name), experiment_runs, means)
-            )
+        self.experiments = [
+            ExperimentFacts(name, inputs.terms.title_of(name), its_runs)
+            for name, its_runs in runs.items()
+        ]
 
     @property
     def segmentations(self) -> list[ExperimentFacts]:
