@@ -98,7 +98,7 @@ def state_estimate(estimate: Estimate, *, is_share: bool = False) -> str:
     )
     if math.isnan(estimate.low):
         return f"**{value}**"
-    return f"**{value}** (95{NO_BREAK_SPACE}% CI {low} to {high})"
+    return f"**{value}** (95{NO_BREAK_SPACE}%{NO_BREAK_SPACE}CI {low} to {high})"
 
 
 def format_score(row: Record | None, column: str = "value", digits: int | None = None) -> str:
