@@ -24,6 +24,7 @@ from annotation_factory import real_tables
 from s3_server import s3_server
 from workflow_copy import copy_project, environment_of
 
+from quorum.core.store import SAVED_SHARDS
 from quorum.core.tables import read_table
 from quorum.jobs.edited_files import EDITED
 
@@ -170,7 +171,7 @@ def kill_and_compare(finished, folder, *, num_kills: int, seed: int):
 
 def remove_shards(copy):
     """Remove everything made for the three shards."""
-    for name in SHARD_RULES:
+    for name in (*SHARD_RULES, SAVED_SHARDS):
         shutil.rmtree(copy / "results" / name)
 
 
@@ -187,10 +188,10 @@ def test_only_one_shards_images_are_on_the_disk_at_a_time_and_none_at_the_end(fi
 
 @pytest.mark.release
 def test_planning_the_same_shards_again_downloads_none_of_them(finished, tmp_path):
-    """shards.csv, with the estimated disk space, is an input of downloads but triggers none."""
     shutil.copytree(finished.project, tmp_path / "project", symlinks=True)
     estimate = tmp_path / "project" / "results" / "plan_shards" / "shards.csv"
     before = estimate.stat().st_mtime_ns
-    output = finish(tmp_path / "project", [*TARGETS, "--forcerun", "plan_shards"])
+    finish(tmp_path / "project", [*TARGETS, "--forcerun", "plan_shards"])
     assert estimate.stat().st_mtime_ns > before
-    assert "rule download_images:" not in output
+    logs = tmp_path.glob("project/results/logs/download_images/*.log")
+    assert ["nothing is downloaded" in log.read_text() for log in logs] == [True] * len(TARGETS)

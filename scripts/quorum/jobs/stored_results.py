@@ -76,11 +76,13 @@ def earlier_entries(store: Store) -> list[Entry]:
     """Return the entries that a study can do without: neither an output nor the last of its job."""
     if store.root.name == SAVED_MODELS:
         earlier = list_earlier(store)
-        last = [SavedRuns(store, entry.label, entry.folder.name).own()[0] for entry in earlier]
+        kept = [SavedRuns(store, entry.label, entry.folder.name).own()[0] for entry in earlier]
     else:
-        earlier = [entry for entry in store.own() if not is_current(entry, store.root.parent)]
-        last = [store.own(entry.folder.name)[0] for entry in earlier]
-    return [entry for entry in earlier if entry not in last]
+        earlier, kept = store.own(), []
+        for entries in map(store.own, {entry.folder.name for entry in earlier}):
+            current = [entry for entry in entries if is_current(entry, store.root.parent)]
+            kept += [entries[0], *current[:1]]
+    return [entry for entry in earlier if entry not in kept]
 
 
 def store_lines(results: Path) -> list[str]:

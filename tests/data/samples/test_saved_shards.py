@@ -1,14 +1,17 @@
 """A shard is restored from the store unless something that it is made from has changed."""
 
+import os
 from pathlib import Path
 
 import pytest
 from image_folders import write
 from own_folders import ANN_WIDTH_VOX, make_case
 
+from quorum.cli.workflow import clean
 from quorum.config.samples import SamplesConfig, ShardsConfig
 from quorum.core import provenance
 from quorum.core.files import remove
+from quorum.core.output_folders import MANIFEST_NAME
 from quorum.core.store import SAVED_SHARDS, Store
 from quorum.data.samples.source import DATASETS
 from quorum.jobs.stored_results import prepare_store
@@ -78,6 +81,18 @@ def test_other_settings_or_code_remake_all_shards(remade, monkeypatch):
     assert remade(spacing_mm=(3, 3, 3)) == 2
     monkeypatch.setattr(provenance, "code_digest", lambda *_: "edited")
     assert remade(spacing_mm=(3, 3, 3)) == 2
+
+
+def test_cleaning_keeps_the_shard_of_the_outputs_and_the_newest(remade):
+    (current,) = STORE.own("shard00")
+    others = [STORE.put("downloaded", key, "shard00", {"other.txt": key}) for key in "abc"]
+    for number, entry in enumerate([current, *others]):
+        os.utime(entry.folder / MANIFEST_NAME, (number, number))
+    clean()
+    assert len(STORE.own("shard00")) == 4
+    clean(earlier_shards=True)
+    assert STORE.own("shard00") == [others[-1], current]
+    assert remade() == 0
 
 
 def test_a_damaged_or_forced_shard_is_made_again_once(remade):
