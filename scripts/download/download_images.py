@@ -23,7 +23,7 @@ from quorum.core.errors import InputError
 from quorum.core.files import remove
 from quorum.core.logs import LOG, log_counts
 from quorum.core.provenance import step
-from quorum.core.store import Store
+from quorum.core.store import ResultStore
 from quorum.core.tables import read_table, table_of
 from quorum.data.download.public_series import remote_series
 from quorum.data.download.series import DownloadConfig, SeriesDownload
@@ -95,7 +95,7 @@ def download_images(
     Raises:
         InputError: If the disk is too small, or a series can't be completed.
     """
-    store = saved_shards and Store(saved_shards)
+    store = saved_shards and ResultStore(saved_shards)
     if store and description and not is_kept:
         data_set = read_description(description)
         settings = checks or ImageChecksConfig(), samples or SamplesConfig()

@@ -21,7 +21,7 @@ from quorum.core.content_digests import content_digest
 from quorum.core.files import remove, sha256_text
 from quorum.core.logs import LOG
 from quorum.core.provenance import current_provenance, step
-from quorum.core.store import Store
+from quorum.core.store import ResultStore
 from quorum.core.tables import Row, write_table
 from quorum.results.papers.measuring import PaperInputs
 from quorum.results.papers.protocols import PROTOCOLS, PaperProtocol
@@ -60,7 +60,7 @@ def run_paper(
     Raises:
         InputError: If the protocol needs an input that isn't given.
     """
-    store = Store(saved_models) if saved_models and protocol.runs_network else None
+    store = ResultStore(saved_models) if saved_models and protocol.runs_network else None
     name, outputs = out_measurements.stem, {"measurements.csv": out_measurements}
     label = _label(protocol, files) if store else ""
     for entry in store.find(name) if store and not store.is_forced(name) else ():

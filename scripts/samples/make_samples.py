@@ -24,7 +24,7 @@ from quorum.core.errors import Dropped, DropReason
 from quorum.core.files import atomic_file
 from quorum.core.logs import log_counts, progress
 from quorum.core.provenance import record_plugin, step
-from quorum.core.store import Store
+from quorum.core.store import ResultStore
 from quorum.core.tables import Row, read_table, write_table
 from quorum.data.samples.context import ReadContext
 from quorum.data.samples.cubes import CubeMaker
@@ -99,7 +99,7 @@ def make_samples(
     outputs = [out_samples, out_structure_agreement, out_dropped, out_shard]
     outputs += [out_pairs] if out_pairs else []
     is_downloaded = data_set.source.series_rule == "download_images"
-    if store := saved_shards and Store(saved_shards):
+    if store := saved_shards and ResultStore(saved_shards):
         key_file(out_shard).unlink(missing_ok=True)
         if restore_without_images(folder, [*outputs, key_file(out_shard)]):
             return

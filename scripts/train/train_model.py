@@ -33,7 +33,7 @@ from quorum.config.types import KeepModels
 from quorum.core.errors import InputError
 from quorum.core.logs import LOG
 from quorum.core.provenance import step
-from quorum.core.store import Store
+from quorum.core.store import ResultStore
 from quorum.core.user_code import find_changed
 from quorum.data.samples.shards import digest_study, open_shards
 from quorum.data.splits.leaks import read_run_splits
@@ -186,10 +186,12 @@ def train_model(
 
         outputs = RunFiles(out_model, out_history, out_record, out_tensorboard)
         key = _model_key(planned, task, data, hardware)
-        runs = saved_models and SavedRuns(Store(saved_models), planned.name, run_name(fold, seed))
+        runs = saved_models and SavedRuns(
+            ResultStore(saved_models), planned.name, run_name(fold, seed)
+        )
         if runs:
             probe = _probe_inputs(data, digest_in_3_1)
-            saved = key and find_saved(runs, key, probe, keep_models=keep_models)
+            saved = find_saved(runs, key, probe, keep_models=keep_models) if key else None
             if is_first_process():
                 announce_replacement(runs, key, saved)
                 if key and saved:

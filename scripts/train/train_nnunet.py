@@ -34,7 +34,7 @@ from quorum.core.errors import InputError, check_name
 from quorum.core.files import atomic_file, write_text
 from quorum.core.logs import LOG, log_counts, progress
 from quorum.core.provenance import current_provenance, step
-from quorum.core.store import Store
+from quorum.core.store import ResultStore
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.leaks import read_run_splits
 from quorum.data.splits.split import fold_name, run_parts
@@ -185,7 +185,7 @@ def train_nnunet(
     )
     code = code_digest(Path(__file__), "quorum.learning.baselines.nnunet_job")
     key = key.replace(code=code)
-    runs = saved_models and SavedRuns(Store(saved_models), experiment, run_name(fold, _SEED))
+    runs = saved_models and SavedRuns(ResultStore(saved_models), experiment, run_name(fold, _SEED))
     saved = runs and find_nnunet(runs, key, samples.channels, keep_models=keep_models)
     if runs and saved and saved.key.prediction == key.prediction:
         saved.restore(out_predictions, out_record)

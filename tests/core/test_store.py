@@ -10,9 +10,9 @@ from unittest.mock import Mock
 
 import pytest
 
-from quorum.core.store import Store
+from quorum.core.store import ResultStore
 
-STORE = Store(Path("results/saved_shards"))
+STORE = ResultStore(Path("results/saved_shards"))
 FILES = {"shard.h5": Path("shard.h5"), "table.csv": Path("table.csv")}
 
 
@@ -55,7 +55,7 @@ def test_a_damaged_entry_is_noticed(damage):
 
 
 def test_a_study_finds_the_entries_of_the_others_after_its_own():
-    other = Store(Path("results/studies/other/saved_shards"))
+    other = ResultStore(Path("results/studies/other/saved_shards"))
     theirs = other.put("label", "key", "shard00", FILES)
     (other.root.parent / "source.json").touch()
     ours = STORE.put("label", "key", "shard00", FILES)

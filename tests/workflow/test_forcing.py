@@ -8,7 +8,7 @@ import pytest
 from substitute_steps import rules_run, substitute_steps
 from workflow_copy import environment_of, failed_logs, planned_jobs, quorum, snakemake
 
-from quorum.core.store import SAVED_MODELS, Store
+from quorum.core.store import SAVED_MODELS, ResultStore
 
 pytestmark = pytest.mark.slow
 
@@ -31,7 +31,7 @@ def run(project, *flags) -> None:
 
 def forced_folds(project) -> list[int]:
     """Return the folds that would train although a saved model is equal, and forget them."""
-    store = Store(project / "results" / SAVED_MODELS)
+    store = ResultStore(project / "results" / SAVED_MODELS)
     folds = [fold for fold in (0, 1) if store.is_forced(f"unet/fold{fold}_seed0")]
     for fold in folds:
         store.set_forced(f"unet/fold{fold}_seed0", False)

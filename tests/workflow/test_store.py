@@ -14,7 +14,7 @@ from served_study import MODEL, RESULTS, run_served, served_study
 from workflow_copy import call_steps, quorum
 
 from quorum import __version__
-from quorum.core.store import SAVED_SHARDS, Store
+from quorum.core.store import SAVED_SHARDS, ResultStore
 from quorum.jobs.edited_files import EDITED
 
 pytestmark = pytest.mark.slow
@@ -54,7 +54,7 @@ def test_a_study_of_3_3_keeps_its_model_and_its_shard_and_shares_that(project, w
     assert work() == (False, False)
     assert list(map(Path.read_bytes, outputs)) == before
     assert outputs[1].samefile(saved_folder / "model.pt")
-    assert [entry.label for entry in Store(project / RESULTS / SAVED_SHARDS).own()] == [
+    assert [entry.label for entry in ResultStore(project / RESULTS / SAVED_SHARDS).own()] == [
         "downloaded"
     ]
 

@@ -13,7 +13,7 @@ from script_files import script_files
 from workflow_copy import failed_logs, planned_jobs, tiny
 
 from quorum.core.output_folders import MANIFEST_NAME
-from quorum.core.store import SAVED_SHARDS, Store
+from quorum.core.store import SAVED_SHARDS, ResultStore
 from quorum.jobs.console import outcome_lines
 from quorum.jobs.params import step_code
 from quorum.learning.training.model_files import load_model
@@ -276,7 +276,7 @@ def test_a_changed_cohort_remakes_only_the_shards_whose_nodules_changed(tiny_cop
     logs = {shard: (results / f"logs/make_samples/{shard}.log").read_text() for shard in SHARDS}
     assert "restored" in logs[kept]
     assert "restored" not in logs[changed]
-    assert len(Store(results / SAVED_SHARDS).own()) == len(SHARDS)
+    assert len(ResultStore(results / SAVED_SHARDS).own()) == len(SHARDS)
     again = tiny(tiny_copy, "-n", *targets, "--config", setting)
     assert planned_jobs(again) == set()
 

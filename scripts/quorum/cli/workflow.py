@@ -14,7 +14,7 @@ from quorum.core.errors import InputError
 from quorum.core.files import remove
 from quorum.core.logs import LOG
 from quorum.core.paths import known_results
-from quorum.core.store import SAVED_MODELS, SAVED_SHARDS, Store
+from quorum.core.store import SAVED_MODELS, SAVED_SHARDS, ResultStore
 from quorum.core.terminal import say
 from quorum.jobs.call import SnakemakeCall
 from quorum.jobs.display import failed_job_lines
@@ -123,7 +123,7 @@ def clean(
     require_idle(Path())
     for name, is_asked in {SAVED_MODELS: earlier_models, SAVED_SHARDS: earlier_shards}.items():
         for root in sorted(results.rglob(name)) if is_asked else ():
-            for entry in earlier_entries(Store(root)):
+            for entry in earlier_entries(ResultStore(root)):
                 LOG.info("removing %s", entry.folder)
                 entry.delete()
     leftovers = find_leftovers(results)

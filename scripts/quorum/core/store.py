@@ -101,7 +101,7 @@ class Entry:
 
 
 @dataclass(frozen=True)
-class Store:
+class ResultStore:
     """The store, as one study sees it.
 
     Attributes:
@@ -120,7 +120,7 @@ class Store:
     def find(self, name: str) -> list[Entry]:
         """Return the `own` entries of a name, and then those of the other studies."""
         roots = (results / self.root.name for results in known_results(Path()))
-        others = [Store(root) for root in roots if root.resolve() != self.root.resolve()]
+        others = [ResultStore(root) for root in roots if root.resolve() != self.root.resolve()]
         return [entry for store in (self, *others) for entry in store.own(name)]
 
     def put(self, label: str, key: object, name: str, files: Mapping[str, Path | str]) -> Entry:
@@ -195,11 +195,11 @@ def _source_digest() -> str:
 
 
 def _fill(folder: Path, files: Mapping[str, Path | str]) -> None:
-    texts = {name: text for name, text in files.items() if isinstance(text, str)}
     paths = {name: path for name, path in files.items() if isinstance(path, Path)}
-    paths |= {name: path for name, path in _with_metadata(paths).items() if path.is_file()}
+    metadata = {name: path for name, path in _with_metadata(paths).items() if path.is_file()}
+    contents: dict[str, Path | str] = {**metadata, **files}
     digests = {}
-    for name, content in {**paths, **texts}.items():
+    for name, content in contents.items():
         path = folder / name
         path.parent.mkdir(parents=True, exist_ok=True)
         if isinstance(content, str):

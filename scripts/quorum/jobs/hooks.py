@@ -244,7 +244,7 @@ def end_on_sigterm() -> None:
 def _protect_edits(workflow: WorkflowExecutorInterface, results: Path) -> None:
     copies: dict[Path, Path] = {}
     before_replacing(workflow, lambda outputs: copies.update(keep_edits(results, outputs)))
-    atexit.register(lambda: copies and report_edits(copies, were_remade=not only_touches(workflow)))
+    atexit.register(lambda: report_edits(copies, were_remade=not only_touches(workflow)))
 
 
 def _show_replacements(log_folders: list[Path]) -> None:

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from quorum.core.errors import InputError
 from quorum.core.paths import known_results
-from quorum.core.store import SAVED_MODELS, SAVED_SHARDS, Entry, Store
+from quorum.core.store import SAVED_MODELS, SAVED_SHARDS, Entry, ResultStore
 from quorum.data.download.verified import keep_verified, verified_folder
 from quorum.data.samples.saved_shards import is_current, save_downloaded_shards
 from quorum.learning.training.records import load_record
@@ -38,7 +38,7 @@ def store_outputs(config: StudyConfig) -> None:
 
             save_nnunets(results)
     if (results / SAVED_MODELS).is_dir():
-        Store(results / SAVED_MODELS).note_release()
+        ResultStore(results / SAVED_MODELS).note_release()
     # A study of an earlier release may have this one's shards.
     for study in {results, *(known_results(Path()) if config.source.is_streamed else ())}:
         save_downloaded_shards(study)
@@ -57,7 +57,7 @@ def prepare_store(results: Path, due: Collection[Path], forced: Collection[Path]
     """
     results = results.absolute()
     for name, patterns in _FORCEABLE.items():
-        store = Store(results / name)
+        store = ResultStore(results / name)
         store.remove_unfinished()
         finished = patterns if name == SAVED_MODELS else patterns[-1:]
         for output in (path for pattern in finished for path in results.glob(pattern)):
@@ -72,7 +72,7 @@ def prepare_store(results: Path, due: Collection[Path], forced: Collection[Path]
             keep_verified(scans, scans.with_suffix(".manifest.csv"), is_due=True)
 
 
-def earlier_entries(store: Store) -> list[Entry]:
+def earlier_entries(store: ResultStore) -> list[Entry]:
     """Return the entries that a study can do without: neither an output nor the last of its job."""
     if store.root.name == SAVED_MODELS:
         earlier = list_earlier(store)
@@ -89,7 +89,7 @@ def store_lines(results: Path) -> list[str]:
     """Return what a study has stored, what can be freed, and its earlier models."""
     lines = []
     for kind, name in {"models": SAVED_MODELS, "shards": SAVED_SHARDS}.items():
-        store = Store(results / name)
+        store = ResultStore(results / name)
         if entries := store.own():
             line = f"{store.root}: {len(entries)} stored, {_size_mb(entries):,.0f} MB"
             if earlier := earlier_entries(store):
@@ -101,7 +101,7 @@ def store_lines(results: Path) -> list[str]:
 def _earlier_model_lines(results: Path) -> list[str]:
     """Return the folder of each earlier ensemble, with its runs, and what has changed since."""
     ensembles: dict[Path, list[Entry]] = {}
-    for model in list_earlier(Store(results / SAVED_MODELS)):
+    for model in list_earlier(ResultStore(results / SAVED_MODELS)):
         if "model.pt" in model.files:
             ensembles.setdefault(model.folder.parent, []).append(model)
     lines = ["earlier models, for quorum predict --models:"] if ensembles else []

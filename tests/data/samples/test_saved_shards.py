@@ -12,7 +12,7 @@ from quorum.config.samples import SamplesConfig, ShardsConfig
 from quorum.core import provenance
 from quorum.core.files import remove
 from quorum.core.output_folders import MANIFEST_NAME
-from quorum.core.store import SAVED_SHARDS, Store
+from quorum.core.store import SAVED_SHARDS, ResultStore
 from quorum.data.samples.source import DATASETS
 from quorum.jobs.stored_results import prepare_store
 from scripts.filter.list_samples import list_samples
@@ -22,7 +22,7 @@ from scripts.samples.make_samples import make_samples
 pytestmark = pytest.mark.slow
 
 RESULTS = Path("results")
-STORE = Store(RESULTS / SAVED_SHARDS)
+STORE = ResultStore(RESULTS / SAVED_SHARDS)
 SHARDS = ("shard00", "shard01")
 
 

@@ -12,7 +12,7 @@ from scored_runs import CLASSIFIER, TrainedRuns, make_sized_cohort
 from sklearn.linear_model import LogisticRegression
 
 from quorum.core.files import remove
-from quorum.core.store import SAVED_MODELS, Store
+from quorum.core.store import SAVED_MODELS, ResultStore
 from quorum.data.samples.shards import digest_study, open_shards
 from quorum.learning.networks.blocks.dinov2 import NUM_FEATURES
 from quorum.learning.networks.dinov2_probe import NUM_PATCH_FEATURES
@@ -132,7 +132,7 @@ def test_a_probe_is_kept_by_an_upgrade_and_saved_when_its_features_change(tmp_pa
 
     assert fit(seed=0) == old | {"study_digest": new["study_digest"]}
     assert fit(seed=1)["digests"]
-    assert len(Store(saved).own()) == 2
+    assert len(ResultStore(saved).own()) == 2
 
 
 @pytest.mark.parametrize("num_classes", [2, 4])

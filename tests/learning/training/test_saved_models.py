@@ -16,7 +16,7 @@ from quorum.config.experiment import Experiment, ExperimentPlan
 from quorum.core import code_digest, provenance, store
 from quorum.core.errors import InputError, Preempted
 from quorum.core.files import remove, write_text
-from quorum.core.store import SAVED_MODELS, Store
+from quorum.core.store import SAVED_MODELS, ResultStore
 from quorum.data.samples.native_masks import digest_native_masks
 from quorum.jobs import hooks, snakemake_internals
 from quorum.jobs.display import Warnings
@@ -35,7 +35,7 @@ from quorum.results.prediction.ensembles import group_runs, is_same_experiment
 pytestmark = pytest.mark.integration
 
 RESULTS = Path("results")
-SAVED = Store(RESULTS / SAVED_MODELS)
+SAVED = ResultStore(RESULTS / SAVED_MODELS)
 OUT = RESULTS / "train_model/tiny/fold0_seed0"
 
 
@@ -249,7 +249,7 @@ def test_a_model_takes_no_second_copy_and_another_study_restores_it(job, cubes, 
     job()
     (RESULTS / "source.json").touch()
     assert SAVED.own()[0].files["model.pt"].samefile(OUT / "model.pt")
-    other = Store(RESULTS / "studies/other" / SAVED_MODELS)
+    other = ResultStore(RESULTS / "studies/other" / SAVED_MODELS)
     cubes.train(Path("plan.yaml"), other.root.with_name("out"), saved_models=other.root)
     assert f"restored {SAVED.own()[0].folder}" in caplog.text
     assert other.own()[0].is_intact()

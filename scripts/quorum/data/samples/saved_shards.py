@@ -26,7 +26,7 @@ from quorum.core.logs import LOG
 from quorum.core.output_folders import atomic_folder
 from quorum.core.provenance import current_provenance
 from quorum.core.settings import Settings
-from quorum.core.store import SAVED_SHARDS, Entry, Store
+from quorum.core.store import SAVED_SHARDS, Entry, ResultStore
 from quorum.data.samples.source import DATASETS, SourceConfig
 from quorum.images.settings import ImageChecksConfig
 from quorum.migrations.results_folders import predates_consensus_files
@@ -86,7 +86,7 @@ def recorded_settings[SettingsT: Settings](kind: type[SettingsT], table: Path) -
     return kind.parse({name: flags[name] for name in flags.keys() & kind.model_fields}, str(table))
 
 
-def restore_download(store: Store, key: str, folder: Path, tables: Sequence[Path]) -> bool:
+def restore_download(store: ResultStore, key: str, folder: Path, tables: Sequence[Path]) -> bool:
     """Write the outputs of download_images without any image, if the store has their shard.
 
     Args:
@@ -137,7 +137,7 @@ def restore_without_images(folder: Path | None, outputs: Sequence[Path]) -> bool
     return True
 
 
-def restore_shard(store: Store, key: str, shard: Path, outputs: Sequence[Path]) -> bool:
+def restore_shard(store: ResultStore, key: str, shard: Path, outputs: Sequence[Path]) -> bool:
     """Write the outputs of make_samples, if the same code has made them from the same tables."""
     files = _by_name([*outputs, key_file(shard)])
     recipe = _recipe(dict(current_provenance()))
@@ -157,7 +157,7 @@ def key_file(shard: Path) -> Path:
     return shard.with_suffix(".key")
 
 
-def save_shard(store: Store, key: str, shard: Path, *, is_downloaded: bool) -> None:
+def save_shard(store: ResultStore, key: str, shard: Path, *, is_downloaded: bool) -> None:
     """Store a finished shard with its tables."""
     write_text(key_file(shard), key)
     if is_downloaded:
@@ -169,7 +169,7 @@ def save_shard(store: Store, key: str, shard: Path, *, is_downloaded: bool) -> N
 
 def save_downloaded_shards(results: Path) -> None:
     """Store a study's downloaded shards whose entry was deleted or never made."""
-    store = Store(results / SAVED_SHARDS)
+    store = ResultStore(results / SAVED_SHARDS)
     for manifest in sorted(results.glob("download_images/shard*.manifest.csv")):
         shard = manifest.name.partition(".")[0]
         # Its jobs may be unfinished, or it may be a colleague's or a later release's.
@@ -200,7 +200,7 @@ def reset_shared_times(results: Path) -> None:
                 os.utime(shard, ns=(time_ns, time_ns))
 
 
-def _with_key(store: Store, shard: str, key: str) -> Iterable[Entry]:
+def _with_key(store: ResultStore, shard: str, key: str) -> Iterable[Entry]:
     entries = [] if store.is_forced(shard) else store.find(shard)
     return (entry for entry in entries if _read_key(entry) == key)
 
@@ -213,7 +213,7 @@ def _read_key(entry: Entry) -> str:
         return ""
 
 
-def _as_own(store: Store, entry: Entry, key: str) -> Entry:
+def _as_own(store: ResultStore, entry: Entry, key: str) -> Entry:
     """Return an entry with a key in a study's own store, so that the study is whole by itself."""
     shard = entry.folder.name
     is_own = entry in store.own(shard)
@@ -226,7 +226,9 @@ def _as_own(store: Store, entry: Entry, key: str) -> Entry:
     return own
 
 
-def _put(store: Store, label: str, key: str, shard: str, files: Mapping[str, Path | str]) -> Entry:
+def _put(
+    store: ResultStore, label: str, key: str, shard: str, files: Mapping[str, Path | str]
+) -> Entry:
     """Add an entry. It replaces the local ones, which may hold patients who were removed since."""
     earlier = [entry for entry in store.own(shard) if entry.label == LOCAL]
     added = store.put(label, key, shard, files)
@@ -235,7 +237,7 @@ def _put(store: Store, label: str, key: str, shard: str, files: Mapping[str, Pat
     return added
 
 
-def _save_downloaded(store: Store, results: Path, shard: str) -> None:
+def _save_downloaded(store: ResultStore, results: Path, shard: str) -> None:
     """Store the outputs of a shard's three jobs, if each was made from those of the one before."""
     files = _outputs(results / "download_images", shard)
     files |= _outputs(results / "check_images", shard) | _outputs(results / "make_samples", shard)

@@ -21,7 +21,7 @@ from quorum.core.errors import InputError
 from quorum.core.files import sha256_file, sha256_text, write_text
 from quorum.core.logs import LOG
 from quorum.core.settings import Settings
-from quorum.core.store import SAVED_MODELS, Entry, Store
+from quorum.core.store import SAVED_MODELS, Entry, ResultStore
 from quorum.core.tables import read_table
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.data.splits.split import RunSamples, run_parts
@@ -144,7 +144,7 @@ def save_nnunet(
 def save_nnunets(results: Path) -> None:
     """Store a study's runs that have no entry, before the workflow remakes their samples."""
     for record in sorted(results.glob("train_nnunet/*/fold*.json")):
-        runs = SavedRuns(Store(results / SAVED_MODELS), record.parent.name, record.stem)
+        runs = SavedRuns(ResultStore(results / SAVED_MODELS), record.parent.name, record.stem)
         with contextlib.suppress(InputError, OSError, LookupError):
             if not runs.entry_of(record):
                 key = _key_of_outputs(read_raw_record(record), results)

@@ -18,7 +18,7 @@ from packaging.version import Version
 from quorum.config.types import KeepModels
 from quorum.core.errors import InputError, reading
 from quorum.core.files import read_text, write_text
-from quorum.core.store import SAVED_MODELS, Entry, Store
+from quorum.core.store import SAVED_MODELS, Entry, ResultStore
 
 REPLACING = "warning: replacing a model"
 """How a job starts the line that says so. The console shows every such line."""
@@ -61,13 +61,13 @@ class SavedRuns:
         run: Such as `fold0_seed0`.
     """
 
-    store: Store
+    store: ResultStore
     experiment: str
     run: str
 
     @property
     def job(self) -> str:
-        """The run's name for `Store.is_forced`."""
+        """The run's name for `ResultStore.is_forced`."""
         return f"{self.experiment}/{self.run}"
 
     def own(self) -> list[Entry]:
@@ -148,14 +148,14 @@ def output_record(entry: Entry) -> Path:
     return results / "train_nnunet" / entry.label / f"{run}.json"
 
 
-def list_earlier(store: Store) -> list[Entry]:
+def list_earlier(store: ResultStore) -> list[Entry]:
     """Return a study's saved models that are no longer among its outputs; newest first."""
     return [entry for entry in store.own() if not _holds(entry, output_record(entry))]
 
 
 def save_models(results: Path) -> None:
     """Store a study's networks and linear probes whose entry was deleted or never made."""
-    store = Store(results / SAVED_MODELS)
+    store = ResultStore(results / SAVED_MODELS)
     for model in sorted(results.glob("train_model/*/*/model.pt")):
         files = RunFiles.in_folder(model.parent)
         with contextlib.suppress(OSError, LookupError, TypeError):
