@@ -7,7 +7,7 @@ import csv
 import json
 import re
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
@@ -94,17 +94,19 @@ def _editors_tables(query: FolderQuery, masks: Sequence[str]) -> dict[str, Label
     def table_of(mask: Path) -> LabelTable | None:
         if own := named.get((mask.parent, image_stem(mask))):
             return own
-        first, *others = next(filter(None, map(in_folder.get, mask.parents)), [None])
-        if first and any(other.labels != first.labels for other in others):
+        nearest = next(filter(None, map(in_folder.get, mask.parents)), None)
+        if nearest is None:
+            return None
+        first, *others = nearest
+        if any(other.labels != first.labels for other in others):
             raise InputError(
                 f"both {first.path} and {others[-1].path} may name the labels of {mask}",
                 "one table of labels for a folder, or one for each mask",
                 "name each table after its mask, or move the wrong one out of the data folder",
             )
-        is_shared = first and len(paths) == len(others) + 1
-        return first._replace(is_shared=True) if first and is_shared else first
+        return first._replace(is_shared=len(nearest) == len(paths))
 
-    return {mask: table for mask in masks if (table := table_of(Path(mask)))}
+    return {mask: found for mask in masks if (found := table_of(Path(mask)))}
 
 
 def _read_table(path: Path) -> tuple[NamedLabel, ...]:
@@ -134,7 +136,7 @@ def _redbrick_tables(query: FolderQuery, masks: Sequence[str]) -> dict[str, Labe
     for mask in masks if paths else ():
         for end in _ends(mask):
             masks_by_end[end].append(mask)
-    tables = {}
+    tables: dict[str, LabelTable] = {}
     for path in paths:
         labels_of: dict[str, list[NamedLabel]] = defaultdict(list)
         with reading(
@@ -170,7 +172,7 @@ def _redbrick_labels(tasks: Sequence[Block]) -> Iterator[tuple[str, NamedLabel]]
     for task in tasks:
         for series in task.get("series") or ():
             files = series.get("segmentations") or []
-            entries: Mapping[str, Block | str] = series.get("segmentMap") or task.get("segmentMap")
+            entries = series.get("segmentMap") or task.get("segmentMap")
             for number, entry in (entries or {}).items():
                 instance = entry if isinstance(entry, dict) else {"category": entry}
                 category = instance["category"]

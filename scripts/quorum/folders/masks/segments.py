@@ -188,7 +188,7 @@ def fill_absent(case: FolderCase, structures: Sequence[Structure]) -> FolderCase
 
 def _keys_of_names(named: Sequence[Sequence[MaskSource]]) -> dict[str, Hashable]:
     """Return what each name shares with its other spellings, given each case's named masks."""
-    distinct = set()
+    distinct: set[Hashable] = set()
     for sources in named:
         names = {(source.reader, _plain(source.structure)): source.structure for source in sources}
         counts = Counter((reader, label_key(name)) for (reader, _), name in names.items())
