@@ -1,8 +1,9 @@
 """What `register` makes of a CT and its own PET, a displaced one, or another patient's.
 
-    python tests/bench/bench_registration_pet.py my_sets/sarcomas    # 10 CPU minutes
+    python tests/bench/bench_registration_pet.py my_sets/sarcomas    # 4 CPU minutes
 
 The folder has `<patient>/CT/image` and `<patient>/PET/image`: the soft-tissue sarcomas of IBSI.
+The CTs are reduced to about their PETs' voxels.
 """
 
 import argparse
@@ -16,10 +17,12 @@ from quorum.core.errors import InputError
 from quorum.images.alignment.matrices import affine_matrix
 from quorum.images.alignment.planes import moved
 from quorum.images.alignment.registration import mean_distance_mm, register
+from quorum.images.alignment.volumes import Volume, limited_grid
 from quorum.registration.inputs import InputImage, read_input
 
 SHIFT_MM = (15, -10, 9)
 """As if the patient had moved between the two scans."""
+NUM_VOXELS = 50**3
 
 
 def main() -> None:
@@ -45,10 +48,11 @@ def judge(ct: InputImage, pet: InputImage, shift_mm: tuple[float, ...]) -> dict[
     """Return what becomes of a shifted PET, and how far it ends from the scanner's position."""
     shift = affine_matrix(np.eye(3), np.array(shift_mm, float))
     moving = pet.as_volume()._replace(geometry=moved(pet.geometry, shift))
+    grid = limited_grid(ct.geometry, NUM_VOXELS)
+    fixed = Volume(ct.as_volume().on_grid(grid), grid)
+    shares_frame = ct.shares_frame_with(pet)
     try:
-        result = register(
-            ct.as_volume(), moving, trusts_positions=False, shares_frame=ct.shares_frame_with(pet)
-        )
+        result = register(fixed, moving, trusts_positions=False, shares_frame=shares_frame)
     except InputError:
         return {"outcome": "refused"}
     truth = result.before._replace(matrix=shift)
