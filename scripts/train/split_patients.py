@@ -183,8 +183,8 @@ def split_patients(
 
 
 def _with_resaved_images(
-    ancestors: Sequence[Assignments], records: Mapping[Path, RunRecord], samples: Path
-) -> Sequence[Assignments]:
+    ancestors: list[Assignments], records: Mapping[Path, RunRecord], samples: Path
+) -> list[Assignments]:
     """Return the earlier splits' records, with the listed files that have their images."""
     studies = []
     for path, record in records.items():

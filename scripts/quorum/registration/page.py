@@ -42,7 +42,9 @@ def describe(registration: Registration, grid: Geometry, *, has_spacing: bool) -
     if registration.keeps_scanner_position:
         return [
             "The images share a frame of reference, and no alignment fits clearly better than the "
-            "scanner's, so the transform moves nothing."
+            "scanner's, so the transform moves nothing.",
+            "If they share few edges, a motion between the scans can go unnoticed, so look at the "
+            "checkerboard.",
         ]
     if after is before:
         return ["The images were aligned already, so the transform moves nothing."]

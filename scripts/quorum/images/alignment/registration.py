@@ -205,18 +205,12 @@ class Alignment:
         return Registration(before, after, self.fit)
 
     def as_scanned(self, guide: Guide | None = None) -> Registration | None:
-        """Return the images where their headers place them; None if they clearly belong elsewhere.
-
-        Raises:
-            InputError: If they fit clearly better when one is mirrored or turned.
-        """
+        """Return the images where their headers place them; None if they belong elsewhere."""
         if self._before.similarity.overlap < _MIN_OVERLAP:
             return None
         fit = fit_of(self._fixed, self._moving, np.eye(4))
         if self.fits and (guide or self._leads(fit)):
             return None
-        if error := find_refusal(self._fixed, self._moving, np.eye(4), fit, is_enough=True):
-            raise error
         before = self._unflattened(self._before)
         return Registration(before, before, fit, keeps_scanner_position=True)
 

@@ -89,7 +89,7 @@ def find_overlap(
     studies, unaccounted, has_compared_images = _training_studies(ensemble, results, patients)
     new = _PreparedImages(usable, folder, model)
     duplicates: dict[str, DropReason] = {}
-    warnings = []
+    warnings: list[str] = []
     for study in studies:
         recognition = recognise_images(new, study, threads)
         duplicates |= {
