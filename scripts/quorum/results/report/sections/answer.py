@@ -221,8 +221,7 @@ class MainResults(Section):
             counts = self.terms.count(
                 self.inputs.data_kind, result.num_samples, result.num_patients
             )
-            is_external = result.experiment in self.inputs.study.external_models
-            basis = f"Scored on {counts}{'' if is_external else ', held out from training'}."
+            basis = f"Scored on {counts}{self._how_held_out(result.experiment)}."
         figure = result.figure or _draw_intervals(name, title, rows)
         sentences = [
             f"{capitalize(measure)}: {format_estimate(score)}."
@@ -249,6 +248,15 @@ class MainResults(Section):
             note.strip(),
             self._warning(result),
         )
+
+    def _how_held_out(self, experiment: str) -> str:
+        """Return the end of a sentence on the scored samples."""
+        study = self.inputs.study
+        if experiment in study.external_models:
+            return ""
+        if len(study.run_folds) > 1:
+            return ", each by a model that wasn’t trained on it (cross-validation)"
+        return ", held out from training"
 
     def _with_title(self, row: ResultRow) -> ResultRow:
         without_article = re.sub(r"^(the|an?) ", "", row.name)
