@@ -246,7 +246,6 @@ def test_the_keyboard_opens_a_nodule_goes_to_the_next_and_closes_the_dialog(gall
 @pytest.mark.slow
 def test_a_nodule_opens_from_the_models_page_and_by_its_address(browser, report):
     with open_page(browser, report, "models") as page:
-        page.locator("#failures summary").click()
         link = page.locator("#table-worst [data-nodule]").first
         nodule = link.text_content()
         link.click()

@@ -30,4 +30,4 @@ def test_a_detector_learns_to_find_the_nodules_of_held_out_scans(project):
     # Half of the ten nodules are too small or too large for so short a training. By chance, eight
     # candidates in a whole lung would hit none.
     assert sensitivity["network", 8] >= 0.2
-    assert "detector (experiment centre_map)" in report_text(results)
+    assert "detector (experiment “centre_map”)" in report_text(results)

@@ -2,6 +2,12 @@
 
 # The codes in a table's column. Other columns show their codes as they are.
 codes:
+  cause:
+    other_class: possibly the wrong class
+    other_case: possibly another case’s mask
+    skipped_slices: skipped slices
+    empty_mask: empty mask
+    far_from_readers: far from the other readers
   data_kind:
     phantom: phantom images
     scan: images of patients
@@ -99,7 +105,7 @@ pages:
     description: learning curves and settings of every run
   explanations:
     title: Explanations
-    description: which voxels the networks relied on
+    description: which parts of the images the networks relied on
   papers:
     title: Papers
     description: published results on the same data

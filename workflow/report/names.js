@@ -37,7 +37,8 @@ function showRealNames(textsByPseudonym) {
   checkbox.checked = true;
   const label = document.createElement("label");
   label.id = "real-names";
-  label.append(checkbox, " Show the cases’ real names, from the private file names.js.");
+  label.append(checkbox, " Show the cases’ real names, from the private file names.js,");
+  label.append(" which is outside the folder to share.");
   label.append(" Without that file, and in print, this page has only pseudonyms.");
   const note = document.createElement("p");
   note.className = "note";

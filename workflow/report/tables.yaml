@@ -595,7 +595,7 @@ suspects:
     reader:
     other_case: belongs to
     is_held_out: held out
-    score: [score, 1]
+    score: ['how unusual (from 1, it stands out)', 1]
 
 disagreements:
   caption: Marks with a Dice below {dice} with the majority of the others

@@ -91,10 +91,10 @@ class _Screenshot:
 
 
 _SCREENSHOTS = {
-    "report": _Screenshot(_NODULES, "write_report/index.html", 765),
+    "report": _Screenshot(_NODULES, "write_report/index.html", 860),
     "own_report": _Screenshot(_RETINAS, "write_report/index.html", 1510),
     "methods": _Screenshot(_RETINAS, "write_cards/methods.html", 495),
-    "classifier": _Screenshot(_ULTRASOUNDS, "write_report/index.html", 600),
+    "classifier": _Screenshot(_ULTRASOUNDS, "write_report/index.html", 700),
     "predict": _Screenshot("predictions", height_px=840),
     "experiments": _Screenshot("results/write_report", "models.html", 660, "comparisons"),
     "papers": _Screenshot("results/reproduce_papers"),

@@ -31,8 +31,8 @@ class ShortcutBaseline(Settings):
             return ""
         named = _listed(f"{name} (AUROC {auroc:.2f})" for name, auroc in self.suspects.items())
         return (
-            f"possible shortcut or confounding: labels can be predicted from the images' {named}, "
-            "for the most predictable class versus the rest"
+            f"possible shortcut or confounding: without seeing any pixel, a class can be predicted "
+            f"from the images' {named}"
         )
 
 

@@ -41,8 +41,9 @@ def describe_failures(
     could = "It could" if count else "It could still"
     if not count and failures.num_patients < _FEW_PATIENTS:
         could = "With so few, it could still"
-    share = f"up to {_limit(failures)} of {plural(patient)} (95{NO_BREAK_SPACE}% limit)"
-    return f"{seen} {could} {'miss one' if lesion else 'fail'} in {share}."
+    share = f"up to {_limit(failures)} of {plural(patient)}"
+    kind = f"upper 95{NO_BREAK_SPACE}% confidence limit"
+    return f"{seen} {could} {'miss one' if lesion else 'fail'} in {share} ({kind})."
 
 
 def format_failures(failures: Failures) -> str:

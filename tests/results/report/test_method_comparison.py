@@ -141,7 +141,7 @@ def test_of_many_structures_only_the_worst_are_named():
     ("test", "phrase"),
     [
         ("patients_and_seeds", "The tests include the variance"),
-        ("patient_sign_flip", "The tests compare only these trained models"),
+        ("patient_sign_flip", "another training could end differently"),
         (["patient_sign_flip", *["patients_and_seeds"] * 3], "The tests of my_net compare only"),
     ],
 )

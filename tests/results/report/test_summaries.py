@@ -165,7 +165,7 @@ def test_the_console_and_the_draft_say_that_a_test_set_was_used_before(numbers, 
     console, _ = section.build().files
     (answer,) = section.answers()
     assert ("exploratory, because this is access 2" in console.content) == is_repeated
-    assert ("exploratory" in answer.note) == is_repeated
+    assert ("exploratory" in answer.result.caution) == is_repeated
 
 
 def classes(accuracy: float, low: float) -> dict[str, pd.DataFrame]:
@@ -216,7 +216,7 @@ def scored_masks(dice: float, num_failed: int, gain_low: float, num_won: int) ->
 def test_the_console_gives_the_failures_with_the_dice_and_the_wins_with_the_gain():
     console = "\n".join(scored_masks(0.8, 0, 0.08, 19).console_lines(tag=""))
     console = console.replace("\N{NO-BREAK SPACE}", " ")
-    assert "0.80 (95 % CI 0.10 to 0.90), compared with 0.70 for the average training" in console
+    assert "0.80 (95 % CI 0.10 to 0.90), compared with 0.70 for a baseline that" in console
     assert console.count("none of these 19 patients") == console.count("up to 15 % of") == 1
     assert "net is better in 19 of 19 patients" in console
     assert "cancel" not in console

@@ -87,7 +87,7 @@ def test_the_first_page_and_the_console_give_the_dice_against_the_consensus(phan
     summary = pd.read_csv(table_path(phantom.inputs, "summary"))
     rows = summary.query("experiment == 'unet' and reference == 'consensus' and subset == 'whole'")
     dice = f"{rows.set_index('measure').loc['dice', 'value']:.2f}"
-    sentence = f"(majority vote). That Dice is {dice}"
+    sentence = f"(majority vote) instead. That gives a second Dice, {dice}"
     assert sentence in without_tags(read_pages(phantom.folder)["index"])
     assert sentence in (phantom.folder / "assets" / RESULT_LINES).read_text(encoding="utf-8")
 
@@ -198,7 +198,7 @@ def assert_front_page_describes_the_study(page):
     text = without_tags(page)
     assert "How well does a model segment vessels?" in text
     assert "Data set your own images" in text
-    assert "Network 2D compact U-Net (experiment vessels)" in text
+    assert "Network 2D compact U-Net (experiment “vessels”)" in text
     assert page.count('<path class="consensus') == 3, "images with their masks"
 
 

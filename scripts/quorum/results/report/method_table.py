@@ -52,8 +52,7 @@ def method_table(inputs: ReportInputs) -> Table | None:
         _describe_penalties(summary, inputs),
         _REDUCED_NOTE if any(map(inputs.is_reduced, inputs.compared_methods)) else "",
         "The best value is bold.",
-        _describe_mark(inputs),
-        describe_test_scope(inputs),
+        *_describe_tests(inputs),
     ]
     titles = {inputs.method_name(name): terms.title_of(name) for name in inputs.compared_methods}
     return replace(
@@ -75,7 +74,7 @@ def describe_reference(inputs: ReportInputs) -> str:
 
 def failures_heading(inputs: ReportInputs) -> Heading:
     """Return the heading of a column of `format_failures`."""
-    return Heading("failures", f"{inputs.terms.patients} with a failure (95 % limit)")
+    return Heading("failures", f"{inputs.terms.patients} with a failure (upper 95 % limit)")
 
 
 def shown_subsets(rows: pd.DataFrame) -> list[str]:
@@ -93,7 +92,7 @@ def describe_test_scope(inputs: ReportInputs) -> str:
     )
     excluded = (
         "compare only these trained models, not the methods: training again could change the "
-        "result, so no difference is called significant. To compare the methods, train both with "
+        "result, so no difference is called significant. To compare the methods, train each with "
         "several folds or several seeds."
     )
     if not pairs:
@@ -163,6 +162,15 @@ def _describe_penalties(summary: pd.DataFrame, inputs: ReportInputs) -> str:
         "image’s diagonal. This penalty affects"
     )
     return f"{penalty} {', '.join(counts)}." if counts else ""
+
+
+def _describe_tests(inputs: ReportInputs) -> list[str]:
+    if {pair.get("test") for pair in inputs.pairs} == {MODEL_TEST}:
+        return [
+            "The differences are those of these trained models, and another training could end "
+            "differently. To compare the methods, train each with several folds or seeds."
+        ]
+    return [_describe_mark(inputs), describe_test_scope(inputs)]
 
 
 def _describe_mark(inputs: ReportInputs) -> str:

@@ -104,7 +104,11 @@ def _render_section(
         tables=content.tables,
         figures=content.figures,
         terms=section.terms,
-        downloads={table: table.replace("_", " ") for table in sources if table in section.tables},
+        downloads={
+            table: table.replace("_", " ")
+            for table in sources
+            if len(section.tables.get(table, ()))
+        },
     )
     shown = PageSection(
         content.title or section.title,
@@ -178,7 +182,7 @@ def _subject(inputs: ReportInputs) -> dict[str, str]:
         subject["Structure"] = name_structures(inputs.structure_labels) + kind
     experiment = inputs.shown_experiment
     if architecture := inputs.architecture_of(experiment):
-        subject["Network"] = f"{architecture} (experiment {experiment})"
+        subject["Network"] = f"{architecture} (experiment “{experiment}”)"
     return subject
 
 

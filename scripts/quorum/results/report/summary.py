@@ -13,6 +13,7 @@ from typing import ClassVar
 import pandas as pd
 
 from quorum.agreement.fifth_reader.wording import summarize_verdicts
+from quorum.core.data_kinds import label_of
 from quorum.data.splits.split import TEST_PART
 from quorum.metrics.bootstrap import Estimate
 from quorum.metrics.failures import PairedLead
@@ -75,7 +76,7 @@ class MainResult:
         second_answer: A sentence that gives the score by another usual reference; with its full
             stop, and bold as in `answer`.
         failures: The sentences on rare failures.
-        explanation: A sentence without which the rows can't be understood.
+        explanation: Sentences without which the rows can't be understood.
         remarks: Sentences that follow the answer, such as its comparison with a rival.
         weakness: Why the model is poor even if it beats its baseline, as a phrase.
     """
@@ -149,12 +150,12 @@ class Summary(ABC):
         return name if name == self.inputs.method_name(experiment) else capitalize(name)
 
     def verdict(self, experiment: str) -> str:
-        """Return why the fifth-reader test gives no verdict. A verdict has its own section."""
+        """Return why the fifth-reader test gives no verdict, unless a banner does."""
         tests = self.inputs.tables.get("fifth_reader")
         if tests is None or experiment not in set(tests["experiment"]):
             return ""
         tests = tests[tests["experiment"] == experiment]
-        if (tests["verdict"] != "none").any():
+        if (tests["verdict"] != "none").any() or label_of(self.inputs.data_kind).is_simulated:
             return ""
         on_test_set = tests[tests["part"] == TEST_PART]
         model = self.terms.title_of(experiment)

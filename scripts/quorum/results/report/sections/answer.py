@@ -75,7 +75,7 @@ class RenderedResult:
             parts.append(f"Scored on {self.counts}")
         if any("gain_value" in row for row in table.rows):
             parts.append(
-                f"Each gain is the advantage of {self.result.rows[0].name} over that row's method"
+                f"Each lead is the advantage of {self.result.rows[0].name} over that row's method"
             )
         return latex_table(table, ". ".join(filter(None, parts)) + ".")
 
@@ -203,7 +203,7 @@ class MainResults(Section):
             Heading("name", ""),
             Heading("value", _VALUE, digits, ("low", "high")),
             *result.extra_headings,
-            Heading("gain_value", "the model’s gain", digits, ("gain_low", "gain_high")),
+            Heading("gain_value", "model’s lead over it", digits, ("gain_low", "gain_high")),
         ]
         in_table = rows
         in_note = result.other_measures
@@ -224,13 +224,11 @@ class MainResults(Section):
             basis = f"Scored on {counts}{self._how_held_out(result.experiment)}."
         figure = result.figure or _draw_intervals(name, title, rows)
         sentences = [
-            f"{capitalize(measure)}: {format_estimate(score)}."
+            f"The model’s {measure}: {format_estimate(score)}."
             for measure, score in in_note.items()
         ]
         remarks = [result.explanation, *result.remarks, result.by_structure, *sentences]
         note = " ".join(filter(None, [*remarks, result.note]))
-        if result.caution:
-            note = f"Warning: {result.caution}. {note}"
         if _lacks_interval(result):
             note += f" {why_no_interval(self.terms.patients, has_classes=result.has_classes)}"
         gains = describe_gain(self.inputs, result.experiment)

@@ -10,7 +10,7 @@ from quorum.learning.tasks.classification import MULTI_LABEL, ClassificationConf
 from quorum.metrics.bootstrap import Estimate
 from quorum.pages import charts
 from quorum.pages.figures import RenderedChart
-from quorum.pages.formatting import format_percent
+from quorum.pages.formatting import capitalize, format_percent
 from quorum.pages.scores import score_name, state_estimate
 from quorum.results.report import SUMMARIES
 from quorum.results.report.inputs import ReportInputs
@@ -59,6 +59,8 @@ class ClassificationSummary(Summary):
             result,
             rows=[result.rows[0], baseline, *result.rows[1:]],
             caution=check["detail"],
+            explanation=f"“{capitalize(check['scope'])}” is a baseline that sees no pixel, only "
+            "such facts about an image as its width and height.",
         )
 
     def _accuracy(self, pooled: pd.DataFrame, rows: pd.DataFrame, experiment: str) -> MainResult:

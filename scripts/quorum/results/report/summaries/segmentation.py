@@ -39,8 +39,11 @@ from quorum.results.report.summary import (
 )
 
 # The experiments that segment a nodule by a simple rule.
-_RULES = ("threshold", "ball")
-_AVERAGE_MASK = "The average training mask is a baseline: the same mask for every image."
+_RULES = {
+    "threshold": "The threshold baseline keeps the bright voxels around the centre.",
+    "ball": "The ball baseline draws the same sphere every time.",
+}
+_AVERAGE_MASK = "the average training mask"
 _ABSENT = (
     "These means leave out the images in which no reader marked anything. The test of whether "
     "the model is as good as a reader (the fifth-reader test) also counts false positives in "
@@ -76,13 +79,12 @@ class SegmentationSummary(Summary):
             result = replace(result, note=f"{result.note} {_ABSENT}")
         # Beside a reader, the rows have another reference than the baseline's Dice.
         if baseline and not result.is_beside_reader:
-            result = replace(
-                result, rows=[result.rows[0], baseline, *result.rows[1:]], explanation=_AVERAGE_MASK
-            )
+            result = replace(result, rows=[result.rows[0], baseline, *result.rows[1:]])
         others = [name for name in self.inputs.compared_methods if name != result.experiment]
         return replace(
             result,
             answer=self._answer(result),
+            explanation=" ".join(self._explain(result)),
             failures=" ".join(self._failures(result.experiment, by_measure)),
             second_answer=self._against_consensus(by_measure) if result.is_beside_reader else "",
             remarks=self._comparison(result, baseline),
@@ -108,7 +110,28 @@ class SegmentationSummary(Summary):
         rival = others[0].name
         if rival in self.inputs.experiments:
             rival = self.inputs.display_name(rival)
+        elif rival == _AVERAGE_MASK:
+            rival = f"a baseline that draws {rival} on every {self.terms.sample}"
         return f"{answer}, compared with **{others[0].value:.2f}** for {rival}"
+
+    def _explain(self, result: MainResult) -> Iterator[str]:
+        """Yield what a reader of the rows can't know."""
+        if self._lesion:
+            yield (
+                f"The model is told where each {self._lesion} is, so a miss is a mask that barely "
+                "overlaps it."
+            )
+        if (num_structures := len(self.inputs.structure_labels)) > 1:
+            yield f"The Dice is the mean over the {num_structures} structures."
+        if result.explanation:
+            yield result.explanation
+        yield from (_RULES[row.name] for row in result.rows if row.name in _RULES)
+
+    @property
+    def _lesion(self) -> str:
+        """What a sample is called if it is a cube around one lesion; otherwise empty."""
+        samples = self.inputs.samples
+        return self.terms.sample if samples and not samples.is_whole else ""
 
     def _against_consensus(self, by_measure: pd.DataFrame) -> str:
         """Return a sentence on the Dice that papers report, from a model's rows against it."""
@@ -116,14 +139,13 @@ class SegmentationSummary(Summary):
             return ""
         dice = state_estimate(estimate_in(by_measure.loc["dice"]))
         return (
-            f"Papers usually score against {describe_reference(self.inputs)}. That Dice is {dice}."
+            f"Papers usually score against {describe_reference(self.inputs)} instead. "
+            f"That gives a second Dice, {dice}."
         )
 
     def _failures(self, experiment: str, by_measure: pd.DataFrame) -> Iterator[str]:
         """Yield the sentences on the folds, and on any test set whose pass doesn't have them."""
-        samples = self.inputs.samples
-        lesion = self.terms.sample if samples and not samples.is_whole else ""
-        describe = partial(describe_failures, patient=self.terms.patient, lesion=lesion)
+        describe = partial(describe_failures, patient=self.terms.patient, lesion=self._lesion)
         if "dice" in by_measure.index and (
             failures := failures_in(_record(by_measure.loc["dice"]))
         ):
@@ -233,7 +255,7 @@ class SegmentationSummary(Summary):
                 *self._other_models(dice, experiment),
             ],
             explanation=f"Each {reader} is left out in turn. That {reader} and the model are "
-            "then both scored against the majority of the other readers.",
+            "then both scored against the majority of the others.",
             note=self.verdict(experiment),
             num_samples=model["num_samples"],
             num_patients=model["num_patients"],
@@ -303,7 +325,7 @@ def _average_mask(by_measure: pd.DataFrame) -> ResultRow | None:
         return None
     dice = estimate_in(by_measure.loc["baseline_dice"])
     gain = _record(by_measure.loc["baseline_gain"])
-    return ResultRow("the average training mask", dice, estimate_in(gain), lead=lead_in(gain))
+    return ResultRow(_AVERAGE_MASK, dice, estimate_in(gain), lead=lead_in(gain))
 
 
 def _record(row: pd.Series) -> Record:
