@@ -21,7 +21,7 @@ from quorum.core.walking import list_data_files
 from quorum.data.samples.description import read_description
 from quorum.pages.formatting import format_count
 from quorum.results.export.case_masks import has_local_files
-from quorum.results.export.review_cases import ModelMasks, ReviewCase, choose_cases
+from quorum.results.export.review_cases import CheckedPredictions, ReviewCase, choose_cases
 from quorum.results.export.review_files import ReviewFiles
 from quorum.spreadsheets.decisions import DECISIONS_FILE, Decision, add_rows, read_decisions
 from quorum.spreadsheets.reading import StatedEncoding
@@ -86,7 +86,7 @@ def export_suspects(
 
     corrections = Corrections(in_use, functools.partial(read_masks, root=root))
     decisions = [] if cases else read_decisions(in_use, encoding)
-    model = ModelMasks(results)
+    model = CheckedPredictions(results)
     rows = []
     lines = []
     with open_output(folder) as output:

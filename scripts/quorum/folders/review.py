@@ -16,7 +16,7 @@ from quorum.folders.file_table import FolderQuery
 from quorum.folders.issues.checks import ReadMasks
 from quorum.images.suffixes import SLICER_SUFFIX
 from quorum.names.spellings import person_key
-from quorum.spreadsheets.decisions import Decision, read_decisions
+from quorum.spreadsheets.decisions import LabelDecision, read_decisions
 
 
 @dataclass(frozen=True)
@@ -72,8 +72,8 @@ def apply_review(
 
 
 def _by_case(
-    decisions: Sequence[Decision], cases: Sequence[FolderCase]
-) -> tuple[dict[str, list[Decision]], list[Decision]]:
+    decisions: Sequence[LabelDecision], cases: Sequence[FolderCase]
+) -> tuple[dict[str, list[LabelDecision]], list[LabelDecision]]:
     """Return each case's decisions, with its own spelling of the readers; and those of no case.
 
     A patient's name stands for their only case, since that of a DICOM series is its UID.
@@ -109,10 +109,10 @@ def _by_case(
 
 
 def _decided(
-    case: FolderCase, decisions: Sequence[Decision], digests: dict[str, str]
+    case: FolderCase, decisions: Sequence[LabelDecision], digests: dict[str, str]
 ) -> list[Reviewed]:
     """Return what holds for a case's labels as they are now, given their `Corrections.digests`."""
-    holding: dict[str, Decision] = {}
+    holding: dict[str, LabelDecision] = {}
     undecided: dict[str, Reviewed] = {}
     for decision in decisions:
         readers = _readers_meant(decision, digests)
@@ -147,7 +147,7 @@ def _decided(
     ]
 
 
-def _readers_meant(decision: Decision, digests: dict[str, str]) -> list[str]:
+def _readers_meant(decision: LabelDecision, digests: dict[str, str]) -> list[str]:
     """Return whose labels a row is about, where "" is the whole case; none if they have changed."""
     if not decision.mask:
         return [decision.reader]
@@ -155,7 +155,7 @@ def _readers_meant(decision: Decision, digests: dict[str, str]) -> list[str]:
     return [reader for reader in readers if digests[reader] == decision.mask]
 
 
-def _leaves_out_case(decision: Decision) -> bool:
+def _leaves_out_case(decision: LabelDecision) -> bool:
     is_for_all = decision.verdict == "leave out" and not decision.reader
     return is_for_all or decision.verdict == "leave out case"
 
@@ -199,7 +199,7 @@ def _file_warnings(corrections: Corrections, excluded: Sequence[FolderCase]) -> 
 
 
 def _unknown_error(
-    decision: Decision, noun: str, name: str, cases: Sequence[FolderCase]
+    decision: LabelDecision, noun: str, name: str, cases: Sequence[FolderCase]
 ) -> InputError:
     valid = [case.name for case in cases] if noun == "case" else cases[0].readers
     return InputError(

@@ -40,7 +40,7 @@ _WORDS: dict[Verdict | None, tuple[str, ...]] = {
 _VERDICTS = {spelling_key(word): verdict for verdict, words in _WORDS.items() for word in words}
 
 
-class Decision(NamedTuple):
+class LabelDecision(NamedTuple):
     """A row of the table.
 
     Attributes:
@@ -60,7 +60,7 @@ class Decision(NamedTuple):
     mask: str
 
 
-def read_decisions(folder: Path, encoding: StatedEncoding = ONLY_UNICODE) -> list[Decision]:
+def read_decisions(folder: Path, encoding: StatedEncoding = ONLY_UNICODE) -> list[LabelDecision]:
     """Return the rows of decisions.csv in a review folder, and of decisions.xlsx; none without.
 
     Raises:
@@ -106,7 +106,7 @@ def add_rows(
         copy_permissions(path, temporary)
 
 
-def _read(path: Path, encoding: StatedEncoding) -> list[Decision]:
+def _read(path: Path, encoding: StatedEncoding) -> list[LabelDecision]:
     table = read_user_table(path, _REQUIRED, _COLUMNS, encoding)
     decisions = []
     for line, row in table.fillna("").reindex(columns=_COLUMNS, fill_value="").iterrows():
@@ -126,6 +126,6 @@ def _read(path: Path, encoding: StatedEncoding) -> list[Decision]:
             )
         mask = row["mask"].lower()
         decisions.append(
-            Decision(place, row["case"], row["reader"], _VERDICTS[word], row["issue"], mask)
+            LabelDecision(place, row["case"], row["reader"], _VERDICTS[word], row["issue"], mask)
         )
     return [decision for decision in decisions if decision.case]

@@ -90,7 +90,7 @@ def choose_cases(results: Path, names: Sequence[str], *, only_suspects: bool) ->
     return list({known[name].case.name: known[name] for name in names}.values())
 
 
-class ModelMasks:
+class CheckedPredictions:
     """The masks that check_labels has compared a study's cases with."""
 
     def __init__(self, results: Path) -> None:

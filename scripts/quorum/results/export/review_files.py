@@ -29,7 +29,7 @@ from quorum.images.image_files import write_volume
 from quorum.images.legend import Legend
 from quorum.images.mask import Mask
 from quorum.images.suffixes import SLICER_SUFFIX, VOLUME_SUFFIXES
-from quorum.results.export.review_cases import ModelMasks, ReviewCase
+from quorum.results.export.review_cases import CheckedPredictions, ReviewCase
 from quorum.results.export.slicer_scenes import SceneImage, write_scene
 
 # Slicer reads these as Quorum does. It may not know a TIFF's channels, or the format GIF.
@@ -55,7 +55,7 @@ class ReviewFiles:
         self._root = root
         self._copies = read_copies(output.path)
 
-    def add(self, chosen: ReviewCase, model_masks: ModelMasks) -> None:
+    def add(self, chosen: ReviewCase, model_masks: CheckedPredictions) -> None:
         """Stage every reader's masks as they count now, and a scene for each who is in doubt.
 
         Raises:

@@ -10,11 +10,11 @@ from quorum.core.errors import InputError, suggest_name
 from quorum.data.datasets.lidc.nodule_table import Grouping, describe_nodules
 from quorum.data.datasets.lidc.reader_nodules import join_annotations
 from quorum.names.spellings import person_key
-from quorum.spreadsheets.decisions import Decision
+from quorum.spreadsheets.decisions import LabelDecision
 
 
 def find_left_out_marks(
-    decisions: Sequence[Decision], nodules: pd.DataFrame
+    decisions: Sequence[LabelDecision], nodules: pd.DataFrame
 ) -> dict[str, set[int]]:
     """Return the readers, counted from 0, whose marks are to be left out, by `sample_id`.
 
@@ -66,7 +66,7 @@ def without_marks(
     return pd.DataFrame(rows, columns=nodules.columns)
 
 
-def _unknown_error(decision: Decision, noun: str, name: str, valid: list[str]) -> InputError:
+def _unknown_error(decision: LabelDecision, noun: str, name: str, valid: list[str]) -> InputError:
     return InputError(
         f"{decision.place} names the {noun} {name!r}, which is unknown",
         suggest_name(name, valid),
