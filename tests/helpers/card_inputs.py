@@ -191,10 +191,11 @@ def _write_summary(folder: Path, cubes: SampleSet) -> Path:
         "data_kind": cubes.data_kind,
     }
     against_others = {"reference": "others", "low": 0.3, "high": 0.9}
+    failures = {"num_failed_patients": 1}
     rows = []
     for name, dice in _DICE_BY_EXPERIMENT.items():
         results = [
-            {"measure": "dice", "value": dice, "low": dice - 0.1, "high": dice + 0.1},
+            {"measure": "dice", "value": dice, "low": dice - 0.1, "high": dice + 0.1} | failures,
             {**against_others, "measure": "dice", "value": dice - 0.05},
             {**against_others, "measure": "reader_dice", "value": 0.77},
             {**against_others, "measure": "dice_difference", "value": dice - 0.82},

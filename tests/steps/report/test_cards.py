@@ -97,7 +97,7 @@ def test_the_cards_give_the_runs_numbers(phantom):
     model, data = ((phantom / f"{name}_card.md").read_text() for name in ("model", "data"))
     assert "| unet | 0.750 (0.300 to 0.900) |" in model
     assert "| radiologist | 0.770 (0.300 to 0.900) |" in model
-    assert "unet missed 25.0 %" in model
+    assert model.count("It missed a nodule in 1 of these 2 phantoms") == 1
     assert "| sex | female | 0.800 | 4 | 2 |" in model
     assert "0.110 (" not in model, "the Dice of truncated nodules is never quoted"
     assert "| locked test set | 1 | 2 |" in data
