@@ -23,7 +23,7 @@ from quorum.pages.formatting import format_count
 from quorum.results.export.case_masks import has_local_files
 from quorum.results.export.review_cases import CheckedPredictions, ReviewCase, choose_cases
 from quorum.results.export.review_files import ReviewFiles
-from quorum.spreadsheets.decisions import DECISIONS_FILE, Decision, add_rows, read_decisions
+from quorum.spreadsheets.decisions import DECISIONS_FILE, LabelDecision, add_rows, read_decisions
 from quorum.spreadsheets.reading import StatedEncoding
 
 _MAX_NAMED = 20
@@ -116,7 +116,7 @@ def _as_it_is_now(chosen: ReviewCase, corrections: Corrections) -> _Seen:
     return _Seen(chosen, case, {reader: digests[reader] for reader in chosen.readers})
 
 
-def _is_settled(seen: _Seen, decisions: Sequence[Decision]) -> bool:
+def _is_settled(seen: _Seen, decisions: Sequence[LabelDecision]) -> bool:
     """Return whether the user has corrected a case, or decided on it, since the training."""
     own = [row for row in decisions if row.verdict and row.case == seen.case.name]
     decided = {row.mask for row in own}
