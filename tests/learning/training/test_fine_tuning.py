@@ -80,7 +80,7 @@ def test_a_label_that_the_earlier_cases_lack_gets_a_question(first, tmp_path, mo
 
     def train(results):
         study = study_of(data, train_model=tuning(first))
-        is_stated = RunInputs(study).absence_flag(None) == "--states-absence True"
+        is_stated = "--states-absence True" in RunInputs(study).training_flags(None)
         return train_on_all(study, tmp_path / results, states_absence=is_stated)
 
     with pytest.raises(OpenQuestionError, match="2 cases has core") as question:
