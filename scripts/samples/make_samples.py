@@ -106,8 +106,8 @@ def make_samples(
         checks = recorded_settings(ImageChecksConfig, issues) if issues else ImageChecksConfig()
         key = shard_key(assignment, data_set.source, data_set.spacing_mm, checks, config)
         if not is_downloaded:
-            key = local_key(key, data_set, [folder, *sources] if folder else sources)
-        if restore_shard(store, key, out_shard, outputs):
+            key = local_key(key, data_set, [folder, *sources] if folder else sources, slices)
+        if restore_shard(store, key, out_shard, outputs, slices):
             return
 
     listed = read_listing(assignment)

@@ -60,10 +60,9 @@ def shard_key(
     """
     from quorum.data.samples.listing import read_listing
 
-    samples = [
-        {name: value for name, value in dataclasses.asdict(sample).items() if value}
-        for sample in read_listing(assignment)
-    ]
+    # Only the split reads the strata, which depend on the rest of the cohort.
+    rows = (dataclasses.asdict(sample) | {"strata": None} for sample in read_listing(assignment))
+    samples = [{name: value for name, value in row.items() if value} for row in rows]
     unused = {*_TRANSFER_SETTINGS, "root", "keep_dicom"}
     settings = [
         source.model_dump(mode="json", exclude=unused, exclude_defaults=True),
@@ -73,11 +72,14 @@ def shard_key(
     return sha256_text(json.dumps([samples, settings], sort_keys=True))
 
 
-def local_key(key: str, data_set: DataSetDescription, folders: Sequence[Path]) -> str:
+def local_key(
+    key: str, data_set: DataSetDescription, folders: Sequence[Path], slices: Path | None
+) -> str:
     """Return a `shard_key` with what the files on the disk decide, such as the legend."""
     remarks = {"spacing_reason", "needed_spacings_mm", "role_warnings"}
     found = data_set.model_dump_json(exclude={"source", *remarks})
-    return sha256_text(f"{key} {data_set.source.root} {found} {content_digest(folders)}")
+    files = f"{data_set.source.root} {content_digest(folders)} {_digest_slices(slices)}"
+    return sha256_text(f"{key} {found} {files}")
 
 
 def recorded_settings[SettingsT: Settings](kind: type[SettingsT], table: Path) -> SettingsT:
@@ -137,7 +139,9 @@ def restore_without_images(folder: Path | None, outputs: Sequence[Path]) -> bool
     return True
 
 
-def restore_shard(store: ResultStore, key: str, shard: Path, outputs: Sequence[Path]) -> bool:
+def restore_shard(
+    store: ResultStore, key: str, shard: Path, outputs: Sequence[Path], slices: Path | None
+) -> bool:
     """Write the outputs of make_samples, if the same code has made them from the same tables."""
     files = _by_name([*outputs, key_file(shard)])
     recipe = _recipe(dict(current_provenance()))
@@ -145,6 +149,8 @@ def restore_shard(store: ResultStore, key: str, shard: Path, outputs: Sequence[P
         # Another study may be deleting it.
         with contextlib.suppress(FileNotFoundError):
             is_equal = _recipe(_made_by(entry.folder / _samples_table(shard.stem))) == recipe
+            if saved_slices := entry.files.get(f"check_images/{shard.stem}.parquet"):
+                is_equal &= _digest_slices(saved_slices) == _digest_slices(slices)
             if is_equal and entry.files.keys() >= files.keys() and entry.is_intact():
                 _as_own(store, entry, key).restore(files)
                 LOG.info("restored %s", entry.folder)
@@ -289,10 +295,17 @@ def _derive_key(entry: Entry) -> str:
 
 
 def _recipe(made_by: dict[str, Any]) -> list[object]:
-    """Return what a shard's provenance has beyond its key: the code, and the checks' results."""
+    """Return what a shard's provenance has beyond its key: the code, and the series' issues."""
     inputs = made_by["input_sha256"].items()
-    tables = {name: digest for name, digest in inputs if name.startswith(("issues:", "slices:"))}
+    tables = {name: digest for name, digest in inputs if name.startswith("issues:")}
     return [made_by["code_digest"], tables]
+
+
+def _digest_slices(slices: Path | None) -> str:
+    """Return a digest of the rows of a table `series_slices`, whose bytes also have provenance."""
+    from quorum.core.tables import read_table
+
+    return sha256_text(read_table(slices, "series_slices").to_csv()) if slices else ""
 
 
 def _was_made_from(table: Path, argument: str, path: Path) -> bool:
