@@ -280,15 +280,14 @@ def _has_source(samples: Path) -> bool:
 
 def _derive_key(entry: Entry) -> str:
     """Return the key of a shard from 3.0 to 3.3."""
-    from quorum.data.samples.shards import open_shards
+    from quorum.data.samples.shard_files import read_header
 
     folder, shard = entry.folder, entry.folder.name
-    with contextlib.closing(open_shards(folder / "make_samples" / f"{shard}.h5")) as samples:
-        spacing_mm = samples.spacing_zyx_mm
+    header = read_header(str(folder / "make_samples" / f"{shard}.h5"))
     return shard_key(
         folder / "plan_shards" / f"{shard}.parquet",
         DATASETS.parse(json.loads((folder / _DESCRIPTION).read_bytes())["source"]),
-        spacing_mm,
+        header.spacing_mm,
         recorded_settings(ImageChecksConfig, folder / "check_images" / f"{shard}.csv"),
         recorded_settings(SamplesConfig, folder / _samples_table(shard)),
     )
