@@ -156,7 +156,9 @@ def test_windows_that_contradict_each_other_give_no_class_unless_one_class_preva
 def test_a_study_scores_a_whole_image_in_windows_and_a_cube_by_its_centre(is_whole):
     task = create_task(classifier_run())
     columns = {"class": np.array(["tumour", "healthy"])}
-    task.select(SimpleNamespace(columns=columns, legend=LEGEND, is_whole=is_whole), [0, 1], "fold0")
+    samples = SimpleNamespace(columns=columns, legend=LEGEND, is_whole=is_whole)
+    samples.positive_class = lambda column, classes: "tumour"
+    task.select(samples, [0, 1], "fold0")
     images = torch.from_numpy(np.stack([scan(spot_z=1), scan()]))
     store = MemoryStore(
         ["sick", "well"],

@@ -23,8 +23,8 @@ from quorum.results.prediction.prediction_files import (
 )
 from quorum.results.report.inputs import ReportInputs
 from quorum.results.report.sections.calibration import ProbabilityCalibration
-from quorum.results.report.sections.measures import Measures
 from quorum.results.report.sections.volumes import VolumeAgreement
+from quorum.results.report.structure_table import StructureScores
 from scripts.evaluate.compare_experiments import compare_experiments
 from scripts.evaluate.score_segmentations import score_segmentations
 
@@ -131,11 +131,13 @@ def test_each_structure_has_a_row_in_the_summary(images, tmp_path):
     tables |= {name: read_tables(paths[name], name) for name in ("scores", "distributions")}
     tables["sample_results"] = make_table([], "sample_results")
     inputs = ReportInputs(tables=tables, samples=open_shards(images.shards))
-    by_structure = Measures(inputs).build().tables[0].rows
-    assert [(row["structure"], row["value"]) for row in by_structure] == [
-        ("tumour", 0),
-        ("liver", 1),
-    ]
+    table = StructureScores.of(inputs, summary["experiment"].iloc[0]).table()
+    rows = {row["structure"]: row for row in table.rows}
+    assert rows["tumour"]["dice"] == 0
+    # The model equals the first reader, and is scored against each of the two.
+    readers_dice = 2 * 12 / (16 + 12)
+    assert rows["liver"]["reader_dice"] == pytest.approx(readers_dice)
+    assert rows["liver"]["dice"] == pytest.approx((1 + readers_dice) / 2)
     assert "9 dots" in VolumeAgreement(inputs).build().figures[0].description, (
         "none for the absent tumour"
     )
