@@ -1,7 +1,6 @@
 """Quorum beside other users and jobs: cores, locks, containers and patients' real IDs."""
 
 import contextlib
-import json
 import os
 import pwd
 import stat
@@ -14,7 +13,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 from dicom_factory import write_series
-from workflow_copy import call_steps, snakemake
+from workflow_copy import call_steps
 
 from quorum.core import cpus
 from quorum.core.errors import InputError
@@ -158,12 +157,3 @@ def test_no_file_that_others_can_read_has_a_real_id(project):
     revealing = [path for path in written if path.is_file() and b"SECRET" in path.read_bytes()]
     assert {"names.csv", "samples.parquet"} <= {path.name for path in revealing}
     assert [path for path in revealing if path.stat().st_mode & 0o077] == []
-
-
-@pytest.mark.slow
-def test_shards_of_older_code_are_named_before_the_first_job(project):
-    record = project / "results/studies/lidc/make_samples/shard07.samples.csv-metadata.json"
-    record.parent.mkdir(parents=True)
-    record.write_text(json.dumps({"made_by": {"code_digest": "older"}}))
-    printed = snakemake(project, "-n", "--configfile", "config/studies/lidc.yaml").stdout
-    assert printed.index("changed since it made shard07 in") < printed.index("Job stats")

@@ -52,6 +52,7 @@ def test_a_study_of_3_3_keeps_its_model_and_its_shard_and_shares_that(project, w
     saved_folder = next((project / RESULTS).glob("saved_models/unet-*/*"))
 
     assert work() == (False, False)
+    assert "--forcerun make_samples" in work.printed, "its code has changed since 3.3"
     assert list(map(Path.read_bytes, outputs)) == before
     assert outputs[1].samefile(saved_folder / "model.pt")
     assert [entry.label for entry in ResultStore(project / RESULTS / SAVED_SHARDS).own()] == [
