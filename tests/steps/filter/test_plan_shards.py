@@ -1,18 +1,19 @@
 """Shards: each patient has a fixed one, whatever the cohort."""
 
-import filecmp
-
 import pytest
 from annotation_factory import default_tables, make_tables, real_tables
 from hypothesis import given
 from hypothesis import strategies as st
 from texts import CHARACTERS
 
-from quorum.config.samples import ShardsConfig
+from quorum.config.samples import SamplesConfig, ShardsConfig
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.data.samples.listing import read_listing, write_listing
 from quorum.data.samples.sample import ListedSample
+from quorum.data.samples.saved_shards import shard_key
+from quorum.data.samples.source import DATASETS
+from quorum.images.settings import ImageChecksConfig
 from scripts.filter.plan_shards import plan_shards, shard_name, shard_of
 
 SAMPLE_MB = 28
@@ -94,6 +95,11 @@ def test_empty_shards_are_valid(tmp_path):
     assert summary["num_bytes"].eq(0).sum() == 5
 
 
+def key_of(assignment) -> str:
+    source = DATASETS.parse({"kind": "idc"})
+    return shard_key(assignment, source, (1, 1, 1), ImageChecksConfig(), SamplesConfig())
+
+
 def test_a_changed_cohort_changes_only_the_shards_of_its_patients(tmp_path):
     # Six patients, each with one nodule of four readers.
     tables = make_tables(tmp_path, sizes=((4,),) * 6)
@@ -105,10 +111,8 @@ def test_a_changed_cohort_changes_only_the_shards_of_its_patients(tmp_path):
         is_untouched = number != changed_shard
         assert (before[number] == after[number]) == is_untouched
         name = f"{shard_name(number)}.parquet"
-        is_same_file = filecmp.cmp(
-            tmp_path / "all" / name, tmp_path / "fewer" / name, shallow=False
-        )
-        assert is_same_file == is_untouched
+        keys = {key_of(tmp_path / cohort / name) for cohort in ("all", "fewer")}
+        assert (len(keys) == 1) == is_untouched, "the store finds an untouched shard by its key"
 
 
 @given(st.text(CHARACTERS, min_size=1), st.integers(1, 99))
