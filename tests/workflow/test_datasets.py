@@ -178,7 +178,7 @@ def test_nlst501_is_downloaded_and_the_pretrained_model_is_compared_with_its_rea
     assert (dice["experiment"], dice["part"], dice["num_samples"]) == ("pretrained", "all", 6)
     assert min(dice["model"], dice["reader"]) > 0.7
     page = (results / "write_report/index.html").read_text()
-    assert f"a reader’s <b>{dice['reader']:.2f}" in page
+    assert f"compared with <b>{dice['reader']:.2f}</b> for a reader" in page
     assert "the model and at least two readers segmented 3 patients" in page
 
 
