@@ -89,14 +89,16 @@ def test_a_corrected_mask_remakes_its_own_shard_and_no_other(project, tmp_path):
     table_of_two_readers(tmp_path / "mine")
     make_samples(project, tmp_path / "mine")
     shards = sorted((project / RESULTS / "make_samples").glob("*.h5"))
-    times_before = [shard.stat().st_mtime_ns for shard in shards]
+    contents_before = [shard.read_bytes() for shard in shards]
     voxels_before = count_segmented_voxels(shards)
 
     _, wider_mask = make_case(0, width=ANN_WIDTH_VOX + 4)
     write(tmp_path / "mine" / "0_ann.nii.gz", wider_mask)
     make_samples(project, tmp_path / "mine")
-    times_after = [shard.stat().st_mtime_ns for shard in shards]
-    assert sorted(np.not_equal(times_before, times_after)) == [False, True]
+    logs = sorted((project / RESULTS / "logs" / "make_samples").glob("*.log"))
+    are_restored = ["restored" in log.read_text() for log in logs]
+    assert sorted(are_restored) == [False, True]
+    assert [shard.read_bytes() in contents_before for shard in shards] == are_restored
     assert count_segmented_voxels(shards) > voxels_before
 
 
