@@ -244,7 +244,8 @@ def test_a_classifier_ranks_every_case_with_the_run_that_held_it_out(tmp_path):
             out_report=tmp_path / "report",
             config=ReportConfig(),
         )
-        assert "all 10 " in (tmp_path / "report/data.html").read_text()
+        page = "index.html" if num_suspects else "data.html"
+        assert "The labels of 10 " in (tmp_path / "report" / page).read_text()
         front_page = (tmp_path / "report/index.html").read_text()
         assert ("Labels to check" in front_page) == bool(num_suspects)
 
