@@ -92,7 +92,7 @@ class _Screenshot:
 
 _SCREENSHOTS = {
     "report": _Screenshot(_NODULES, "write_report/index.html", 860),
-    "own_report": _Screenshot(_RETINAS, "write_report/index.html", 1510),
+    "own_report": _Screenshot(_RETINAS, "write_report/index.html", 1430),
     "methods": _Screenshot(_RETINAS, "write_cards/methods.html", 495),
     "classifier": _Screenshot(_ULTRASOUNDS, "write_report/index.html", 700),
     "predict": _Screenshot("predictions", height_px=840),
