@@ -157,6 +157,8 @@ sites:
     sites_together: {budget: 0.3}
     sites_apart: {budget: 0.3, strategy: {name: federated, rounds: 40}}
     largest_site_alone: {budget: 0.3, training_samples: {site: DU}}
+    second_site_alone: {budget: 0.3, training_samples: {site: HT}}
+    third_site_alone: {budget: 0.3, training_samples: {site: CS}}
     smallest_site_alone: {budget: 0.3, training_samples: {site: FG}}
   # These settings were tuned on the training patients.
   lgg_sites_coarse:
@@ -184,15 +186,9 @@ sites:
     sites_apart_with_privacy:
       <<: *private
       strategy: {<<: *privacy, name: private_federated, rounds: 10}
-    sites_apart_without_privacy: &control
+    sites_apart_without_privacy:
       <<: *private
       strategy: {name: private_federated, epsilon: null, rounds: 10}
-    # Without clipping and noise to damp them, a site's steps must be shorter, and so more.
-    sites_apart_without_privacy_longer:
-      <<: *control
-      max_steps: 150
-      validate_every_steps: 150
-      optimizer: {name: adamw, learning_rate: 0.03}
 
 # The extension `restoration`: its default, and RED-CNN with the same budget.
 restoration:

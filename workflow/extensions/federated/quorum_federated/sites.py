@@ -1,11 +1,8 @@
 """Train at several sites in rounds; here, all of them are on one machine.
 
-In each round, every site trains from the global weights, and does its share of all steps. Their
-mean, weighted by the number of samples, is the next global weights.
-
-The mean of parallel steps goes less far than the same steps one after the other; the learning rate
-makes up for some of this, as with large batches (Goyal 2017, arXiv 1706.02677). With `in_turn`,
-each site goes on from the weights of the one before instead (Chang 2018, 10.1093/jamia/ocy017).
+In each round, every site trains from the global weights, and their mean, weighted by the number of
+samples, is the next global weights. With `in_turn`, each site goes on from the weights of the one
+before instead (Chang 2018, 10.1093/jamia/ocy017).
 
 Source: McMahan 2017, Communication-efficient learning of deep networks (arXiv 1602.05629);
 Li 2020, Federated optimization in heterogeneous networks, FedProx (arXiv 1812.06127).
@@ -179,29 +176,19 @@ def train_sites(
 
 
 def site_task(task: AnyTask, site: str, counts: Mapping[str, int]) -> AnyTask:
-    """Return the task for a site, which does its share of the steps with a higher learning rate.
+    """Return the task for a site. `counts` has the number of training samples of each site.
 
-    `counts` has the number of training samples of each site.
+    Sites that train at the same time each take all steps: their mean goes no further than one of
+    them, and a higher learning rate doesn't make up for fewer steps. Sites that train in turn share
+    the steps, in proportion to their samples. Every site takes at least one step in each round.
     """
     settings = task.settings
     strategy = FederatedSettings.of(settings)
-    total = sum(counts.values())
-    # Each site's share of the steps is its share of the samples, but at least one step per round.
-    steps = {
-        name: max(strategy.rounds, round(settings.max_steps * count / total))
-        for name, count in counts.items()
-    }
-    learning_rate = settings.optimizer.learning_rate
-    if not strategy.in_turn:
-        # Averaging parallel sites advances the weights by only `mean_steps`, not by the sum of
-        # their steps. The learning rate is raised by that ratio to make up for it.
-        mean_steps = sum(steps[name] * count / total for name, count in counts.items())
-        learning_rate *= sum(steps.values()) / mean_steps
-    warmup_steps = round(settings.schedule.warmup_steps * steps[site] / settings.max_steps)
+    share = counts[site] / sum(counts.values()) if strategy.in_turn else 1
+    num_steps = max(strategy.rounds, round(settings.max_steps * share))
+    warmup_steps = round(settings.schedule.warmup_steps * num_steps / settings.max_steps)
     return task.with_settings(
-        max_steps=steps[site],
-        optimizer=settings.optimizer.replace(learning_rate=learning_rate),
-        schedule=settings.schedule.replace(warmup_steps=warmup_steps),
+        max_steps=num_steps, schedule=settings.schedule.replace(warmup_steps=warmup_steps)
     )
 
 
@@ -276,7 +263,7 @@ def _history_row(
 ) -> HistoryRow:
     """Return a round's loss and learning rate: the sites' means, weighted by their samples.
 
-    Its `step` and `epoch` count all sites together, at the end of the round (numbered from 0).
+    Its `step` and `epoch` are those of a pooled training, at the end of the round (from 0).
     """
     total = sum(counts.values())
     step = settings.max_steps * (round_number + 1) // FederatedSettings.of(settings).rounds

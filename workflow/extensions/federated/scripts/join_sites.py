@@ -84,8 +84,8 @@ def join_sites(
         num_folds: Number of folds in `splits`.
         seed: Seed of the weights and batches; all sites have the same.
         server: `host:port` of serve_sites.
-        sites: The agreed `--sites` of serve_sites, such as `north.pem=120 south.pem=80`. They set
-            this site's steps and learning rate. The other sites' certificates aren't needed.
+        sites: The agreed `--sites` of serve_sites, such as `north.pem=120 south.pem=80`. They
+            weight the sites. The other sites' certificates aren't needed.
         certificate: This site's certificate (name.pem), with its key beside it (name.key).
         server_certificate: The server's certificate.
         hardware: What the job may use.

@@ -47,14 +47,12 @@ def test_one_site_equals_central_training_to_the_last_digit(cohort, tmp_path):
 
 
 @pytest.mark.keep_in_ci
-def test_each_site_trains_on_its_own_samples_for_its_share_of_the_steps(train_two_sites):
+def test_each_site_trains_on_its_own_samples_for_all_steps(train_two_sites):
     # Also covers loading by worker processes, of which each site has its own.
     out = train_two_sites("run", hardware=Hardware(loading="workers"))
     sites = load_record(out / "record.json").training.strategy["sites"]
-    # The small site has one of the four training folds: 1.5 of the 6 steps, rounded.
-    assert [(site["site"], site["num_steps"]) for site in sites] == [(SITE, 4), ("small", 2)]
+    assert [(site["site"], site["num_steps"]) for site in sites] == [(SITE, 6), ("small", 6)]
     assert history_of(out)["step"].tolist() == [3, 6]
-    assert load_model(out / "model.pt").settings.max_steps == 6, "not the largest site's share"
 
 
 def test_a_killed_run_resumes_after_its_last_round(train_two_sites, tmp_path, monkeypatch):
@@ -62,7 +60,7 @@ def test_a_killed_run_resumes_after_its_last_round(train_two_sites, tmp_path, mo
     training_step = NoduleTask.training_step
 
     def step_with_sigterm(task, trainer, batches):
-        if trainer.state.step == 2:  # the large site's first in the second round
+        if trainer.state.step == 3:  # the large site's first in the second round
             signal.raise_signal(signal.SIGTERM)
         return training_step(task, trainer, batches)
 
@@ -109,11 +107,9 @@ def test_in_turn_each_site_starts_from_the_previous_sites_weights():
     assert turns == [["a"], ["ended"], ["b"]]
 
 
-@pytest.mark.parametrize(("in_turn", "factor"), [(False, 40 / 25), (True, 1)])
-def test_the_learning_rate_makes_up_for_parallel_steps(in_turn, factor):
+@pytest.mark.parametrize(("in_turn", "num_steps"), [(False, 40), (True, 30)])
+def test_only_sites_that_train_in_turn_share_the_steps(in_turn, num_steps):
     task = tiny_task(max_steps=40, **federated(rounds=4, in_turn=in_turn))
     settings = site_task(task, "a", {"a": 30, "b": 10}).settings
-    assert settings.max_steps == 30  # site a has 3/4 of the samples, so 3/4 of the 40 steps
-    # In parallel, the sites' weighted mean advances by only 3/4 * 30 + 1/4 * 10 = 25 of 40 steps.
-    # 0.003 is the learning rate of `tiny_task`.
-    assert settings.optimizer.learning_rate == pytest.approx(0.003 * factor)
+    assert settings.max_steps == num_steps
+    assert settings.optimizer == task.settings.optimizer

@@ -76,8 +76,8 @@ def test_each_site_adds_the_noise_for_its_own_patients_and_steps(cohort, tmp_pat
     cohort.train(experiment, tmp_path, splits=tmp_path / "splits.csv")
     sites = load_record(tmp_path / "record.json").training.strategy["sites"]
     accounted_steps = [call.kwargs["steps"] for call in accountant.call_args_list]
-    assert accounted_steps == [site["num_steps"] for site in sites] == [4, 2]
-    assert noisy_steps.call_count == 6
+    assert accounted_steps == [site["num_steps"] for site in sites] == [6, 6]
+    assert noisy_steps.call_count == 12
 
 
 @pytest.mark.slow

@@ -1,7 +1,4 @@
 # Segmentation learned from the scanners of three manufacturers, federated with FedProx.
 training_samples: {site: [GE, Siemens, Philips]}
 strategy: {name: federated, rounds: 40, proximal: 0.01}
-# It needs more steps than training on the pooled samples.
-max_steps: 2500
-validate_every_steps: 2500
 has_validation_fold: false
