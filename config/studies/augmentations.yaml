@@ -7,10 +7,13 @@ pathvars:
 
 source:
   kind: node21
+  published_split: true
 
 select_nodules:
   min_annotations: 3
   num_patients: null
+split_patients:
+  test_fraction: 0.0
 
 train_model:
   batch_size: 4

@@ -1,5 +1,5 @@
-# Predict the radiologists' ratings of LIDC-IDRI's nodules (a download of 0.2 GB). Five folds and no test
-# set: every nodule is rated by a network that never saw its patient.
+# Predict the radiologists' ratings of LIDC-IDRI's nodules (a download of 0.2 GB). In five folds, every
+# nodule outside the locked test set is rated by a network that never saw its patient.
 #   quorum train --study rating
 # To compare with the patients' diagnoses too, get their table as readers.yaml says, and add:
 #   --config 'label_malignancy={diagnosis: data/lidc/tcia-diagnosis-data-2012-04-20.xls}'
@@ -8,6 +8,7 @@ pathvars:
 
 source:
   kind: node21
+  published_split: true
 
 select_nodules:
   min_annotations: 3

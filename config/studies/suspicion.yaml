@@ -6,6 +6,7 @@ pathvars:
 
 source:
   kind: node21
+  published_split: true
 
 select_nodules:
   min_annotations: 3

@@ -6,6 +6,7 @@ rule cut_out_nodules:
     input:
         rules.accept_samples.output.accepted,
         shards=SHARD_FILES,
+        splits=rules.split_patients.output.splits,
     output:
         volumes=directory("<results>/cut_out_nodules/volumes"),
     log:

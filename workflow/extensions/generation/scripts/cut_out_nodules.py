@@ -18,7 +18,7 @@ from quorum.core.errors import InputError
 from quorum.core.logs import log_counts, progress
 from quorum.core.output_folders import atomic_folder
 from quorum.core.provenance import step
-from quorum.core.tables import Row, write_table
+from quorum.core.tables import Row, read_table, write_table
 from quorum.data.samples.shards import SampleSet, open_shards
 from quorum.images.contours import split_annotation_id
 from quorum.images.geometry import tight_box
@@ -30,15 +30,16 @@ _CUT_OFF = "reaches its cube's border"
 
 
 @step
-def cut_out_nodules(*, shards: list[Path], out_volumes: Path) -> None:
+def cut_out_nodules(*, shards: list[Path], splits: Path | None = None, out_volumes: Path) -> None:
     """Write each of LIDC-IDRI's nodules as a small volume with a mask, to be pasted into lungs.
 
     A volume is the part of the nodule's cube that is within 6 mm of its mask's bounding box. The
     mask is the union of the readers' masks. A nodule that reaches its cube's border may be cut off
-    there, so it is left out. The others are all written, also those of the test set.
+    there, so it is left out. So are those of the test set, since models learn from these volumes.
 
     Args:
         shards: HDF5 files of make_samples, with cubes around LIDC-IDRI's nodules.
+        splits: Table `splits`, which names the test set.
         out_volumes: Folder to write, for the setting `source.cut_outs`: images/*.nii.gz (int16,
             HU), masks/*.nii.gz (uint8, 0 or 1), volumes.csv, the table `cut_outs`, and
             dropped.csv, the table `dropped_samples`.
@@ -54,12 +55,14 @@ def cut_out_nodules(*, shards: list[Path], out_volumes: Path) -> None:
             "preprocessed crops (cubes) around LIDC-IDRI's nodules",
             "use a config file for that data set, such as the bundled study `lidc`",
         )
+    locked = read_table(splits, "splits").query("part == 'test'")["patient_id"] if splits else []
+    unlocked = np.flatnonzero(~np.isin(cubes.patient_id, locked)).tolist()
     with atomic_folder(out_volumes) as folder:
         (folder / "images").mkdir()
         (folder / "masks").mkdir()
         rows = []
         dropped_rows = []
-        for index in progress(range(len(cubes)), "nodules"):
+        for index in progress(unlocked, "nodules"):
             if _fits(cubes, index):
                 rows.append(_write_nodule(cubes, index, folder))
             else:
@@ -67,7 +70,7 @@ def cut_out_nodules(*, shards: list[Path], out_volumes: Path) -> None:
                 dropped_rows.append(ids | {"reason": _CUT_OFF})
         write_table(rows, folder / "volumes.csv", "cut_outs")
         write_table(dropped_rows, folder / "dropped.csv", "dropped_samples")
-    dropped = {_CUT_OFF: len(dropped_rows)}
+    dropped = {_CUT_OFF: len(dropped_rows), "in the test set": len(cubes) - len(unlocked)}
     log_counts("nodules", came_in=len(cubes), dropped=dropped, went_out=len(rows))
 
 

@@ -2,7 +2,7 @@
 
 import numpy as np
 import pytest
-from model_factory import make_images
+from model_factory import make_cohort, make_images
 from shard_factory import make_shard
 
 from quorum.core.errors import InputError
@@ -60,6 +60,16 @@ def test_a_nodule_that_its_cube_cuts_off_is_left_out_and_counted(tmp_path, caplo
     assert left_out == [open_shards([shard]).sample_id[1]]
     line = f"samples that cut_out_nodules left out: 1; see {dropped}"
     assert outcome_lines(tmp_path) == [line]
+
+
+def test_the_test_set_is_not_cut_out(tmp_path):
+    cohort = make_cohort(tmp_path)
+    splits = read_table(cohort.splits, "splits")
+    splits.loc[0, "part"] = "test"
+    splits.to_csv(tmp_path / "locked.csv", index=False)
+    cut_out_nodules(shards=cohort.shards, splits=tmp_path / "locked.csv", out_volumes=tmp_path / "v")
+    written = read_table(tmp_path / "v/volumes.csv", "cut_outs")["patient_id"]
+    assert set(written) == set(splits.query("part != 'test'")["patient_id"])
 
 
 def test_other_samples_than_nodules_are_refused(tmp_path):

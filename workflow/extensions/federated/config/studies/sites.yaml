@@ -8,6 +8,7 @@ pathvars:
 
 source:
   kind: node21
+  published_split: true
 
 select_nodules:
   min_annotations: 3
@@ -15,7 +16,6 @@ select_nodules:
 
 split_patients:
   test_fraction: 0.0
-  num_folds: 4
   site: manufacturer
 
 train_model:

@@ -7,15 +7,14 @@ pathvars:
 
 source:
   kind: node21
+  published_split: true
 
 select_nodules:
   min_annotations: 3
   num_patients: null
 
-# Half of the patients are held out: few pairs of nodules have a similar volume.
 split_patients:
   test_fraction: 0.0
-  num_folds: 2
 
 train_model:
   crop_vox: [32, 32, 32]
