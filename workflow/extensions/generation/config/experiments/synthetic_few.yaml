@@ -1,13 +1,14 @@
 # Nodules made from a description (rectified flow), learned from a tenth of the patients.
-task: {name: generation, judge: rating}
-network: {name: inpainting_unet, channels: [8, 32, 64]}
+task: {name: generation, judge: rating, predicts: image, num_steps: 8}
+network: {name: inpainting_unet, channels: [24, 48, 64], patch_side: 2}
 crop_vox: [32, 32, 32]
 training_crop_vox: null
 flip_axes: [z, y, x]
 max_shift_vox: [0, 0, 0]
 intensity: {max_shift: 0.0, max_scale: 0.0, noise_std: 0.0}
 batch_size: 8
-max_steps: 800
+max_steps: 600
+validate_every_steps: 600
 has_validation_fold: false
-optimizer: {learning_rate: 0.001}
+optimizer: {learning_rate: 0.002}
 training_patients: 0.1

@@ -1,12 +1,13 @@
 # Nodules made from a description, in real lung (rectified flow).
-task: {name: generation, judge: rating}
-network: {name: inpainting_unet, channels: [8, 32, 64]}
+task: {name: generation, judge: rating, predicts: image, num_steps: 8}
+network: {name: inpainting_unet, channels: [24, 48, 64], patch_side: 2}
 crop_vox: [32, 32, 32]
 training_crop_vox: null
 flip_axes: [z, y, x]
 max_shift_vox: [0, 0, 0]
 intensity: {max_shift: 0.0, max_scale: 0.0, noise_std: 0.0}
 batch_size: 8
-max_steps: 800
+max_steps: 1500
+validate_every_steps: 1500
 has_validation_fold: false
-optimizer: {learning_rate: 0.001}
+optimizer: {learning_rate: 0.002}

@@ -2,7 +2,7 @@
 
 from typing import Annotated, TypeAlias, override
 
-from pydantic import Field
+from pydantic import Field, PositiveInt
 
 from quorum.config.network import NETWORKS, NetworkConfig
 
@@ -28,7 +28,12 @@ class InpaintingUNetConfig(NetworkConfig):
 
     channels: Annotated[tuple[_Width, ...], Field(min_length=1)] = (16, 48, 64)
     """Channels of each level, from the finest to the coarsest; multiples of 8."""
+    patch_side: PositiveInt = 1
+    """The finest level has one position for a cube of this many voxels a side; 2 is much faster.
+
+    Source: Hoogeboom 2023, Simple diffusion (arXiv 2301.11093).
+    """
 
     @override
     def total_stride(self) -> int:
-        return 2 ** (len(self.channels) - 1)
+        return self.patch_side * 2 ** (len(self.channels) - 1)

@@ -4,6 +4,7 @@ from itertools import pairwise
 from typing import override
 
 import torch
+from monai.networks.utils import pixelshuffle, pixelunshuffle
 from torch import Tensor, nn
 from torch.nn import functional
 
@@ -23,6 +24,8 @@ class ConditionalUNet(nn.Module):
     def __init__(self, config: InpaintingUNetConfig, num_inputs: int, num_outputs: int) -> None:
         super().__init__()
         layers = Layers(config.dimensions)
+        self._patch = (config.dimensions, config.patch_side)
+        voxels_per_patch = config.patch_side**config.dimensions
         num_image_channels = min(num_inputs, NUM_IMAGE_CHANNELS)
         # `words` embeds the condition. Saved models have its weights under this name.
         self.words = nn.Sequential(
@@ -33,15 +36,17 @@ class ConditionalUNet(nn.Module):
         self.down = nn.ModuleList(
             _FiLMBlock(layers, num_in, num_out, stride=1 if level == 0 else 2)
             for level, (num_in, num_out) in enumerate(
-                pairwise([num_image_channels, *config.channels])
+                pairwise([num_image_channels * voxels_per_patch, *config.channels])
             )
         )
         self.up = nn.ModuleList(
             _FiLMBlock(layers, coarse + fine, fine, stride=1)
             for coarse, fine in upward_pairs(config.channels)
         )
-        self.last = layers.Conv(config.channels[0], num_outputs, 1)
+        self.last = layers.Conv(config.channels[0], num_outputs * voxels_per_patch, 1)
 
+    # On a CPU with bf16, a step of this network takes almost twice as long in it as in fp32.
+    @torch.autocast("cpu", enabled=False)
     @override
     def forward(self, inputs: Tensor) -> Tensor:
         """Return (batch, output, z, y, x) for inputs (batch, channel, z, y, x).
@@ -52,7 +57,7 @@ class ConditionalUNet(nn.Module):
         condition_maps = inputs[:, NUM_IMAGE_CHANNELS:]
         condition = condition_maps.flatten(2)[:, :, 0]  # the first voxel of each: (batch, channel)
         embedding = self.words(condition)
-        features = inputs[:, :NUM_IMAGE_CHANNELS]
+        features = pixelunshuffle(inputs[:, :NUM_IMAGE_CHANNELS], *self._patch)
         levels = []
         for block in self.down:
             features = block(features, embedding)
@@ -60,7 +65,7 @@ class ConditionalUNet(nn.Module):
         for block, skip in zip(self.up, reversed(levels[:-1]), strict=True):
             upsampled = functional.interpolate(features, scale_factor=2, mode="nearest")
             features = block(torch.cat([upsampled, skip], dim=1), embedding)
-        return self.last(features)
+        return pixelshuffle(self.last(features), *self._patch)
 
 
 def create(config: InpaintingUNetConfig, num_inputs: int, num_outputs: int) -> ConditionalUNet:

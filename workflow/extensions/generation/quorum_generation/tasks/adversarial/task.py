@@ -19,15 +19,16 @@ from quorum_generation.tasks.generation.task import GenerationBatch, GenerationT
 class AdversarialTask(TaskWithCritic[GenerationBatch, Any], GenerationTask):
     """As the task `generation`, without intermediate steps."""
 
-    def __init__(self, run: RunSpec, pixel_weight: float) -> None:
-        super().__init__(run, num_steps=1)
-        self.pixel_weight = pixel_weight
+    def __init__(self, run: RunSpec, config: AdversarialConfig) -> None:
+        super().__init__(run, config, num_steps=1)
+        self.pixel_weight = config.pixel_weight
 
     def critic_inputs(
         self, trainer: TrainingContext, batch: GenerationBatch
     ) -> tuple[Tensor, Tensor]:
         """Return the real and the generated nodules, each with its ball and its description."""
-        generated = self.inpaint(trainer.predict, batch.images, batch.descriptions)
+        with torch.no_grad():
+            generated = self.inpaint(trainer.predict, batch.images, batch.descriptions)
         return _described(batch.images, batch), _described(generated, batch)
 
     def loss(self, trainer: TrainingContext, batch: GenerationBatch) -> Tensor:
@@ -40,7 +41,7 @@ class AdversarialTask(TaskWithCritic[GenerationBatch, Any], GenerationTask):
 
 def create(run: RunSpec, config: AdversarialConfig) -> AnyTask:
     """Return the task that trains and scores a run's network."""
-    return AdversarialTask(run, config.pixel_weight)
+    return AdversarialTask(run, config)
 
 
 def _described(images: Tensor, batch: GenerationBatch) -> Tensor:

@@ -1,5 +1,7 @@
 """Generate nodules from a description, by rectified flow."""
 
+from typing import Literal
+
 from pydantic import PositiveInt
 
 from quorum.config.augmentation import ALL_KINDS, AugmentationKind
@@ -15,6 +17,11 @@ class NoduleGeneratorConfig(TaskConfig):
 
     judge: str | None = None
     """A rating experiment that reads the descriptions back from the generated nodules."""
+    predicts: Literal["velocity", "image"] = "velocity"
+    """The network's output. A small network learns the `image` sooner, since it has no noise.
+
+    Source: Li and He 2025, Back to basics (arXiv 2511.13720).
+    """
 
     def augmentation_kinds(self) -> frozenset[AugmentationKind]:
         """Return all that keep a nodule's diameter, which is part of its description."""

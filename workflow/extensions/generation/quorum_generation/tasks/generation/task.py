@@ -26,7 +26,12 @@ from quorum.learning.training.task import AnyTask, Calibration, Metrics, Task, T
 from quorum.metrics.bootstrap import Bootstrap, Estimate
 from quorum.results.prediction.judge import RatingJudge, load_judge
 from quorum_generation.networks.inpainting_unet import NUM_IMAGE_CHANNELS
-from quorum_generation.tasks.generation import GENERATED, REAL, GenerationConfig
+from quorum_generation.tasks.generation import (
+    GENERATED,
+    REAL,
+    GenerationConfig,
+    NoduleGeneratorConfig,
+)
 from quorum_generation.tasks.generation.descriptions import (
     ATTRIBUTES,
     RATING_ROWS,
@@ -69,9 +74,10 @@ class GenerationCalibration(Calibration):
 
 
 class GenerationTask(Task[GenerationBatch, GenerationCalibration]):
-    """One output: the velocity with which the noisy image in the ball has to change.
+    """One output: the image in the ball, or the velocity with which its noisy version nears it.
 
     Attributes:
+        predicts_image: Whether the output is the image.
         num_steps: Number of Euler steps from noise to the image.
         judge: Reads the descriptions back from the images. Without it, only the diameter is.
     """
@@ -79,8 +85,9 @@ class GenerationTask(Task[GenerationBatch, GenerationCalibration]):
     arrays = ("image", "coverage")
     columns = ("ratings", "diameter_mm")
 
-    def __init__(self, run: RunSpec, num_steps: int) -> None:
+    def __init__(self, run: RunSpec, config: NoduleGeneratorConfig, num_steps: int) -> None:
         super().__init__(run)
+        self.predicts_image = config.predicts == "image"
         self.num_steps = num_steps
         self.judge: RatingJudge | None = None
 
@@ -115,10 +122,10 @@ class GenerationTask(Task[GenerationBatch, GenerationCalibration]):
         )
 
     def loss(self, trainer: TrainingContext, batch: GenerationBatch) -> Tensor:
-        """Return the mean squared error of the predicted velocity, inside the balls.
+        """Return the mean squared error of the prediction, inside the balls.
 
         Each image is reached on a straight line from noise (time 0) to itself (time 1). The network
-        sees a random point of that line, and predicts the velocity along it.
+        sees a random point of that line, and predicts its end or the velocity along it.
         """
         images = batch.images
         # ASSUME: times near the middle matter most (Esser 2024, arXiv 2403.03206).
@@ -127,7 +134,8 @@ class GenerationTask(Task[GenerationBatch, GenerationCalibration]):
         velocity = images - noise
         noisy = noise + time.reshape(-1, 1, 1, 1, 1) * velocity
         inputs = network_inputs(noisy, images, batch.balls, batch.descriptions, time)
-        errors = (trainer.predict(inputs) - velocity).square()
+        target = images if self.predicts_image else velocity
+        errors = (trainer.predict(inputs) - target).square()
         counted = batch.balls * batch.is_valid
         return (errors * counted).sum() / counted.sum().clamp(min=1)
 
@@ -151,8 +159,11 @@ class GenerationTask(Task[GenerationBatch, GenerationCalibration]):
         generated = torch.randn(images.shape, generator=generator).to(images)
         for step in range(self.num_steps):
             time = torch.full((len(images),), step / self.num_steps, device=images.device)
-            velocity = predict(network_inputs(generated, images, balls, descriptions, time))
-            generated = generated + velocity / self.num_steps
+            output = predict(network_inputs(generated, images, balls, descriptions, time))
+            if self.predicts_image:
+                generated = generated.lerp(output, 1 / (self.num_steps - step))
+            else:
+                generated = generated + output / self.num_steps
         return torch.where(balls > 0, generated.clamp(-1, 1), images)
 
     def inpaint_store(
@@ -294,7 +305,7 @@ def network_inputs(
 
 def create(run: RunSpec, config: GenerationConfig) -> AnyTask:
     """Return the task that trains and scores a run's network."""
-    return GenerationTask(run, config.num_steps)
+    return GenerationTask(run, config, config.num_steps)
 
 
 def _compare_descriptions(nodules: pd.DataFrame, bootstrap: Bootstrap) -> list[Row]:
