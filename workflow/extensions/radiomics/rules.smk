@@ -1,5 +1,5 @@
 rule measure_radiomics:
-    """Measure radiomic features of a shard's nodules, once per reader's mask."""
+    """Measure radiomic features of a shard's nodules, in the masks of two readers."""
     input:
         rules.accept_samples.output.accepted,
         shard="<results>/make_samples/{shard}.h5",

@@ -1,4 +1,4 @@
-r"""Measure radiomic features of a shard's nodules, once per reader's mask.
+r"""Measure radiomic features of a shard's nodules, in the masks of two readers.
 
 Example:
     PYTHONPATH=workflow/extensions/radiomics \
@@ -20,10 +20,13 @@ from quorum.core.tables import Row, write_table
 from quorum.data.samples.shards import open_shards
 from quorum_radiomics.features import MIN_VOXELS, measure_features
 
+# MIRP takes a third of a second for a mask, and two readers suffice to show a feature's stability.
+_MAX_READERS = 2
+
 
 @step
 def measure_radiomics(*, shard: Path, out_features: Path) -> None:
-    """Measure radiomic features of a shard's nodules, once per reader's mask.
+    """Measure radiomic features of a shard's nodules, in the masks of two readers.
 
     Intensity and texture are measured by MIRP, as IBSI defines them, on the 1 mm grid, with bins of
     25 HU from -1000 HU; shape by SimpleITK. Masks of fewer than 27 voxels are left out.
@@ -45,12 +48,13 @@ def measure_radiomics(*, shard: Path, out_features: Path) -> None:
             f"{advice.install_extra('radiomics')}",
         )
     samples = open_shards(shard)
+    num_masks = samples.num_readers.clip(max=_MAX_READERS)
     rows: list[Row] = []
     num_too_small = 0
     for index in progress(range(len(samples)), "nodules"):
         image_hu = samples.image(index)[0]
         readers = samples.readers(index)[0]
-        for reader in range(int(samples.num_readers[index])):
+        for reader in range(int(num_masks[index])):
             # `readers` holds all readers' masks, one in each bit.
             mask = readers >> reader & 1
             if mask.sum() < MIN_VOXELS:
@@ -62,7 +66,7 @@ def measure_radiomics(*, shard: Path, out_features: Path) -> None:
     write_table(rows, out_features, "radiomics")
     log_counts(
         "masks",
-        came_in=int(samples.num_readers.sum()),
+        came_in=int(num_masks.sum()),
         dropped={f"fewer than {MIN_VOXELS} voxels": num_too_small},
         went_out=len({(row["sample_id"], row["reader"]) for row in rows}),
     )
