@@ -17,7 +17,7 @@ from quorum.core.tables import write_table
 from quorum.learning.tasks.detection.calibration import DetectionCalibration
 from quorum.learning.training.model_files import TrainedModel
 from quorum.learning.training.task import Calibration
-from quorum_low_dose.tasks.restoration import FULL, LOW, RESTORED
+from quorum_low_dose.tasks.restoration import FILTERED, FULL, LOW, RESTORED
 from quorum_low_dose.tasks.restoration.nodules import (
     FIELD_MM,
     NoduleCubes,
@@ -40,9 +40,8 @@ def test_the_share_given_back_counts_nodules():
     """Of four nodules, low dose loses two; one of them is given back, and one candidate is new."""
     restored = read_version(RESTORED, num_found=3)
     invented = restored.query("subject == 'network'")[:1].assign(center_y_mm=300.0)
-    scores = pd.concat(
-        [read_version(FULL, num_found=4), read_version(LOW, num_found=2), restored, invented]
-    )
+    others = [read_version(*version) for version in ((FULL, 4), (LOW, 2), (FILTERED, 1))]
+    scores = pd.concat([*others, restored, invented])
     scores = scores.assign(center_z_mm=0.0, error_hu=1.0, patient_id="a", sample_id="a")
     scores = scores.assign(experiment="a", data_kind="phantom", seed=0, is_cube=False)
     # On the test set, the models of several folds read the same scan.
@@ -51,6 +50,8 @@ def test_the_share_given_back_counts_nodules():
     tables = tiny_task(task={"name": "restoration"}).summarize(scores, resamples=20, seed=0)
     summary = tables["dose_summary"].set_index(["version", "measure"])
     assert summary["value"][RESTORED, "share given back"] == 0.5
+    gains = summary["value"][:, "gain of restoration"].to_dict()
+    assert gains == {FULL: -0.25, LOW: 0.25, FILTERED: 0.5}
     row = summary.loc[(RESTORED, "nodules found")]
     assert (row["num_scans"], row["num_nodules"]) == (1, 4)
     assert (row["num_erased"], row["num_invented"]) == (1, 1)
@@ -80,9 +81,10 @@ def test_a_detector_of_the_same_fold_reads_each_version_of_a_scan(tmp_path):
     scores = task.score(lambda inputs: torch.full_like(inputs, -0.1), scans, Calibration())
 
     nodules = scores.query("subject == 'nodule'").set_index("version")
-    assert nodules["error_hu"].to_dict() == {FULL: 0, LOW: 70, RESTORED: 0}
+    assert nodules["error_hu"][[FULL, LOW, RESTORED]].tolist() == [0, 70, 0]
+    assert nodules.loc[FILTERED, "error_hu"] == pytest.approx(70, abs=5), "no filter mends a bias"
     assert nodules.loc[RESTORED, "volume_mm3"] == nodules.loc[FULL, "volume_mm3"] > 0
-    assert set(scores.query("subject == 'network'")["version"]) == {FULL, LOW, RESTORED}
+    assert set(scores.query("subject == 'network'")["version"]) == {FULL, LOW, FILTERED, RESTORED}
 
 
 def test_a_nodule_is_segmented_in_its_ball_at_1_mm():
@@ -123,6 +125,7 @@ def test_the_report_says_whether_half_was_given_back(low, high, verdict, tmp_pat
     rows = [
         {"version": FULL, "measure": "nodules found", "value": 0.9},
         {"version": LOW, "measure": "nodules found", "value": 0.5},
+        {"version": FILTERED, "measure": "nodules found", "value": 0.6},
         {"version": RESTORED, "measure": "nodules found", "value": 0.7},
         {
             "version": RESTORED,

@@ -1,11 +1,11 @@
 table: dose_summary
 made_by: score_other_tasks
-meaning: "one row per version of the held-out scans: what a detector found at full dose, at low dose and after restoration; and the share of the lost nodules that restoration gave back"
+meaning: "one row per version of the held-out scans: what a detector found at full dose, at low dose, after the best Gaussian filter and after restoration; and the share of the lost nodules that restoration gave back"
 columns:
   - experiment
   - data_kind
-  - {name: version, dtype: string, unit: null, nullable: false, meaning: "full dose, low dose or restored"}
-  - {name: measure, dtype: string, unit: null, nullable: false, meaning: "nodules found; or share given back: of the nodules that the dose cost"}
+  - {name: version, dtype: string, unit: null, nullable: false, meaning: "full dose, low dose, filtered or restored"}
+  - {name: measure, dtype: string, unit: null, nullable: false, meaning: "nodules found; gain of restoration: in that share, over this version; or share given back: of the nodules that the dose cost"}
   - {name: value, dtype: number, unit: null, nullable: true, meaning: the measure; missing if the dose cost nothing}
   - low
   - high

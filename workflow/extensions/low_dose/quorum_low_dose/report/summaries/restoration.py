@@ -5,7 +5,7 @@ import math
 import pandas as pd
 
 from quorum.metrics.bootstrap import Estimate
-from quorum.pages.formatting import format_percent
+from quorum.pages.formatting import format_percent, python_rows
 from quorum.results.report import SUMMARIES
 from quorum.results.report.summary import (
     MainResult,
@@ -14,10 +14,16 @@ from quorum.results.report.summary import (
     estimate_in,
     other_experiments,
 )
+from quorum_low_dose.tasks.restoration import FILTERED, FULL, LOW, RESTORED
 
 # ASSUME: a share of fewer nodules says nothing (choice).
 _MIN_LOST_NODULES = 5
-_VERSIONS = ("restored", "low dose", "full dose")
+_VERSIONS = {
+    RESTORED: "restored",
+    LOW: "low dose",
+    FILTERED: "the best Gaussian filter",
+    FULL: "full dose",
+}
 
 
 @SUMMARIES.register
@@ -29,7 +35,7 @@ class RestorationSummary(Summary):
     def summarize(self, results: pd.DataFrame) -> MainResult:
         """Return which share of the nodules lost at low dose the main network recovers.
 
-        The result's rows are the detector's sensitivity on restored, low-dose and full-dose scans.
+        The result's rows are the detector's sensitivity on each version of the scans.
         """
         sensitivities = results[results["measure"] == "nodules found"]
         experiment = self.inputs.main_experiment(sensitivities["experiment"])
@@ -39,7 +45,15 @@ class RestorationSummary(Summary):
         recovered = shares[shares["experiment"] == experiment].iloc[0]
         # In this row, `num_nodules` is the number found at full dose minus that at low dose.
         num_lost = max(int(recovered["num_nodules"]), 0)
-        rows = [ResultRow(version, estimate_in(by_version.loc[version])) for version in _VERSIONS]
+        is_gain = (results["measure"] == "gain of restoration") & (
+            results["experiment"] == experiment
+        )
+        gains = {row["version"]: estimate_in(row) for row in python_rows(results[is_gain])}
+        rows = [
+            ResultRow(name, estimate_in(by_version.loc[version]), gains.get(version))
+            for version, name in _VERSIONS.items()
+            if version in by_version.index
+        ]
         rows += other_experiments(sensitivities[sensitivities["version"] == "restored"], experiment)
         return MainResult(
             experiment=experiment,

@@ -8,6 +8,7 @@ from quorum.config.task import TASKS, TaskConfig
 # The versions of a scan: the values of the column `version` in the table `dose_summary`.
 FULL = "full dose"
 LOW = "low dose"
+FILTERED = "filtered"
 RESTORED = "restored"
 
 

@@ -19,7 +19,7 @@ from quorum.learning.tasks.detection.measures import (
 )
 from quorum.metrics.bootstrap import Bootstrap, Estimate
 from quorum.metrics.intervals import bounded_estimate
-from quorum_low_dose.tasks.restoration import FULL, LOW, RESTORED
+from quorum_low_dose.tasks.restoration import FILTERED, FULL, LOW, RESTORED
 
 # Candidates of two versions that are less far apart are the same spot.
 _SAME_SPOT_MM = 5.0
@@ -47,7 +47,7 @@ def summarize_doses(scores: pd.DataFrame, bootstrap: Bootstrap) -> pd.DataFrame:
     """
     versions = {
         version: _apply_threshold(scores[scores["version"] == version])
-        for version in (FULL, LOW, RESTORED)
+        for version in (FULL, LOW, FILTERED, RESTORED)
     }
     full = versions[FULL]
     num_scans = scores["sample_id"].nunique()
@@ -69,6 +69,11 @@ def summarize_doses(scores: pd.DataFrame, bootstrap: Bootstrap) -> pd.DataFrame:
         }
         rows.append(row)
     rows.append(_share_given_back(versions, weights, num_runs))
+    for version in (FULL, LOW, FILTERED):
+        gains = versions[RESTORED].is_found.astype(float) - versions[version].is_found
+        gain = bootstrap.mean(gains, full.tables.nodules["patient_id"])
+        interval = {"value": gain.value, "low": gain.low, "high": gain.high}
+        rows.append({"version": version, "measure": "gain of restoration", **interval})
     run_columns = scores[["experiment", "data_kind"]].iloc[0].to_dict()
     return pd.DataFrame(rows).assign(**run_columns)
 

@@ -1,7 +1,7 @@
 """Learn to take a scan from low dose to full dose, and judge it by what that does to the reading.
 
-A detector that was trained at full dose reads each held-out scan three times: at full dose, at low
-dose, and restored.
+A detector that was trained at full dose reads each held-out scan four times: at full dose, at low
+dose, after the best Gaussian filter, and restored.
 """
 
 import functools
@@ -12,6 +12,7 @@ from typing import NamedTuple
 import numpy as np
 import pandas as pd
 import torch
+from scipy import ndimage
 from torch import Tensor
 
 from quorum.core.errors import InputError
@@ -29,12 +30,13 @@ from quorum.learning.training.task import AnyTask, Calibration, Metrics, Task, T
 from quorum.metrics.bootstrap import Bootstrap
 from quorum.results.prediction.judge import load_judge
 from quorum.results.prediction.loading import load_predictor
-from quorum_low_dose.tasks.restoration import FULL, LOW, RESTORED, RestorationConfig
+from quorum_low_dose.tasks.restoration import FILTERED, FULL, LOW, RESTORED, RestorationConfig
 from quorum_low_dose.tasks.restoration.measures import summarize_doses
 from quorum_low_dose.tasks.restoration.nodules import SuspicionRater, cut_nodules
 
 _NUM_VALIDATION_SCANS = 4
 _VARIED_SHARE = 0.5
+_FILTER_SIGMAS_VOX = (0.3, 0.4, 0.5, 0.6, 0.8, 1, 1.5)
 # What a scanner's 12 bits hold.
 _MIN_HU = -1024
 _MAX_HU = 3071
@@ -129,6 +131,7 @@ class RestorationTask(Task[RestorationBatch, Calibration]):
             versions = {
                 FULL: scan.arrays["image"][0, 0],
                 LOW: scan.arrays["low_dose"][0],
+                FILTERED: _best_filtered(scan),
                 RESTORED: self.restore(predict, scan.arrays["low_dose"][0]),
             }
             for version, image_hu in versions.items():
@@ -171,6 +174,18 @@ class RestorationTask(Task[RestorationBatch, Calibration]):
 def create(run: RunSpec, config: RestorationConfig) -> AnyTask:
     """Return the task that trains and scores a run's network."""
     return RestorationTask(run)
+
+
+def _best_filtered(scan: Store) -> Tensor:
+    """Return a store's only scan at low dose after a Gaussian filter: int16 (z, y, x) [HU].
+
+    The filter's width is chosen with the full dose in view, which favours it over the network.
+    """
+    low_dose = scan.arrays["low_dose"][0]
+    values = low_dose.float().cpu().numpy()
+    filtered = (ndimage.gaussian_filter(values, sigma).round() for sigma in _FILTER_SIGMAS_VOX)
+    images = (torch.from_numpy(image).to(low_dose) for image in filtered)
+    return min(images, key=lambda image: float(_error_hu(image, scan)))
 
 
 def _error_hu(image_hu: Tensor, scan: Store) -> Tensor:
