@@ -18,6 +18,7 @@ import pandas as pd
 import yaml
 from diagnoses import breast_cases, busi_cases, lgg_cases, write_diagnosed
 from metastases import lay_out_metastases
+from pasted_lungs import lay_out_pasted_lungs
 from PIL import Image
 from quarter_dose import lay_out_quarter_dose
 from sarcomas import lay_out_pet, lay_out_pet_ct
@@ -64,6 +65,7 @@ def main() -> None:
         "lgg_sites_coarse": _lgg_sites,
         "metastases": lay_out_metastases,
         "monuseg": _monuseg,
+        "pasted_lungs": lay_out_pasted_lungs,
         "quarter_dose": lay_out_quarter_dose,
         "sarcomas-pet": lay_out_pet,
         "sarcomas-petct": lay_out_pet_ct,

@@ -67,7 +67,9 @@ def test_the_test_set_is_not_cut_out(tmp_path):
     splits = read_table(cohort.splits, "splits")
     splits.loc[0, "part"] = "test"
     splits.to_csv(tmp_path / "locked.csv", index=False)
-    cut_out_nodules(shards=cohort.shards, splits=tmp_path / "locked.csv", out_volumes=tmp_path / "v")
+    cut_out_nodules(
+        shards=cohort.shards, splits=tmp_path / "locked.csv", out_volumes=tmp_path / "v"
+    )
     written = read_table(tmp_path / "v/volumes.csv", "cut_outs")["patient_id"]
     assert set(written) == set(splits.query("part != 'test'")["patient_id"])
 
