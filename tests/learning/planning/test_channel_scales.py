@@ -94,10 +94,10 @@ def test_the_windows_hold_the_lesion_in_each_channels_unit(mixed):
     samples, data = mixed
     settings = plan(data)
     # The ADC is stored divided by 10, and the SUV multiplied by 10.
-    expected = [(67.5, 82.5), (63, 76), (0, 255), (54, 66), (0, 1000)]
+    expected = [(67.5, 82.5), (63, 76), (0, 255), (0, 66), (0, 1000)]
     np.testing.assert_allclose(settings.intensity_window, expected, atol=0.5)
     assert settings.intensity.max_scale == (0.1, 0.1, 0.2, 0.1, 0.2)
-    assert "stain from 0 to 255, suv from 54 to 66" in describe_windows(settings, samples.channels)
+    assert "stain from 0 to 255, suv from 0 to 66" in describe_windows(settings, samples.channels)
 
 
 def test_nnunet_normalises_only_the_ct_as_one(mixed, tmp_path):

@@ -190,6 +190,10 @@ def _plan_window(data: Fingerprint, task: TaskConfig) -> tuple[Window, str]:
         reason = "the intensities have no unit, so each image is scaled by its own percentiles"
     elif data.window == EIGHT_BIT_WINDOW:
         return EIGHT_BIT_WINDOW, "the whole range of 8 bits"
+    elif any(channel.is_suv for channel in data.channels):
+        # A lesion's edge lies between its own uptake and that of the tissue around it.
+        lower = min(lower, 0)
+        reason += ", and all lower uptake"
 
     has_masks = data.structures or data.are_cubes
     if isinstance(task, ImageLevelTaskConfig) and not has_masks:

@@ -220,6 +220,7 @@ class Fingerprint(Settings):
         return [
             self.replace(
                 window=EIGHT_BIT_WINDOW if channel.unit == EIGHT_BIT else window,
+                channels=(channel,),
                 is_scaled_per_image=channel.unit == RELATIVE,
             )
             for channel, window in zip(self.channels, cycle(windows))
