@@ -10,5 +10,6 @@ batch_size: 8
 max_steps: 600
 validate_every_steps: 600
 has_validation_fold: false
-optimizer: {learning_rate: 0.002}
+optimizer: {name: muon, learning_rate: 0.005}
+ema_decay: 0.0
 training_patients: 0.1

@@ -10,4 +10,5 @@ batch_size: 8
 max_steps: 1500
 validate_every_steps: 1500
 has_validation_fold: false
-optimizer: {learning_rate: 0.002}
+optimizer: {name: muon, learning_rate: 0.005}
+ema_decay: 0.0

@@ -42,6 +42,8 @@ from quorum_generation.tasks.generation.descriptions import (
 )
 from quorum_generation.tasks.generation.memorisation import nearest_neighbours, thumbnails
 
+# ASSUME: almost half of the times should be below 0.1 (tried on LIDC-IDRI's training patients).
+_TIME_EXPONENT = 3
 _SUMMARY_COLUMNS = ("subject", "word", "value", "low", "high", "error_mm")
 
 
@@ -128,8 +130,9 @@ class GenerationTask(Task[GenerationBatch, GenerationCalibration]):
         sees a random point of that line, and predicts its end or the velocity along it.
         """
         images = batch.images
-        # ASSUME: times near the middle matter most (Esser 2024, arXiv 2403.03206).
-        time = torch.randn(len(images), device=images.device).sigmoid()
+        # A nodule has so many voxels that it shows through the noise from a time of 0.1 on. Only
+        # before that does the network need the description, so early times are drawn most often.
+        time = torch.rand(len(images), device=images.device) ** _TIME_EXPONENT
         noise = torch.randn_like(images)
         velocity = images - noise
         noisy = noise + time.reshape(-1, 1, 1, 1, 1) * velocity
