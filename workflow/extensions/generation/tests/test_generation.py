@@ -15,12 +15,13 @@ from quorum.core.tables import read_table
 from quorum.images.image_files import read_image
 from quorum.results.report.inputs import ReportInputs
 from quorum_generation.report.sections.generated import GeneratedNodules
-from quorum_generation.tasks.generation.descriptions import ATTRIBUTES, ball_masks
+from quorum_generation.report.sections.generated_examples import GeneratedExamples
+from quorum_generation.tasks.generation.descriptions import ATTRIBUTES, ball_masks, without_size
 from quorum_generation.tasks.generation.memorisation import nearest_neighbours, thumbnails
 from scripts.generate_nodules import generate_nodules
 
 GENERATOR = {
-    "network": {"name": "inpainting_unet", "channels": [8, 16]},
+    "network": {"name": "inpainting_unet", "channels": [16, 16], "patch_side": 2},
     "crop_vox": CROP,
     "batch_size": 4,
     "has_validation_fold": False,
@@ -42,7 +43,7 @@ def flow_tables(cohort, tmp_path_factory):
         cohort,
         folder,
         "flow",
-        task={"name": "generation", "num_steps": 8},
+        task={"name": "generation", "num_steps": 8, "predicts": "image"},
         max_steps=200,
         validate_every_steps=200,
         checkpoint_every_steps=200,
@@ -111,6 +112,19 @@ def report_section(tables):
 @pytest.mark.slow
 def test_the_report_labels_a_generated_nodule_as_not_a_patient(flow_tables):
     assert "not a patient" in report_section(flow_tables).values["strips"][1].picture
+    first_page = GeneratedExamples(ReportInputs(tables=flow_tables)).build()
+    assert "not a patient" in first_page.values["strips"][1].picture
+
+
+def test_a_judge_gets_no_credit_for_what_the_diameter_gives_away():
+    random = np.random.default_rng(0)
+    diameters_mm = random.uniform(4, 30, 500)
+    asked, read_back = (
+        np.column_stack([diameters_mm, np.log(diameters_mm) + random.normal(0, 0.2, 500)])
+        for _ in range(2)
+    )
+    assert np.corrcoef(asked[:, 1], read_back[:, 1])[0, 1] > 0.8
+    assert abs(np.corrcoef(without_size(asked, read_back, 1))[0, 1]) < 0.1
 
 
 @pytest.mark.slow

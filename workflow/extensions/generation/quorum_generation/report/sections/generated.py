@@ -1,28 +1,15 @@
 """Nodules generated from a description, judged by a network that predicts their ratings."""
 
-from typing import NamedTuple
-
 import numpy as np
 import pandas as pd
-from markupsafe import Markup
 
 from quorum.images.shareable import shareable
 from quorum.pages.formatting import Record, python_rows
-from quorum.pages.pictures import GAP_GREY, mosaic, stored_images
 from quorum.pages.pixels import ShareablePixels
 from quorum.results.report import SECTIONS
 from quorum.results.report.section import Content, Section
-from quorum_generation.tasks.generation import GENERATED, REAL
-
-_NUM_SHOWN = 16
-_CAPTIONS = {REAL: "real, in the same places", GENERATED: "generated, not a patient"}
-
-
-class Strip(NamedTuple):
-    """A row of nodules."""
-
-    title: str
-    picture: Markup
+from quorum_generation.report.strips import Strip, draw_strips, pictures_by_caption, shown_nodules
+from quorum_generation.tasks.generation import GENERATED
 
 
 @SECTIONS.register
@@ -71,23 +58,12 @@ class GeneratedNodules(Section):
 
     def _draw_strips(self, experiment: str, nodules: pd.DataFrame) -> list[Strip]:
         """Return rows of pictures: real nodules, generated ones, and their nearest in training."""
-        sample_ids = nodules.loc[nodules["subject"] == REAL, "sample_id"].head(_NUM_SHOWN)
-        shown = {
-            subject: nodules[nodules["subject"] == subject].set_index("sample_id").loc[sample_ids]
-            for subject in _CAPTIONS
-        }
-        images = {
-            caption: [shareable(255 * image) for image in stored_images(shown[subject], "pixels")]
-            for subject, caption in _CAPTIONS.items()
-        }
+        shown = shown_nodules(nodules)
+        images = pictures_by_caption(shown)
         if self.inputs.samples:
             nearest = [self._nearest_training_slice(row) for row in python_rows(shown[GENERATED])]
             images["the training nodule most like each generated one"] = nearest
-        strips = []
-        for caption, row_images in images.items():
-            title = self.inputs.picture_title(f"{self.terms.title_of(experiment)}: {caption}")
-            strips.append(Strip(title, mosaic(row_images, title, zoom=2, frame_grey=GAP_GREY)))
-        return strips
+        return draw_strips(self.inputs, experiment, images)
 
     def _nearest_training_slice(self, nodule: Record) -> ShareablePixels:
         """Return the middle slice of the training nodule most like a generated one.

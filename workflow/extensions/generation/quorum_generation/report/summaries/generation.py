@@ -53,7 +53,7 @@ class GenerationSummary(Summary):
             note=(
                 "**Generated nodules are synthetic.** To check them, a rating network predicts "
                 "texture, margin and other attributes from the images, and these are compared "
-                "with the attributes that were asked for."
+                "with the attributes that were asked for, among nodules of equal diameter."
             ),
             num_samples=results["num_samples"].max(),
             figure=_draw_correlations(results[results["experiment"] == experiment]),

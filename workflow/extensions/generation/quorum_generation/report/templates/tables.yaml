@@ -9,7 +9,7 @@ generated-copies:
     highest:
 
 generated-summary:
-  caption: Agreement with the descriptions
+  caption: Agreement with the descriptions, at equal diameters
   columns:
     experiment: model
     word:

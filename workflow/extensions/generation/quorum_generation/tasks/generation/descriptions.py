@@ -5,10 +5,12 @@
 
 from collections.abc import Sequence
 
+import numpy as np
 import torch
 from torch import Tensor
 
 from quorum.chest.rating_scales import MIDDLE, RATINGS
+from quorum.core.arrays import FloatArray
 from quorum.learning.training.store import Store
 
 ATTRIBUTES = ("diameter_mm", "texture", "margin", "spiculation", "lobulation", "calcification")
@@ -39,6 +41,17 @@ def scale_descriptions(descriptions: Tensor) -> Tensor:
     diameters = (descriptions[:, :1] / _TYPICAL_DIAMETER_MM).log()
     ratings = (descriptions[:, 1:] - MIDDLE) / 2
     return torch.cat([diameters, ratings], 1)
+
+
+def without_size(asked: FloatArray, read_back: FloatArray, column: int) -> FloatArray:
+    """Return one rating of both descriptions (n, 6), minus its linear fit to the log diameter.
+
+    The result is (2, n), and the correlation of its rows is the partial one at equal diameters.
+    """
+    ratings = np.stack([asked[:, column], read_back[:, column]], axis=1)
+    line_terms = np.vander(np.log(asked[:, 0]), 2)
+    slopes, *_ = np.linalg.lstsq(line_terms, ratings)
+    return np.asarray(ratings - line_terms @ slopes).T
 
 
 def ball_masks(descriptions: Tensor, crop_vox: Sequence[int]) -> Tensor:

@@ -39,6 +39,7 @@ from quorum_generation.tasks.generation.descriptions import (
     describe,
     nodule_masks,
     scale_descriptions,
+    without_size,
 )
 from quorum_generation.tasks.generation.memorisation import nearest_neighbours, thumbnails
 
@@ -315,7 +316,9 @@ def _compare_descriptions(nodules: pd.DataFrame, bootstrap: Bootstrap) -> list[R
     """Return one row per attribute on how well the images match the descriptions asked for.
 
     The diameter gets its mean absolute error. Each rating gets the correlation between the asked
-    value and the judge's, with an interval; it has no row if the judge's values are missing.
+    value and the judge's, with an interval; it has no row if the judge's values are missing. It
+    is the partial correlation at equal diameters: large real nodules are more often spiculated, so
+    the judge would seem to recognise that from their size alone.
     """
     asked = np.stack(nodules["said"])
     read_back = np.stack(nodules["measured"])
@@ -326,6 +329,6 @@ def _compare_descriptions(nodules: pd.DataFrame, bootstrap: Bootstrap) -> list[R
     weights = bootstrap.weights(nodules["patient_id"])
     for column, name in enumerate(ATTRIBUTES[1:], start=1):
         if np.isfinite(read_back[:, column]).all():
-            correlations = correlation(read_back[:, column], asked[:, column], weights)
+            correlations = correlation(*without_size(asked, read_back, column), weights)
             rows.append({"word": name, **Estimate.from_resamples(correlations).as_row()})
     return rows
