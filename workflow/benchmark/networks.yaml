@@ -34,7 +34,6 @@ sets:
     config:
       - "make_samples={spacing_mm: [5, 1.8, 1.8]}"
       - "split_patients={site: site}"
-      - "train_model={budget: null}"
     sources:
       lgg: the folder kaggle_3m of https://www.kaggle.com/datasets/mateuszbuda/lgg-mri-segmentation
   lgg_sites_coarse:
