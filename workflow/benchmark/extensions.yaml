@@ -20,8 +20,9 @@ radiomics:
 
 self_supervised:
   sources: *cubes
-  # Those of few_ratings and few_nodule_masks.
   experiments:
+    short_autoencoder: {recipe_of: encoder_autoencoder, max_steps: 400, seeds: [0, 1, 2]}
+    # Those of few_ratings and few_nodule_masks.
     ratings_from_scratch: &ratings
       task: {name: rating}
       network:
@@ -33,10 +34,10 @@ self_supervised:
       training_patients: 0.1
       seeds: [0, 1, 2]
       batch_size: 16
-      max_steps: 300
+      max_steps: 200
     ratings_pretrained:
       <<: *ratings
-      start_from: &encoder {weights: "experiment:encoder_autoencoder"}
+      start_from: &encoder {weights: "experiment:short_autoencoder"}
     masks_from_scratch: &masks
       network: {name: encoder_unet}
       training_patients: 0.1
@@ -55,10 +56,13 @@ generation:
   sources:
     <<: *cubes
     chest_cts: &cts a folder of DICOM files for each patient in pasted_lungs.py, from https://www.cancerimagingarchive.net
+  experiments:
+    few_real: &detector {recipe_of: centre_map, max_steps: 600, validate_every_steps: 600, training_samples: {nodules_from: few}}
+    few_and_generated: {<<: *detector, training_samples: {nodules_from: generated}}
   trainings:
     - flags: [--study, synthetic_nodules]
       settings: {source: *root}
-    - flags: [--study, few_nodules, --config, "train_model={max_steps: 600, validate_every_steps: 600}"]
+    - flags: [--study, few_nodules]
       settings:
         source:
           root: $sets/chest_cts
@@ -66,6 +70,7 @@ generation:
           lungs: ["LIDC-IDRI-000[125678]", "LIDC-IDRI-00[12][08]", LIDC-IDRI-0293, 113_HM10395]
           known: {113_HM10395: [[58.9, 142.1, -944.1, 51]]}
           copies: 3
+        experiments: [few_and_generated, few_real]
         run_folds: [0, 1]
 
 low_dose:
@@ -94,14 +99,15 @@ architecture_search:
           training_crop_vox: null
           max_shift_vox: [3, 3, 3]
           batch_size: 4
-          max_steps: 300
-          validate_every_steps: 300
+          max_steps: 250
+          validate_every_steps: 250
         predict_samples: *once
+        extensions: {search_skips: {num_steps: 200}}
     # run_extension.py writes these experiments after the search.
     - flags: [--study, nodules]
       settings:
         <<: *skips
-        experiments: [searched_skips, random_skips0, random_skips1, random_skips2, random_skips3]
+        experiments: [searched_skips, random_skips0, random_skips1, random_skips2]
 
 other_modalities:
   sources:

@@ -40,7 +40,7 @@ def lay_out_pasted_lungs(sources: Path, out: Path) -> None:
 
         shapes = sitk.LabelShapeStatisticsImageFilter()
         shapes.ComputePerimeterOff()
-        shapes.Execute(sitk.ConnectedComponent(mask, fullyConnected=True))
+        shapes.Execute(sitk.ConnectedComponent(mask))
         for label in shapes.GetLabels():
             diameter_mm = 2 * shapes.GetEquivalentSphericalRadius(label)
             rows.append((name, *shapes.GetCentroid(label), diameter_mm))

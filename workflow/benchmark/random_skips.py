@@ -8,7 +8,7 @@ import yaml
 from quorum.core.extensions import find_extensions
 from quorum.core.files import write_text
 
-NUM_RANDOM = 4
+NUM_RANDOM = 3
 # The search keeps as many.
 MAX_INPUTS = 3
 

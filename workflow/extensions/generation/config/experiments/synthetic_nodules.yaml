@@ -7,8 +7,8 @@ flip_axes: [z, y, x]
 max_shift_vox: [0, 0, 0]
 intensity: {max_shift: 0.0, max_scale: 0.0, noise_std: 0.0}
 batch_size: 8
-max_steps: 1500
-validate_every_steps: 1500
+max_steps: 800
+validate_every_steps: 800
 has_validation_fold: false
 optimizer: {name: muon, learning_rate: 0.005}
 ema_decay: 0.0
