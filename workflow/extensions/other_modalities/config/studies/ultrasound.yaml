@@ -23,5 +23,8 @@ split_patients:
 
 train_model:
   budget: 1
+  # A linear probe, as for a folder of images. To fine-tune a network instead, set this to 0.
+  fine_tuning_budget: null
 
 experiments: [classes]
+run_folds: [0, 1, 2]
