@@ -122,14 +122,17 @@ def score_counts(held_out: Path, predictions: Path) -> Rows:
 
 
 def score_classes(held_out: Path, predictions: Path) -> Rows:
-    """Yield each image's probability of cancer, whether it has one, and its heat map's scores."""
+    """Yield each image's probability of cancer, whether it has one, and its heat map's scores.
+
+    An image that Quorum refuses, such as a blank slice, counts with the probability 0.
+    """
     predicted = pd.read_csv(predictions / "classes.csv", index_col=["image", "class"])
     classes = pd.read_csv(held_out / "classes.csv")
     cancer = "tumour" if "tumour" in set(classes["class"]) else "malignant"
     for row in classes.to_dict("records"):
         case = row["case"]
         scores = {
-            "value": predicted["probability"][case, cancer],
+            "value": predicted["probability"].get((case, cancer), 0.0),
             "is_true": row["class"] == cancer,
         }
         known = {key: row[key] for key in ("patient", "part") if key in row}
