@@ -8,7 +8,8 @@ augmentations:
     click_offsets_mm: [0.0]
   run_folds: [0, 1]
   select_nodules: {min_annotations: 3, num_patients: null}
-  source: {kind: node21}
+  source: {kind: node21, published_split: true}
+  split_patients: {test_fraction: 0.0}
   train_model: {max_steps: 2000, validate_every_steps: 500}
 brain:
   experiments: [unet]
@@ -116,8 +117,8 @@ ladder:
     click_offsets_mm: [0.0]
     flips: false
   select_nodules: {min_annotations: 3, num_patients: null}
-  source: {kind: node21}
-  split_patients: {num_folds: 2, test_fraction: 0.0}
+  source: {kind: node21, published_split: true}
+  split_patients: {test_fraction: 0.0}
   train_model:
     batch_size: 24
     crop_vox: [32, 32, 32]
@@ -210,7 +211,8 @@ networks:
   predict_samples:
     click_offsets_mm: [0.0]
   select_nodules: {min_annotations: 3, num_patients: null}
-  source: {kind: node21}
+  source: {kind: node21, published_split: true}
+  split_patients: {test_fraction: 0.0}
   train_model:
     batch_size: 8
     max_steps: 600
@@ -270,14 +272,14 @@ prototypes:
   experiments: [suspicion, suspicion_prototypes]
   pathvars: {results: results/studies/prototypes}
   select_nodules: {min_annotations: 3, num_patients: null}
-  source: {kind: node21}
+  source: {kind: node21, published_split: true}
   split_patients: {test_fraction: 0.0}
 rating:
   experiments: [unet, rating]
   pathvars: {results: results/studies/rating}
   run_folds: [0, 1, 2, 3, 4]
   select_nodules: {min_annotations: 3, num_patients: null}
-  source: {kind: node21}
+  source: {kind: node21, published_split: true}
   split_patients: {test_fraction: 0.0}
   train_model: {max_steps: 1200}
 readers:
@@ -310,8 +312,8 @@ sites:
     click_offsets_mm: [0.0]
     flips: false
   select_nodules: {min_annotations: 3, num_patients: null}
-  source: {kind: node21}
-  split_patients: {num_folds: 4, site: manufacturer, test_fraction: 0.0}
+  source: {kind: node21, published_split: true}
+  split_patients: {site: manufacturer, test_fraction: 0.0}
   train_model:
     has_validation_fold: false
     max_steps: 2000
@@ -333,21 +335,22 @@ suspicion:
   experiments: [suspicion, suspicion_networks, suspicion_imagenet]
   pathvars: {results: results/studies/suspicion}
   select_nodules: {min_annotations: 3, num_patients: null}
-  source: {kind: node21}
+  source: {kind: node21, published_split: true}
   split_patients: {test_fraction: 0.0}
 synthetic_nodules:
   experiments: [synthetic_nodules_gan, synthetic_nodules, synthetic_few]
   pathvars: {results: results/studies/synthetic_nodules}
   select_nodules: {min_annotations: 3, num_patients: null}
-  source: {kind: node21}
+  source: {kind: node21, published_split: true}
   split_patients: {test_fraction: 0.0}
 ultrasound:
   experiments: [classes]
   make_samples: {shape_vox: null, spacing_mm: null}
   pathvars: {results: results/studies/ultrasound}
+  run_folds: [0, 1, 2]
   source: {kind: ultrasound, root: .}
   split_patients: {num_folds: 3, test_fraction: 0.0}
-  train_model: {budget: 1.0}
+  train_model: {budget: 1.0, fine_tuning_budget: null}
 waveforms:
   experiments: [convolutions, autoencoder]
   make_samples: {shape_vox: null}
