@@ -79,7 +79,7 @@ low_dose:
     lidc-vois: the folder of that name that `make test-data` downloads
   lays_out: pasted_lungs
   trainings:
-    - flags: [--study, low_dose, --config, "train_model={max_steps: 600, validate_every_steps: 600}"]
+    - flags: [--study, low_dose, --config, "train_model={max_steps: 500, validate_every_steps: 500}"]
       settings:
         source: {root: $laid_out, lungs: "*.nii.gz"}
         run_folds: [0, 1]

@@ -15,6 +15,8 @@ from quorum.core.paths import CONFIG
 PATIENTS = (*(f"LIDC-IDRI-{n:04}" for n in (1, 2, 5, 6, 7, 8, 10, 28, 293)), "113_HM10395")
 TUMOUR = ("113_HM10395.nii.gz", 58.9, 142.1, -944.1, 51.0)
 """The only lesion that LIDC-IDRI's outlines lack, as a row of the table."""
+# Smaller components are specks of a larger nodule's mask.
+MIN_DIAMETER_MM = 3
 COLUMNS = ("file", "x_mm", "y_mm", "z_mm", "diameter_mm")
 
 
@@ -43,5 +45,6 @@ def lay_out_pasted_lungs(sources: Path, out: Path) -> None:
         shapes.Execute(sitk.ConnectedComponent(mask))
         for label in shapes.GetLabels():
             diameter_mm = 2 * shapes.GetEquivalentSphericalRadius(label)
-            rows.append((name, *shapes.GetCentroid(label), diameter_mm))
+            if diameter_mm >= MIN_DIAMETER_MM:
+                rows.append((name, *shapes.GetCentroid(label), diameter_mm))
     pd.DataFrame(rows, columns=COLUMNS).to_csv(out / "nodules.csv", index=False)
