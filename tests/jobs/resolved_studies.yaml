@@ -338,7 +338,7 @@ suspicion:
   source: {kind: node21, published_split: true}
   split_patients: {test_fraction: 0.0}
 synthetic_nodules:
-  experiments: [synthetic_nodules_gan, synthetic_nodules, synthetic_few]
+  experiments: [synthetic_few, synthetic_nodules_gan, synthetic_nodules]
   pathvars: {results: results/studies/synthetic_nodules}
   select_nodules: {min_annotations: 3, num_patients: null}
   source: {kind: node21, published_split: true}

@@ -16,5 +16,6 @@ select_nodules:
 split_patients:
   test_fraction: 0.0
 
-experiments: [synthetic_nodules_gan, synthetic_nodules, synthetic_few]
+# The report's first page shows the last one.
+experiments: [synthetic_few, synthetic_nodules_gan, synthetic_nodules]
 run_folds: [0]
