@@ -1,6 +1,7 @@
 """Describe what today's code stores in each format: keys, datasets, and networks' weights.
 
-    PYTHONPATH=.:tests/helpers python tests/migrations/format_contents.py
+    PYTHONPATH=.:tests/helpers:workflow/extensions/ct_reader \\
+    python tests/migrations/format_contents.py
 
 This records the descriptions in `contents`, a file for each format and version. It adds files and
 new plugins, but changes nothing that is recorded: for that, raise the format's version.
