@@ -153,7 +153,7 @@ def test_a_model_that_knows_no_bright_spots_gets_images_as_in_its_training():
 
 
 CT, PET, T2 = Channel("CT", HU), Channel("PET", "SUV", 10), Channel("T2", RELATIVE)
-SOFT, HOT, OWN = (-160, 240), (0, 150), (1, 2)
+SOFT, HOT, OWN = (-160, 240), (0, 150), (0, 2)
 
 
 @pytest.mark.parametrize(
