@@ -28,7 +28,7 @@ def lay_out_pasted_lungs(sources: Path, out: Path) -> None:
     scan_numbers = donors.groupby("patient_id").ngroup() % len(PATIENTS)
     random = np.random.default_rng(0)
     out.mkdir(parents=True)
-    rows = [TUMOUR]
+    rows: list[tuple[object, ...]] = [TUMOUR]
     for number, patient in enumerate(PATIENTS):
         scan = LidcScan(sources / "chest_cts" / patient)
         lungs = scan.lung_voxels()

@@ -45,8 +45,6 @@ class ConditionalUNet(nn.Module):
         )
         self.last = layers.Conv(config.channels[0], num_outputs * voxels_per_patch, 1)
 
-    # On a CPU with bf16, a step of this network takes almost twice as long in it as in fp32.
-    @torch.autocast("cpu", enabled=False)
     @override
     def forward(self, inputs: Tensor) -> Tensor:
         """Return (batch, output, z, y, x) for inputs (batch, channel, z, y, x).
@@ -54,6 +52,11 @@ class ConditionalUNet(nn.Module):
         The first channels are the image, and the inpainting mask. The others, each constant,
         are the condition.
         """
+        # On a CPU with bf16, a step of this network takes almost twice as long in it as in fp32.
+        with torch.autocast("cpu", enabled=False):
+            return self._inpaint(inputs)
+
+    def _inpaint(self, inputs: Tensor) -> Tensor:
         condition_maps = inputs[:, NUM_IMAGE_CHANNELS:]
         condition = condition_maps.flatten(2)[:, :, 0]  # the first voxel of each: (batch, channel)
         embedding = self.words(condition)
