@@ -30,9 +30,12 @@ def _read_runs(group: str) -> dict[str, NetworkRun]:
 FIRST_RUNS = _read_runs("first_runs")
 PAIRED_RUNS = _read_runs("pairs")
 SITE_RUNS = _read_runs("sites")
+PRIVATE_RUNS = _read_runs("privacy")
 RESTORATION_RUNS = _read_runs("restoration")
 CLINICAL_RUNS = _read_runs("clinical")
-NETWORK_RUNS = FIRST_RUNS | PAIRED_RUNS | SITE_RUNS | RESTORATION_RUNS | CLINICAL_RUNS
+NETWORK_RUNS = (
+    FIRST_RUNS | PAIRED_RUNS | SITE_RUNS | PRIVATE_RUNS | RESTORATION_RUNS | CLINICAL_RUNS
+)
 NODULE_RUNS = [name for name, run in NETWORK_RUNS.items() if run.data_set == "nodules"]
 """These run in the study `nodules`, and must be bundled experiments."""
 CLINICAL_ALONE = "clinical_alone"

@@ -159,7 +159,9 @@ sites:
     second_site_alone: {budget: 0.3, training_samples: {site: HT}}
     third_site_alone: {budget: 0.3, training_samples: {site: CS}}
     smallest_site_alone: {budget: 0.3, training_samples: {site: FG}}
-  # These settings were tuned on the training patients.
+
+# The same with differential privacy. These settings were tuned on the training patients.
+privacy:
   lgg_sites_coarse:
     sites_with_privacy: &private
       # Every gradient is clipped, so that none is needlessly small beside the noise.

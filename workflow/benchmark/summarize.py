@@ -1,4 +1,4 @@
-"""Write the tables and figures of the README and of benchmarks.md from results/published."""
+"""Write the tables and figures of the READMEs and of benchmarks.md from results/published."""
 
 import json
 import re
@@ -10,8 +10,16 @@ import matplotlib
 import numpy as np
 import pandas as pd
 import yaml
+from extension_rows import CHARTED, draw_comparison, extension_rows, read_comparisons
 from matplotlib.figure import Figure
-from network_runs import CLINICAL_RUNS, FIRST_RUNS, NETWORK_SETS, PAIRED_RUNS, SITE_RUNS, NetworkRun
+from network_runs import (
+    CLINICAL_RUNS,
+    FIRST_RUNS,
+    NETWORK_SETS,
+    PAIRED_RUNS,
+    PRIVATE_RUNS,
+    NetworkRun,
+)
 from prose_figures import benchmark_phrases, readme_phrases
 from registration_rows import registration_rows, registration_task
 from restoration_rows import readme_rows, restoration_rows
@@ -68,6 +76,9 @@ def main() -> None:
         path.write_text(text, encoding="utf-8")
     _draw(runs, PROJECT / "docs/images/score_by_time.svg")
     _draw_validation(PROJECT / "docs/images/recipes.svg")
+    for name, scores in read_comparisons(PUBLISHED).items():
+        if name in CHARTED:
+            _save(draw_comparison(scores), PROJECT / f"docs/images/extension_{name}.svg")
     print(format_table(runs))
 
 
@@ -107,10 +118,13 @@ def with_current_figures(runs: pd.DataFrame) -> dict[Path, str]:
             _format_recipes(),
             _markdown(list(registration_rows(PUBLISHED))),
             _markdown(list(restoration_rows(PUBLISHED))),
-            format_networks(PUBLISHED, SITE_RUNS, title="Training across hospitals"),
+            format_networks(PUBLISHED, PRIVATE_RUNS, title="Training"),
             _format_clinical(),
         ],
     }
+    for name, scores in read_comparisons(PUBLISHED).items():
+        readme = PROJECT / "workflow/extensions" / name / "README.md"
+        tables[readme] = [_markdown(extension_rows(scores))]
     texts = {path: path.read_text(encoding="utf-8") for path in tables}
     for path in tables:
         for table in tables[path]:
