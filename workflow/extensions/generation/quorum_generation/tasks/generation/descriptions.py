@@ -43,15 +43,18 @@ def scale_descriptions(descriptions: Tensor) -> Tensor:
     return torch.cat([diameters, ratings], 1)
 
 
-def without_size(asked: FloatArray, read_back: FloatArray, column: int) -> FloatArray:
+def without_size(
+    asked: FloatArray, read_back: FloatArray, column: int
+) -> tuple[FloatArray, FloatArray]:
     """Return one rating of both descriptions (n, 6), minus its linear fit to the log diameter.
 
-    The result is (2, n), and the correlation of its rows is the partial one at equal diameters.
+    The correlation of the two results (n,) is the partial one at equal diameters.
     """
     ratings = np.stack([asked[:, column], read_back[:, column]], axis=1)
     line_terms = np.vander(np.log(asked[:, 0]), 2)
     slopes, *_ = np.linalg.lstsq(line_terms, ratings)
-    return np.asarray(ratings - line_terms @ slopes).T
+    residuals = ratings - line_terms @ slopes
+    return residuals[:, 0], residuals[:, 1]
 
 
 def ball_masks(descriptions: Tensor, crop_vox: Sequence[int]) -> Tensor:
