@@ -138,8 +138,9 @@ def _low_dose(studies: Path) -> list[Row]:
 
 
 def _other_modalities(studies: Path) -> list[Row]:
-    paths = sorted(studies.glob("fundus/score_segmentations/vessels/*.csv"))
-    vessels = pd.concat(map(pd.read_csv, paths)).query("reference == 'reader1'")
+    paths = sorted(studies.glob("fundus/score_segmentations/vessels/fold?_seed0.csv"))
+    # Of two readers, the second one's others are the first.
+    vessels = pd.concat(map(pd.read_csv, paths)).query("reference == 'others2'")
     subjects = {"model": "the study `fundus`", "reader2": "the second observer"}
     dice = [
         vessels[vessels["subject"] == subject].assign(subject=name, training=0)
@@ -219,7 +220,9 @@ def _compare_dice(results: Path, experiments: Mapping[str, str]) -> list[Row]:
     scores = [
         nodule_scores(path).assign(subject=name, training=number)
         for name, pattern in experiments.items()
-        for number, path in enumerate(sorted(results.glob(f"score_segmentations/{pattern}/*.csv")))
+        for number, path in enumerate(
+            sorted(results.glob(f"score_segmentations/{pattern}/fold0_seed?.csv"))
+        )
     ]
     return compare_means("Dice with the other radiologists", pd.concat(scores))
 
