@@ -66,7 +66,7 @@ dependencies:
       - lightning-utilities==0.15.3
       - loky==3.7.0
       - Markdown==3.11.5
-      - markdown-it-py==4.4.0
+      - markdown-it-py==4.5.0
       - MarkupSafe==3.0.4
       - matplotlib==3.11.2
       - mdurl==0.1.2
