@@ -36,15 +36,17 @@ def compare(measure: str, values: Mapping[str, FloatArray], patients: pd.Series)
 def compare_means(measure: str, scores: pd.DataFrame) -> list[Row]:
     """Return `compare` for the mean over the cases.
 
-    `scores` has the columns subject, training, case, patient and value. Its first subject leads.
+    `scores` has the columns subject, training, case, patient and value. The gains are those of its
+    first subject. A case counts only if every training has scored it.
     """
     table = scores.pivot_table("value", ["case", "patient"], ["subject", "training"]).dropna()
     patients = table.index.get_level_values("patient").to_series()
     weights = Bootstrap().weights(patients)
-    values = {
-        subject: table[subject].to_numpy(float).T @ weights.T / weights.sum(1)
-        for subject in scores["subject"].unique()
-    }
+    shares = weights.T / weights.sum(1)  # (cases, 1 + resamples)
+    values = {}
+    for subject in scores["subject"].unique():
+        by_training = table[subject].to_numpy(float).T  # (trainings, cases)
+        values[subject] = by_training @ shares
     return compare(measure, values, patients)
 
 
