@@ -13,6 +13,7 @@ from workflow_copy import copy_project, reuse_annotations, snakemake
 from quorum.chest.rating_scales import RATINGS
 from quorum.config.samples import SamplesConfig
 from quorum.core.errors import Dropped
+from quorum.data.datasets.lidc.nodules import with_benchmark_parts
 from quorum.data.datasets.node21.cubes import (
     LUNA16_NODULES,
     NoduleInCube,
@@ -20,7 +21,6 @@ from quorum.data.datasets.node21.cubes import (
     SeriesGrid,
     place_series,
     read_nodule,
-    with_benchmark_parts,
 )
 from quorum.data.datasets.node21.placement import EquivalentSphere, find_origin, mean_centroid
 from quorum.data.download.node21 import read_checksums, series_of

@@ -1,7 +1,7 @@
 """List LIDC-IDRI's nodules as samples."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
 from pathlib import Path
 from typing import Self, TypeAlias
 
@@ -10,6 +10,7 @@ import pandas as pd
 
 from quorum.chest.rating_scales import MIDDLE, RATINGS
 from quorum.core.arrays import FloatArray
+from quorum.core.paths import CONFIG
 from quorum.core.tables import read_table
 from quorum.data.samples.sample import Covariate, ListedSample, Position
 from quorum.images.contours import SliceContour, contours_by_annotation
@@ -126,6 +127,13 @@ def list_nodules(
             )
         )
     return samples
+
+
+def with_benchmark_parts(samples: Sequence[ListedSample]) -> list[ListedSample]:
+    """Return the samples, each with its patient's part in the frozen split lidc_v1, if any."""
+    benchmark = read_table(CONFIG / "benchmarks" / "lidc_v1.csv", "benchmark_nodules")
+    part_of = dict(zip(benchmark["patient_id"], benchmark["part"], strict=True))
+    return [replace(sample, published_part=part_of.get(sample.patient_id)) for sample in samples]
 
 
 def nodule_strata(nodules: pd.DataFrame) -> list[str]:

@@ -53,6 +53,9 @@ class LidcNodulesConfig(SourceConfig):
         "diagnoses": "label_malignancy/diagnoses.csv",
     }
 
+    published_split: bool = False
+    """Whether patients keep their test set or fold of the frozen split lidc_v1."""
+
     @property
     def listing_tables(self) -> Mapping[str, str]:
         """The selected nodules, their series and their contours."""
@@ -64,9 +67,10 @@ class LidcNodulesConfig(SourceConfig):
 
     def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
         """Return the selected nodules, each with all its contours."""
-        from quorum.data.datasets.lidc.nodules import list_selected_nodules
+        from quorum.data.datasets.lidc.nodules import list_selected_nodules, with_benchmark_parts
 
-        return list_selected_nodules(tables["nodules"], tables["contours"], tables["series"])
+        samples = list_selected_nodules(tables["nodules"], tables["contours"], tables["series"])
+        return with_benchmark_parts(samples) if self.published_split else samples
 
     def read_lesion(self, listed: ListedSample, context: ReadContext) -> AnnotatedLesion:
         """Return a nodule in its scan, with its readers' contours as masks."""

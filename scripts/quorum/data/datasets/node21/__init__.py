@@ -32,9 +32,6 @@ class Node21Config(LidcNodulesConfig):
         name: path for name, path in LidcNodulesConfig.cohort_tables.items() if name != "scanners"
     }
 
-    published_split: bool = False
-    """Whether patients keep their test set or fold of the frozen split lidc_v1."""
-
     @property
     def download_url(self) -> str:
         """The address of the archive with all cubes."""
@@ -52,11 +49,10 @@ class Node21Config(LidcNodulesConfig):
 
     def list_samples(self, tables: Mapping[str, Path]) -> list[ListedSample]:
         """Return the selected nodules, each with its cube or the reason why it has none."""
-        from quorum.data.datasets.node21.cubes import with_benchmark_parts, with_cubes
+        from quorum.data.datasets.node21.cubes import with_cubes
 
         folder = self.root_folder or tables[DOWNLOADED_FILES]
-        samples = with_cubes(super().list_samples(tables), tables, folder)
-        return with_benchmark_parts(samples) if self.published_split else samples
+        return with_cubes(super().list_samples(tables), tables, folder)
 
     def read_lesion(self, listed: ListedSample, context: ReadContext) -> AnnotatedLesion:
         """Return a nodule with its readers' masks. Its scan is NODE21's cube."""

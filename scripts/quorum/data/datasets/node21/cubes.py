@@ -86,13 +86,6 @@ def with_cubes(
     return [_with_cube(sample, placed[sample.series_uids[0]]) for sample in samples]
 
 
-def with_benchmark_parts(samples: Sequence[ListedSample]) -> list[ListedSample]:
-    """Return the samples, each with its patient's part in the frozen split lidc_v1, if any."""
-    benchmark = read_table(CONFIG / "benchmarks" / "lidc_v1.csv", "benchmark_nodules")
-    part_of = dict(zip(benchmark["patient_id"], benchmark["part"], strict=True))
-    return [replace(sample, published_part=part_of.get(sample.patient_id)) for sample in samples]
-
-
 def place_series(
     tables: Mapping[str, Path], folder: Path, series_uids: Collection[str]
 ) -> dict[str, PlacedSeries | DropReason]:
