@@ -193,7 +193,7 @@ def test_every_sentence_about_training_is_true_in_each_ready_made_study(
     path, cohort_inputs, tmp_path
 ):
     study = StudyConfig.read(path)
-    experiments = [study.experiment(name) for name in study.experiment_names()]
+    experiments = [with_planned_probe(study.experiment(name)) for name in study.experiment_names()]
     for settings in network_settings(experiments):
         assert_only_true_phrases(describe_training(settings), claims([settings]))
     if not experiments:
@@ -252,6 +252,17 @@ def test_the_methods_name_the_networks_that_predict_with_flips(cohort_inputs, tm
     assert (sentence in (cards / "methods.md").read_text()) == flips
 
 
+def with_planned_probe(experiment: Experiment) -> Experiment:
+    """Give a linear probe the network and the weights that the planner would."""
+    if not experiment.settings.is_linear_probe:
+        return experiment
+    probe = {
+        "network": {"name": "dinov2_probe"},
+        "start_from": {"weights": "facebook/dinov2-small"},
+    }
+    return experiment.replace(settings=experiment.settings.replace(**probe))
+
+
 def network_settings(experiments: list[Experiment]) -> list[TrainingConfig]:
     return [e.settings for e in experiments if e.settings.method == "network"]
 
@@ -259,8 +270,13 @@ def network_settings(experiments: list[Experiment]) -> list[TrainingConfig]:
 def claims(networks: list[TrainingConfig]) -> dict[str, bool]:
     """Return phrases, and whether one of these networks' settings makes them true."""
     conditions = {
-        "best on the validation fold were kept": lambda s: s.has_validation_fold,
-        "no validation fold: the last weights": lambda s: not s.has_validation_fold,
+        "a logistic regression": lambda s: s.is_linear_probe,
+        "best on the validation fold were kept": lambda s: (
+            s.has_validation_fold and not s.is_linear_probe
+        ),
+        "no validation fold: the last weights": lambda s: (
+            not (s.has_validation_fold or s.is_linear_probe)
+        ),
         "randomly initialised": lambda s: not s.start_from.weights,
         "that started from": lambda s: s.start_from.weights,
         "training folds, only": lambda s: s.training_patients or s.training_samples,
