@@ -6,6 +6,7 @@ import shutil
 import numpy as np
 import pandas as pd
 import pytest
+from comparison import compare_means
 from guides import PAPER_ROWS
 from image_folders import write
 from network_factory import names_of_kind
@@ -32,6 +33,32 @@ from quorum.results.papers.paper import find_paper
 
 def write_row(path, values):
     write(path, np.array([values, values], np.uint8))
+
+
+def compared(first_offsets, second_offsets):
+    """Return the two rows of 40 cases that score 0.3 or 0.5, plus each training's offset."""
+    scores = [
+        {"subject": subject, "training": training, "case": case, "patient": f"p{case}"}
+        | {"value": (0.3, 0.5)[case % 2] + offset}
+        for subject, offsets in {"first": first_offsets, "second": second_offsets}.items()
+        for training, offset in enumerate(offsets)
+        for case in range(40)
+    ]
+    return compare_means("Dice", pd.DataFrame(scores))
+
+
+def test_an_extensions_lead_is_paired_by_case():
+    first, second = compared([0.01], [0])
+    assert (first["value"], second["value"]) == pytest.approx((0.41, 0.4))
+    # 1.96 standard errors of 0.1 / sqrt(40).
+    assert (second["low"], second["high"]) == pytest.approx((0.369, 0.431), abs=0.005)
+    assert (second["gain_low"], second["gain_high"]) == pytest.approx((0.01, 0.01))
+
+
+def test_an_extensions_lead_includes_the_variance_between_trainings():
+    _, second = compared([0, 0.01, 0.02], [-0.01, 0, 0.01])
+    # Welch: t = 2.776 for 4 degrees of freedom, times sqrt(2 * 0.01 ** 2 / 3).
+    assert (second["gain_low"], second["gain_high"]) == pytest.approx((-0.0127, 0.0327), abs=1e-3)
 
 
 def test_the_dice_counts_a_missed_lesion_and_leaves_out_a_healthy_case(tmp_path):
