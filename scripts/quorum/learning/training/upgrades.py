@@ -5,6 +5,7 @@ from dataclasses import dataclass
 
 from packaging.version import Version
 
+from quorum.config.strategy import StrategyConfig
 from quorum.images.legend import Channel
 from quorum.learning.training.run_spec import RunSpec
 
@@ -28,6 +29,12 @@ def _has_several_units(channels: Sequence[Channel]) -> bool:
     return len({channel.unit for channel in channels}) > 1
 
 
+def _averages_sites(strategy: StrategyConfig | None) -> bool:
+    if strategy is None or strategy.name not in ("federated", "private_federated"):
+        return False
+    return not strategy.to_dict()["in_turn"]
+
+
 NETWORK_FAULTS: list[Fault[RunSpec]] = [
     Fault(
         "3.0.0",
@@ -38,6 +45,11 @@ NETWORK_FAULTS: list[Fault[RunSpec]] = [
         "3.1.0",
         "let a private model depend on its training patients outside the privacy budget",
         lambda run: run.settings.is_private and (bool(run.structures) or run.fold == run.num_folds),
+    ),
+    Fault(
+        "3.3.0",
+        "gave each site only a share of the steps",
+        lambda run: _averages_sites(run.settings.strategy),
     ),
 ]
 """Those of networks and linear probes."""

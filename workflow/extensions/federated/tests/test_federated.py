@@ -5,7 +5,7 @@ import signal
 import numpy as np
 import pytest
 import torch
-from model_factory import SITE, history_of, tiny_experiment, tiny_task, weights_of
+from model_factory import SITE, history_of, tiny_experiment, tiny_run_spec, tiny_task, weights_of
 
 from quorum.core.errors import InputError, Preempted
 from quorum.core.tables import read_table
@@ -13,6 +13,7 @@ from quorum.learning.tasks.segmentation.task import NoduleTask
 from quorum.learning.training.hardware import Hardware
 from quorum.learning.training.model_files import load_model
 from quorum.learning.training.records import load_record
+from quorum.learning.training.upgrades import NETWORK_FAULTS, describe_fault
 from quorum_federated.averaging import next_weights
 from quorum_federated.sites import site_task
 
@@ -35,6 +36,20 @@ def train_two_sites(cohort, tmp_path):
         return tmp_path / name
 
     return train
+
+
+@pytest.mark.parametrize(
+    ("release", "changes", "is_trained_again"),
+    [
+        ("3.3.0", federated(rounds=2), True),
+        ("3.3.0", federated(rounds=2, in_turn=True), False),
+        ("3.3.0", {}, False),
+        ("3.4.0", federated(rounds=2), False),
+    ],
+)
+def test_an_upgrade_replaces_a_model_of_shared_steps(release, changes, is_trained_again):
+    fault = describe_fault(NETWORK_FAULTS, release, tiny_run_spec(**changes))
+    assert bool(fault) == is_trained_again
 
 
 def test_one_site_equals_central_training_to_the_last_digit(cohort, tmp_path):
