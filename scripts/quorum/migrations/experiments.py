@@ -26,6 +26,8 @@ def migrate_experiment(content: Mapping[str, Any]) -> dict[str, Any]:
     # Code builds experiments too, without a version, and from settings that are parsed already.
     if version == 1 and isinstance(content.get("settings"), Mapping):
         experiment = _from_version_1(experiment)
+    if version <= 2 and "plan" in content and isinstance(content.get("settings"), Mapping):
+        experiment = _from_version_2(experiment)
     return experiment | {VERSION_KEY: EXPERIMENT_FORMAT.version}
 
 
@@ -56,3 +58,12 @@ def _from_version_1(experiment: dict[str, Any]) -> dict[str, Any]:
             note = f"learned the target `{target}`, but was scored against the consensus"
             experiment = experiment | {"target_note": f"{note} `{consensus}`"}
     return experiment | {"settings": settings}
+
+
+def _from_version_2(experiment: dict[str, Any]) -> dict[str, Any]:
+    """Up to release 3.3, every generator predicted the velocity."""
+    settings = experiment["settings"]
+    task = settings.get("task")
+    if not isinstance(task, Mapping) or task.get("name") not in ("generation", "adversarial"):
+        return experiment
+    return experiment | {"settings": {**settings, "task": {"predicts": "velocity", **task}}}

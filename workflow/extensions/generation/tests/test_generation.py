@@ -7,17 +7,20 @@ import pandas as pd
 import pytest
 import SimpleITK as sitk
 import torch
-from model_factory import make_cohort, tiny_task
+from model_factory import make_cohort, tiny_experiment, tiny_task
 from scored_runs import CROP, RATER, train_runs
 
+from quorum.config.experiment import Experiment
 from quorum.core.errors import InputError
 from quorum.core.tables import read_table
 from quorum.images.image_files import read_image
 from quorum.results.report.inputs import ReportInputs
+from quorum_generation.networks.inpainting_unet import NUM_IMAGE_CHANNELS
 from quorum_generation.report.sections.generated import GeneratedNodules
 from quorum_generation.report.sections.generated_examples import GeneratedExamples
 from quorum_generation.tasks.generation.descriptions import ATTRIBUTES, ball_masks, without_size
 from quorum_generation.tasks.generation.memorisation import nearest_neighbours, thumbnails
+from quorum_generation.tasks.generation.task import GenerationBatch
 from scripts.generate_nodules import generate_nodules
 
 GENERATOR = {
@@ -43,7 +46,7 @@ def flow_tables(cohort, tmp_path_factory):
         cohort,
         folder,
         "flow",
-        task={"name": "generation", "num_steps": 8, "predicts": "image"},
+        task={"name": "generation", "num_steps": 8},
         max_steps=200,
         validate_every_steps=200,
         checkpoint_every_steps=200,
@@ -144,6 +147,33 @@ def test_a_generator_needs_voxels_of_a_millimetre():
     task = tiny_task(task={"name": "generation"})
     with pytest.raises(InputError, match="voxels of 2 mm"):
         task.select(SimpleNamespace(spacing_mm=2.0), [0], "fold0")
+
+
+def test_a_flow_mostly_learns_while_the_noise_still_hides_the_nodule():
+    """At later times, it can ignore the description."""
+    seen = []
+
+    def predict(inputs):
+        seen.append(inputs)
+        return inputs[:, :1]
+
+    torch.manual_seed(0)
+    ones = torch.ones(1000, 1, 1, 1, 1)
+    batch = GenerationBatch(ones, ones, torch.full((1000, 6), 3.0), ones)
+    tiny_task(task={"name": "generation"}).loss(SimpleNamespace(predict=predict), batch)
+    times = seen[0][:, NUM_IMAGE_CHANNELS]
+    assert (times < 0.1).float().mean() > 0.4
+    assert times.max() > 0.9
+
+
+@pytest.mark.parametrize("name", ["generation", "adversarial"])
+def test_a_stored_generator_of_version_3_3_still_predicts_the_velocity(name):
+    stored = tiny_experiment(task={"name": name}, **GENERATOR).to_dict()
+    assert Experiment.parse(stored, "a model").settings.task.predicts == "image"
+    stored["schema_version"] = 2
+    del stored["settings"]["task"]["predicts"], stored["settings"]["network"]["patch_side"]
+    settings = Experiment.parse(stored, "a model").settings
+    assert (settings.task.predicts, settings.network.patch_side) == ("velocity", 1)
 
 
 def test_a_mirrored_copy_is_found():

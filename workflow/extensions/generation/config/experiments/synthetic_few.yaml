@@ -1,5 +1,5 @@
 # Nodules made from a description (rectified flow), learned from a tenth of the patients.
-task: {name: generation, judge: rating, predicts: image, num_steps: 8}
+task: {name: generation, judge: rating, num_steps: 8}
 network: {name: inpainting_unet, channels: [24, 48, 64], patch_side: 2}
 crop_vox: [32, 32, 32]
 training_crop_vox: null

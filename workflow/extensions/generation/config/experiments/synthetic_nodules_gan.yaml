@@ -1,5 +1,5 @@
 # Nodules made from a description by a generative adversarial network, in real lung.
-task: {name: adversarial, judge: rating, predicts: image}
+task: {name: adversarial, judge: rating}
 network: {name: inpainting_unet, channels: [24, 48, 64], patch_side: 2}
 crop_vox: [32, 32, 32]
 training_crop_vox: null

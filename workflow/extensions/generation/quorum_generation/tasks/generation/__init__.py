@@ -17,7 +17,7 @@ class NoduleGeneratorConfig(TaskConfig):
 
     judge: str | None = None
     """A rating experiment that reads the descriptions back from the generated nodules."""
-    predicts: Literal["velocity", "image"] = "velocity"
+    predicts: Literal["velocity", "image"] = "image"
     """The network's output. A small network learns the `image` sooner, since it has no noise.
 
     Source: Li and He 2025, Back to basics (arXiv 2511.13720).
