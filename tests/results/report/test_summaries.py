@@ -277,6 +277,17 @@ def test_the_first_table_has_the_difference_of_its_own_values():
     assert answer.result.rows[1].gain.value == pytest.approx(0.83 - 0.8)
 
 
+@pytest.mark.parametrize(("num_patients", "is_said"), [(9, False), (11, True)])
+def test_failures_say_if_they_count_more_patients_than_the_readers_dice(num_patients, is_said):
+    rows = [("dice", 0.83), ("reader_dice", 0.8), ("dice_difference", 0.03)]
+    others = table("measure value", rows, reference="others", subset="whole", num_samples=12)
+    consensus = others[:1].assign(reference="consensus", num_patients=num_patients)
+    summary = pd.concat([others, consensus]).assign(num_failed_patients=1)
+    (answer,) = MainResults(ReportInputs(tables={"summary": summary})).answers()
+    assert f"1 of these {num_patients} patients" in answer.result.failures
+    assert ("fewer readers drew, there are 11 patients" in answer.result.failures) == is_said
+
+
 def test_a_froc_curve_has_luna16s_rates_on_its_axis():
     (figure,) = MainResults(ReportInputs(tables=detectors())).build().figures
     positions = [figure.body.index(f">{rate}</text>") for rate in ("⅛", "¼", "½", 1, 2, 4, 8)]
@@ -294,6 +305,15 @@ def test_the_summary_is_about_the_last_network_that_is_neither_a_control_nor_in_
     assert answer.result.experiment == "main"
     # The table has six rows: "main", two baselines, and three other experiments.
     assert len(answer.table.rows) == 6
+
+
+def test_a_rating_model_that_was_scored_on_more_nodules_says_so():
+    network = ratings()["rating_summary"]
+    summary = pd.concat([network.assign(experiment="radiomics", num_samples=200), network])
+    inputs = ReportInputs(StudyConfig(experiments=["net"]), {"rating_summary": summary})
+    (answer,) = MainResults(inputs).answers()
+    first, *_, last = answer.result.rows
+    assert (first.name, last.name) == ("net", "radiomics, on 200 images")
 
 
 def test_a_run_ends_with_a_sentence_and_a_table_that_name_the_model_by_its_title():

@@ -1,9 +1,12 @@
 """Suspicion of malignancy: what a network adds to the nodule's size."""
 
+from collections.abc import Iterator
+from dataclasses import replace
+
 import pandas as pd
 
 from quorum.learning.tasks.rating.measures import SUSPICION
-from quorum.pages.formatting import capitalize, format_percent
+from quorum.pages.formatting import capitalize, format_count, format_percent
 from quorum.results.report import SUMMARIES
 from quorum.results.report.summary import (
     MainResult,
@@ -55,7 +58,7 @@ class RatingSummary(Summary):
             rows=[
                 ResultRow(experiment, scores["model"]),
                 *(ResultRow(_BASELINES[name], scores[name], gain) for name, gain in gains.items()),
-                *other_experiments(aurocs[aurocs["subject"] == "model"], experiment),
+                *self._other_models(aurocs[aurocs["subject"] == "model"], experiment),
             ],
             other_measures={f"gain over {_SIZES[best_size]}": gains[best_size]},
             note=_note(results[results["experiment"] == experiment]),
@@ -63,6 +66,16 @@ class RatingSummary(Summary):
             num_samples=by_subject["num_samples"].max(),
             num_patients=by_subject["num_patients"].max(),
         )
+
+    def _other_models(self, aurocs: pd.DataFrame, experiment: str) -> Iterator[ResultRow]:
+        """Yield the other experiments. Radiomics has all folds, even if the networks have fewer."""
+        counts = aurocs.set_index("experiment")["num_samples"]
+        for row in other_experiments(aurocs, experiment):
+            if counts[row.name] == counts[experiment]:
+                yield row
+            else:
+                nodules = format_count(counts[row.name], self.terms.sample)
+                yield replace(row, name=f"{self.terms.title_of(row.name)}, on {nodules}")
 
 
 def _note(results: pd.DataFrame) -> str:

@@ -21,7 +21,7 @@ from quorum.pages.failures import (
     lead_in,
 )
 from quorum.pages.figures import RenderedChart
-from quorum.pages.formatting import Record, python_value
+from quorum.pages.formatting import Record, format_count, python_value
 from quorum.pages.scores import format_estimate, score_name, state_estimate
 from quorum.results.report import SUMMARIES
 from quorum.results.report.method_table import (
@@ -85,7 +85,7 @@ class SegmentationSummary(Summary):
             result,
             answer=self._answer(result),
             explanation=" ".join(self._explain(result)),
-            failures=" ".join(self._failures(result.experiment, by_measure)),
+            failures=" ".join(self._failures(result, by_measure)),
             second_answer=self._against_consensus(by_measure) if result.is_beside_reader else "",
             remarks=self._comparison(result, baseline),
             weakness=self._weakness(result, by_measure),
@@ -143,12 +143,16 @@ class SegmentationSummary(Summary):
             f"That gives a second Dice, {dice}."
         )
 
-    def _failures(self, experiment: str, by_measure: pd.DataFrame) -> Iterator[str]:
+    def _failures(self, result: MainResult, by_measure: pd.DataFrame) -> Iterator[str]:
         """Yield the sentences on the folds, and on any test set whose pass doesn't have them."""
+        experiment = result.experiment
         describe = partial(describe_failures, patient=self.terms.patient, lesion=self._lesion)
         if "dice" in by_measure.index and (
             failures := failures_in(_record(by_measure.loc["dice"]))
         ):
+            if result.is_beside_reader and failures.num_patients != result.num_patients:
+                total = format_count(failures.num_patients, self.terms.patient)
+                yield f"With the {self.terms.samples} that fewer readers drew, there are {total}."
             num_seeds = self._rows_of("scores", experiment, "seed").nunique()
             is_worst = num_seeds > 1 and failures.num_failed
             yield describe(
