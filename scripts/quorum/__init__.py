@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from quorum.learning.training.model_files import load_model
     from quorum.results.new_images.predictors import load_predictor
 
-__version__ = "3.4.0.dev0"
+__version__ = "3.4.0"
 __all__ = ["InputError", "SampleDataset", "compare", "load_model", "load_predictor", "read_scan"]
 
 _MODULE_BY_NAME = {
