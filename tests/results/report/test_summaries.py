@@ -310,7 +310,10 @@ def test_the_summary_is_about_the_last_network_that_is_neither_a_control_nor_in_
 def test_a_rating_model_that_was_scored_on_more_nodules_says_so():
     network = ratings()["rating_summary"]
     summary = pd.concat([network.assign(experiment="radiomics", num_samples=200), network])
-    inputs = ReportInputs(StudyConfig(experiments=["net"]), {"rating_summary": summary})
+    runs = table("method diff", [("network", "{}")])
+    inputs = ReportInputs(
+        StudyConfig(experiments=["net"]), {"runs": runs, "rating_summary": summary}
+    )
     (answer,) = MainResults(inputs).answers()
     first, *_, last = answer.result.rows
     assert (first.name, last.name) == ("net", "radiomics, on 200 images")
