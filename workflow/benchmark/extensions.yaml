@@ -88,7 +88,8 @@ architecture_search:
   sources: *cubes
   # A sixth of the paper's width, so that a CPU can train the supernet.
   experiments:
-    bixnas: {network: {name: bixnas, block_channels: 8, full_size_channels: 8}}
+    bixnas: &narrow {network: {name: bixnas, block_channels: 8, full_size_channels: 8}}
+    published_skips: {<<: *narrow, seeds: [0, 1, 2]}
   trainings:
     - flags: [results/studies/skips/search_skips/fold0_seed0.yaml, --study, nodules]
       settings: &skips
@@ -103,11 +104,11 @@ architecture_search:
           validate_every_steps: 250
         predict_samples: *once
         extensions: {search_skips: {num_steps: 200}}
-    # run_extension.py writes these experiments after the search.
+    # run_extension.py writes the searched and the random ones after the search.
     - flags: [--study, nodules]
       settings:
         <<: *skips
-        experiments: [searched_skips, random_skips0, random_skips1, random_skips2]
+        experiments: [searched_skips, random_skips0, random_skips1, random_skips2, published_skips]
 
 other_modalities:
   sources:

@@ -82,7 +82,11 @@ def _self_supervised(studies: Path) -> list[Row]:
 
 
 def _architecture_search(studies: Path) -> list[Row]:
-    experiments = {"the searched skips": "searched_skips", "random skips": "random_skips*"}
+    experiments = {
+        "the searched skips": "searched_skips",
+        "random skips": "random_skips*",
+        "the paper's skips": "published_skips",
+    }
     return _compare_dice(studies / "skips", experiments)
 
 
