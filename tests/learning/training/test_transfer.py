@@ -20,6 +20,7 @@ from terminations import sigterm_in_validation
 from quorum.config.experiment import ExperimentFile
 from quorum.core.errors import InputError, Preempted
 from quorum.core.files import sha256_file
+from quorum.learning.networks import count_inputs
 from quorum.learning.networks.blocks.settings import DINOV2_SHA256, DINOV2_WEIGHTS
 from quorum.learning.training import transfer
 from quorum.learning.training.checkpoints import load_newest
@@ -162,6 +163,21 @@ def test_the_first_layer_of_a_dense_network_is_loaded_unchanged(tmp_path):
     load_pretrained(network, starting_from(tmp_path / "weights.pt"), num_image_channels=1)
     first_layer = next(iter(source))
     assert torch.equal(source[first_layer], network.state_dict()[first_layer])
+
+
+def test_the_position_starts_from_zeros_but_a_mask_is_seen_at_once(tmp_path):
+    block = {"name": "class_map", "channels": [4, 4], "strides": [2, 2], "block": "plain"}
+    settings = tiny_settings(
+        network=block, inputs="position", start_from={"weights": str(tmp_path / "weights.pt")}
+    )
+    source = settings.network.build(num_inputs=1, num_outputs=1)
+    torch.save(source.state_dict(), tmp_path / "weights.pt")
+    network = settings.network.build(num_inputs=count_inputs("position") + 1, num_outputs=1)
+    load_pretrained(network, settings, num_image_channels=1)
+    image, *position, mask = next(network.parameters()).unbind(1)
+    assert torch.equal(image, next(source.parameters())[:, 0])
+    assert not torch.stack(position).any()
+    assert mask.all()
 
 
 def test_weights_of_another_shape_are_counted_and_the_first_is_named(tmp_path):

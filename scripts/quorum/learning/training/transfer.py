@@ -20,7 +20,7 @@ import torch
 from torch import Tensor, nn
 
 from quorum.config.experiment import Experiment
-from quorum.config.training import TrainingConfig
+from quorum.config.training import Inputs, TrainingConfig
 from quorum.core import advice
 from quorum.core.errors import InputError, reading
 from quorum.core.files import sha256_file
@@ -29,7 +29,7 @@ from quorum.core.logs import LOG
 from quorum.data.download.weights import check_weights_file, is_safetensors
 from quorum.data.splits.seen_patients import find_seen, has_foreign_key
 from quorum.images.legend import COLOURS
-from quorum.learning.networks import FeatureSourceConfig
+from quorum.learning.networks import FeatureSourceConfig, count_inputs
 from quorum.learning.networks.blocks.added_inputs import CLINICAL_PREFIX, ENCODER_PREFIX
 from quorum.learning.networks.blocks.settings import DINOV2_SHA256
 from quorum.learning.training.model_files import (
@@ -183,7 +183,7 @@ def load_pretrained(
     initial = network.state_dict()
     backbone = backbone_names(initial)
 
-    loaded = _fitting_weights(pretrained, initial, num_image_channels)
+    loaded = _fitting_weights(pretrained, initial, settings.inputs, num_image_channels)
 
     if missing := [name for name in backbone if name not in loaded]:
         raise InputError(
@@ -288,7 +288,7 @@ def _state_dict_in(content: dict[str, Any]) -> dict[str, Any]:
 
 
 def _fitting_weights(
-    pretrained: Weights, initial: Weights, num_image_channels: int | None
+    pretrained: Weights, initial: Weights, inputs: Inputs, num_image_channels: int | None
 ) -> Weights:
     """Return the pretrained weights that fit a network, adapted and named like its `initial` ones.
 
@@ -308,7 +308,7 @@ def _fitting_weights(
             continue
         weight = _inflate(weight, initial[name])
         if name == first_layer or _reads_image(weight, initial[name], initial[first_layer]):
-            weight = _adapt_input_channels(weight, initial[name], num_image_channels)
+            weight = _adapt_input_channels(weight, initial[name], inputs, num_image_channels)
         if weight.shape == initial[name].shape:
             fitting[name] = weight
     return fitting
@@ -344,23 +344,28 @@ def _inflate(kernel: Tensor, target: Tensor) -> Tensor:
     return kernel[:, :, None].expand(-1, -1, depth, -1, -1) / depth
 
 
-def _adapt_input_channels(kernel: Tensor, target: Tensor, num_image_channels: int | None) -> Tensor:
+def _adapt_input_channels(
+    kernel: Tensor, target: Tensor, inputs: Inputs, num_image_channels: int | None
+) -> Tensor:
     """Return a first layer's kernel (out, in, ...) with as many inputs as the target's.
 
     If the image has another number of channels than the kernel has inputs, the kernel is summed
-    over its inputs, and each of the image's channels gets an equal share of that sum. Further
-    inputs, such as a mask, get zeros. A weight that already fits, or is no such kernel (a bias, for
-    example), is returned as it is.
+    over its inputs, and each of the image's channels gets an equal share of that sum. The channels
+    of the position get zeros. A task's own inputs, such as a mask, keep the target's random
+    weights: from zeros, a short training doesn't learn to see them. A weight that already fits, or
+    is no such kernel (a bias, for example), is returned as it is.
     """
     if kernel.shape == target.shape or kernel.ndim != target.ndim or kernel.ndim < 2:
         return kernel
-    num_inputs = target.shape[1]
-    num_channels = num_image_channels or num_inputs
-    spatial_shape = kernel.shape[2:]
+    if kernel[:, 0].shape != target[:, 0].shape:
+        return kernel
+    num_channels = num_image_channels or target.shape[1]
     if kernel.shape[1] != num_channels:
-        kernel = kernel.sum(1, keepdim=True).expand(-1, num_channels, *spatial_shape) / num_channels
-    zeros = kernel.new_zeros((len(kernel), num_inputs - num_channels, *spatial_shape))
-    return torch.cat([kernel, zeros], 1)
+        kernel = kernel.sum(1, keepdim=True) / num_channels
+    adapted = target.clone()
+    adapted[:, : count_inputs(inputs, num_channels)] = 0
+    adapted[:, :num_channels] = kernel
+    return adapted
 
 
 def _load_file(path: Path) -> dict[str, Any]:
