@@ -277,7 +277,7 @@ def test_the_first_table_has_the_difference_of_its_own_values():
     assert answer.result.rows[1].gain.value == pytest.approx(0.83 - 0.8)
 
 
-@pytest.mark.parametrize(("num_patients", "is_said"), [(9, False), (11, True)])
+@pytest.mark.parametrize(("num_patients", "is_said"), [(7, False), (9, False), (11, True)])
 def test_failures_say_if_they_count_more_patients_than_the_readers_dice(num_patients, is_said):
     rows = [("dice", 0.83), ("reader_dice", 0.8), ("dice_difference", 0.03)]
     others = table("measure value", rows, reference="others", subset="whole", num_samples=12)
@@ -285,7 +285,7 @@ def test_failures_say_if_they_count_more_patients_than_the_readers_dice(num_pati
     summary = pd.concat([others, consensus]).assign(num_failed_patients=1)
     (answer,) = MainResults(ReportInputs(tables={"summary": summary})).answers()
     assert f"1 of these {num_patients} patients" in answer.result.failures
-    assert ("fewer readers drew, there are 11 patients" in answer.result.failures) == is_said
+    assert (f"fewer readers drew, there are {num_patients} " in answer.result.failures) == is_said
 
 
 def test_a_froc_curve_has_luna16s_rates_on_its_axis():
