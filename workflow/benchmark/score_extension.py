@@ -91,17 +91,27 @@ def _architecture_search(studies: Path) -> list[Row]:
 
 
 def _generation(studies: Path) -> list[Row]:
+    return [
+        *_compare_generators(studies / "synthetic_nodules"),
+        *_compare_detectors(studies / "few_nodules"),
+    ]
+
+
+def _compare_generators(results: Path) -> list[Row]:
+    """Compare how well generated and real nodules follow their descriptions, and seek copies."""
     for extension in find_extensions():
         extension.make_importable()
     from quorum_generation.tasks.generation.descriptions import ATTRIBUTES, without_size
 
     tables = {}
     for name, experiment in GENERATORS.items():
-        path = studies / "synthetic_nodules/score_other_tasks" / experiment
+        path = results / "score_other_tasks" / experiment
         nodules = read_table(path / "generated_nodules.csv", "generated_nodules")
         tables[name] = nodules.query("subject == 'generated'")
-    tables["real nodules"] = nodules.query("subject == 'real'")
-    patients = tables["real nodules"]["patient_id"]
+        # Every generator is scored on the same real nodules.
+        real = nodules.query("subject == 'real'")
+    tables["real nodules"] = real
+    patients = real["patient_id"]
     weights = Bootstrap().weights(patients)
 
     rows = []
@@ -115,16 +125,19 @@ def _generation(studies: Path) -> list[Row]:
         name: (weights @ table["likeness"].to_numpy(float) / weights.sum(1))[None]
         for name, table in tables.items()
     }
-    rows += compare("Similarity to the nearest training nodule", likeness, patients)
+    return rows + compare("Similarity to the nearest training nodule", likeness, patients)
 
+
+def _compare_detectors(results: Path) -> list[Row]:
+    """Compare which of the same nodules each detector finds."""
     found = []
     for name, experiment in DETECTORS.items():
-        path = studies / "few_nodules/score_other_tasks" / experiment / "detections.csv"
+        path = results / "score_other_tasks" / experiment / "detections.csv"
         nodules = read_table(path, "detections").query("outcome in ('found', 'missed')")
         case = nodules.groupby(["sample_id", "center_x_mm", "center_y_mm", "center_z_mm"]).ngroup()
         columns = {"case": case, "patient": nodules["patient_id"], "subject": name, "training": 0}
         found.append(pd.DataFrame(columns | {"value": nodules["outcome"] == "found"}))
-    return rows + compare_means("Share of nodules found", pd.concat(found).astype({"value": float}))
+    return compare_means("Share of nodules found", pd.concat(found).astype({"value": float}))
 
 
 def _low_dose(studies: Path) -> list[Row]:
