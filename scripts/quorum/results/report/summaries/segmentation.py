@@ -150,7 +150,8 @@ class SegmentationSummary(Summary):
         if "dice" in by_measure.index and (
             failures := failures_in(_record(by_measure.loc["dice"]))
         ):
-            if result.is_beside_reader and failures.num_patients > result.num_patients:
+            has_more_patients = failures.num_patients > (result.num_patients or math.inf)
+            if result.is_beside_reader and has_more_patients:
                 total = format_count(failures.num_patients, self.terms.patient)
                 yield f"With the {self.terms.samples} that fewer readers drew, there are {total}."
             num_seeds = self._rows_of("scores", experiment, "seed").nunique()
